@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::{History, Outcome};
-use crate::properties::consensus::split_votes;
-use crate::properties::runs::faults_effective;
-use crate::trace::{Event, Trace};
-use crate::verdict::{FaultReport, Verdict};
+use checker_base::history::{History, Outcome};
+use checker_base::trace::{Event, Trace};
+use checker_base::verdict::{FaultReport, Verdict};
+use checker_run_checks::consensus::split_votes;
+use checker_run_checks::faults_effective;
 
 /// Steps of the protocol. Each is also recorded together with the faults in force at that moment.
 const STEPS: [&str; 8] = [
@@ -206,11 +206,12 @@ impl Timeline {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::nemesis;
+    use checker_base::fixtures::of_nemesis;
+    use checker_base::fixtures::traces;
+    use checker_base::history::{self, Stage};
+
     use super::*;
-    use crate::history::tests::of_nemesis;
-    use crate::history::{self, Stage};
-    use crate::properties::consensus::raft::tests::traces;
-    use crate::properties::runs::faults_effective::tests::nemesis;
 
     /// The situations of these traces. The time of each line is its place in its trace.
     fn of(text: &str) -> BTreeSet<String> {

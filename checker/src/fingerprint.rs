@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::report::{Report, as_released};
-use crate::verdict::Judgement;
+use checker_base::report::{Report, as_released};
+use checker_base::verdict::Judgement;
 
 /// Returns the fingerprints of all violations of a judgement.
 pub fn fingerprints(judgement: &Judgement) -> BTreeSet<String> {
@@ -25,8 +25,9 @@ fn in_order(judgement: &Judgement) -> impl Iterator<Item = String> {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::verdict::{CheckReport, Verdict};
+
     use super::*;
-    use crate::verdict::{CheckReport, Verdict};
 
     #[test]
     fn a_violated_check_without_evidence_has_its_name_for_fingerprint() {

@@ -15,27 +15,29 @@ mod unknown;
 
 use std::path::Path;
 
+use checker_algorithms::linearizability;
+pub use checker_algorithms::linearizability::Limits;
+use checker_base::history::History;
+use checker_base::models::{InitialValues, Model};
+use checker_base::report::Report;
+pub use checker_run_checks::faults_effective::RuleExpectation;
+
 pub use self::error::Error;
 pub use self::outcome::{Analysis, Judged};
-pub use self::run_file::RUN_FORMAT;
+pub use self::run_file::{RUN_FORMAT, read_demands};
 pub use self::run_verdict::RunVerdict;
 pub use self::unknown::Unknown;
 use crate::checks;
 pub use crate::checks::plan::{Expectations, JudgePlan};
-pub use crate::checks::{Class, check_names};
-use crate::history::History;
-use crate::linearizability;
-pub use crate::linearizability::Limits;
-use crate::models::{InitialValues, Model};
+pub use crate::checks::{Class, check_names, violation_groups};
 use crate::prepare;
 use crate::properties::guard;
-pub use crate::properties::runs::faults_effective::RuleExpectation;
-use crate::report::Report;
 #[expect(deprecated, reason = "released")]
 pub use crate::settings::Question;
+use checker_base::specification::{ObjectConsistency, Specification};
+use checker_base::verdict::{CheckReport, Verdict};
+
 pub use crate::settings::{JudgeOptions, Settings};
-use crate::specification::{ObjectConsistency, Specification};
-use crate::verdict::{CheckReport, Verdict};
 
 /// Forwards to [`analyze`], and drops its warnings.
 pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
@@ -62,6 +64,43 @@ pub fn check(history: &History, model: Model) -> CheckReport {
 
 /// Checks every object of a history against a specification of your own, within the limits of
 /// [`Limits::default`]. If the specification panics, the verdict is unknown.
+///
+/// ```
+/// use checker::{Call, Recorder, Specification, Verdict, check_object};
+/// use serde_json::{Value, json};
+///
+/// /// Money may not be spent twice.
+/// struct Ledger;
+///
+/// impl Specification for Ledger {
+///     type State = i64; // The balance.
+///
+///     fn initial(&self) -> i64 {
+///         0
+///     }
+///
+///     fn step(&self, balance: &i64, call: &Call<'_>) -> Vec<i64> {
+///         let amount = call.argument.as_i64().unwrap_or_default();
+///         match call.f {
+///             "deposit" => vec![balance + amount],
+///             "withdraw" if amount <= *balance => vec![balance - amount],
+///             "balance" if call.may_return(*balance) => vec![*balance],
+///             _ => vec![], // It must be refused, or cannot have returned that.
+///         }
+///     }
+/// }
+///
+/// let mut recorder = Recorder::new();
+/// let deposit = recorder.invoke(0, "deposit", json!(30));
+/// recorder.ok(deposit, Value::Null);
+/// let one = recorder.invoke(0, "withdraw", json!(20));
+/// let two = recorder.invoke(1, "withdraw", json!(20));
+/// recorder.ok(one, Value::Null);
+/// recorder.ok(two, Value::Null); // Somebody should have refused it.
+///
+/// let report = check_object(&recorder.history(), &Ledger);
+/// assert_eq!(report.verdict, Verdict::Invalid);
+/// ```
 pub fn check_object<S: Specification + Sync>(history: &History, specification: &S) -> CheckReport {
     let (consistency, limits) = (ObjectConsistency::default(), Limits::default());
     let check = || match prepare::read_results(history, specification, &[]) {

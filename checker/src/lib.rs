@@ -60,42 +60,25 @@ pub mod certificate;
 mod checks;
 #[doc(hidden)]
 pub mod coverage;
-mod escape;
 #[doc(hidden)]
 pub mod fingerprint;
 #[doc(hidden)]
-pub mod history;
-#[doc(hidden)]
-pub mod input;
-#[doc(hidden)]
 pub mod judge;
-#[doc(hidden)]
-pub mod linearizability;
-#[doc(hidden)]
-pub mod models;
 #[doc(hidden)]
 pub mod mutation;
 #[doc(hidden)]
-pub mod nemesis;
-#[doc(hidden)]
 pub mod online;
 mod prepare;
-mod proof;
 #[doc(hidden)]
 pub mod properties;
-#[doc(hidden)]
-pub mod report;
 mod settings;
+
 #[doc(hidden)]
-pub mod specification;
-mod text;
+pub use checker_algorithms::{linearizability, transactions};
 #[doc(hidden)]
-pub mod trace;
-#[doc(hidden)]
-pub mod transactions;
-#[doc(hidden)]
-pub mod verdict;
-mod verify;
+pub use checker_base::{
+    history, input, models, nemesis, report, sort, specification, trace, verdict,
+};
 
 pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
@@ -116,8 +99,3 @@ pub use properties::{CheckOptions, Options};
 pub use specification::{Call, Specification};
 pub use transactions::Consistency;
 pub use verdict::{CheckReport, ExitCode, Judgement, OperationReport, Verdict, Violation};
-
-// Options were unwind safe before they could hold a specification, and programs rely on it. A
-// specification computes states from states, so a panic leaves nothing in it half changed.
-impl std::panic::UnwindSafe for specification::CustomObject {}
-impl std::panic::RefUnwindSafe for specification::CustomObject {}

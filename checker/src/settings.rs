@@ -3,13 +3,15 @@
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-use crate::history::{FieldMap, ReadOptions};
-use crate::input::InputLimits;
-use crate::linearizability::Limits;
-use crate::models::Model;
-use crate::properties::{self, CheckOptions};
-use crate::specification::CustomObject;
-use crate::transactions::Consistency;
+use checker_algorithms::linearizability::Limits;
+use checker_algorithms::transactions::Consistency;
+use checker_base::history::{FieldMap, ReadOptions};
+use checker_base::input::InputLimits;
+use checker_base::models::Model;
+use checker_base::options::CheckOptions;
+use checker_base::specification::CustomObject;
+
+use crate::properties;
 
 /// How to check a history. Start with the default, and assign to its fields.
 ///
@@ -37,11 +39,10 @@ pub struct Settings {
 impl Settings {
     /// Returns how a history file is read.
     pub fn read_options(&self) -> ReadOptions {
-        ReadOptions {
-            limits: self.input_limits,
-            fields: self.fields.clone(),
-            ..ReadOptions::default()
-        }
+        let mut options = ReadOptions::default();
+        options.limits = self.input_limits;
+        options.fields = self.fields.clone();
+        options
     }
 
     /// Moves `base.options` into `options`, where the checks read them.

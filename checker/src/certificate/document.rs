@@ -6,18 +6,20 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use checker_base::history::{History, Shape, ValueId};
+use checker_base::input::{self, InputLimits};
+use checker_base::models::{Family, InitialValues, Model};
+use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
+use checker_base::specification::CustomObject;
+use checker_base::verdict::{CheckReport, Verdict, Violation};
+use checker_verifier::{
+    Accepted, Claim, Refusal, VerifyLimits, consistency_of, keys, verify_within,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::fingerprint::Fingerprint;
-use crate::history::{History, Shape, ValueId};
-use crate::input::{self, InputLimits};
-use crate::models::{Family, InitialValues, Model};
 use crate::prepare;
-use crate::proof::{Dependency, Edge, ObjectProof, Proof};
-use crate::specification::CustomObject;
-use crate::verdict::{CheckReport, Verdict, Violation};
-use crate::verify::{Accepted, Claim, Refusal, VerifyLimits, consistency_of, keys, verify_within};
 
 /// The version of the file format.
 pub const FORMAT: u32 = 1;

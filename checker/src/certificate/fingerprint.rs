@@ -4,10 +4,9 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use checker_base::input::located;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-
-use crate::input::located;
 
 /// The size of the read buffer, in bytes.
 const BUFFER_BYTES: usize = 1 << 20;

@@ -7,11 +7,12 @@
 mod document;
 mod fingerprint;
 
+pub use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
+pub use checker_verifier::{
+    Accepted, Claim, Refusal, VerifyLimits, consistency_of, verify, verify_all, verify_described,
+};
+
 pub use self::document::{
     Certificate, EdgeDocument, Error, FORMAT, HistoryMark, ObjectDocument, ProofDocument,
 };
 pub use self::fingerprint::Fingerprint;
-pub use crate::proof::{Dependency, Edge, ObjectProof, Proof};
-pub use crate::verify::{
-    Accepted, Claim, Refusal, VerifyLimits, consistency_of, verify, verify_all, verify_described,
-};

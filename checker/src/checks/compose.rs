@@ -2,15 +2,16 @@
 
 use std::time::Instant;
 
+use checker_algorithms::transactions::{Consistency, Drawing};
+use checker_base::proof::ObjectProof;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_run_checks::excuses::outages;
+
 use super::input::Input;
 use super::{Check, Error, Output, Task};
 use crate::mutation::Spent;
-use crate::proof::ObjectProof;
 use crate::properties::guard;
-use crate::properties::runs::excuses::outages;
-use crate::report::Report;
-use crate::transactions::{Consistency, Drawing};
-use crate::verdict::Verdict;
 
 /// What all checks returned.
 #[derive(Debug, Default)]

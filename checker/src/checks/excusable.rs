@@ -1,13 +1,14 @@
 //! Which reports may only show that nodes did not serve. The test setup can excuse those.
 
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_run_checks::excuses::outages::Unavailability;
+use checker_run_checks::{operations, state_digests};
+
 use super::Task;
 use super::class::Class;
 use super::input::Input;
-use crate::models::Model;
-use crate::properties::runs::excuses::outages::Unavailability;
-use crate::properties::runs::{operations, state_digests};
-use crate::report::Report;
-use crate::verdict::Verdict;
 
 impl Task<'_> {
     /// Returns what a report that is not valid may only mean.
@@ -16,7 +17,7 @@ impl Task<'_> {
         report: &Report,
         input: &Input<'_>,
     ) -> Option<Unavailability> {
-        let may_be_lag = match report.class() {
+        let may_be_lag = match Class::of(report) {
             Class::Outage => {
                 // Faultline writes the requests to the reference node, which has traces.
                 return Some(Unavailability::Outage {

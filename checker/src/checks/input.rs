@@ -2,19 +2,20 @@
 
 use std::path::PathBuf;
 
+use checker_algorithms::linearizability::Limits;
+use checker_algorithms::transactions::Consistency;
+use checker_base::history::History;
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::trace::Trace;
+use checker_run_checks::skipped_checks::Skipped;
+use checker_timeline::demands::Demands;
+use checker_timeline::host::Host;
+
 use super::Task;
 use super::plan::JudgePlan;
-use crate::history::History;
-use crate::linearizability::Limits;
-use crate::models::Model;
 use crate::mutation::Spent;
-use crate::properties::host::Host;
-use crate::properties::runs::skipped_checks::Skipped;
-use crate::properties::runs::timeline::demands::Demands;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::trace::Trace;
-use crate::transactions::Consistency;
 
 /// The input of a check.
 #[derive(Clone, Copy)]

@@ -19,46 +19,46 @@ mod tests;
 mod traces;
 mod unframed;
 
+use checker_algorithms::transactions::{Consistency, Drawing, InvalidTransaction};
+use checker_base::models::Model;
+use checker_base::proof::ObjectProof;
+use checker_base::report::{Report, ViolationGroup};
+use checker_base::trace;
+use checker_base::verdict::Verdict;
+
 pub use self::class::Class;
 pub(crate) use self::compose::{Proofs, compose};
 pub(crate) use self::input::{Input, Run};
 pub(crate) use self::select::{check_model, of_history, of_model, of_plan, of_run};
 use self::table::{CHECKS, Row};
-use crate::models::Model;
-use crate::proof::ObjectProof;
-use crate::report::{Report, ViolationGroup};
-use crate::trace;
-use crate::transactions::{Consistency, Drawing, InvalidTransaction};
-use crate::verdict::Verdict;
 
 /// Lists the names of the checks in the table, except those of models.
 pub fn check_names() -> impl Iterator<Item = &'static str> {
     CHECKS.iter().flat_map(Row::names)
 }
 
-/// What the table says about the check of a report.
-impl Report {
-    /// Returns the class of its check.
-    pub fn class(&self) -> Class {
-        Row::of(&self.name).class
+impl Class {
+    /// Returns the class of the check that made a report.
+    pub fn of(report: &Report) -> Self {
+        Row::of(&report.name).class
     }
+}
 
-    /// Says what to do if it is unknown.
-    pub(crate) fn next_step(&self) -> &'static str {
-        let row = Row::of(&self.name);
-        if self.has_possible_violation { row.next_step_if_suspect } else { row.next_step }
-    }
+/// Returns the violations of a report by kind. One without operations is on those of the `nodes`
+/// that its summary names.
+pub fn violation_groups(report: &Report, nodes: &[String]) -> Vec<ViolationGroup> {
+    ViolationGroup::all(report, nodes, Row::of(&report.name).stops_early)
+}
 
-    /// Returns its rank among the checks that often leave others unknown, the lowest first.
-    pub(crate) fn rank_as_cause(&self) -> Option<u8> {
-        Row::of(&self.name).cause
-    }
+/// Says what to do if a check is unknown.
+pub(crate) fn next_step(report: &Report) -> &'static str {
+    let row = Row::of(&report.name);
+    if report.has_possible_violation { row.next_step_if_suspect } else { row.next_step }
+}
 
-    /// Returns its violations by kind. One without operations is on those of the `nodes` that its
-    /// summary names.
-    pub fn violation_groups(&self, nodes: &[String]) -> Vec<ViolationGroup> {
-        ViolationGroup::all(self, nodes, Row::of(&self.name).stops_early)
-    }
+/// Returns the rank of a check among those that often leave others unknown, the lowest first.
+pub(crate) fn rank_as_cause(report: &Report) -> Option<u8> {
+    Row::of(&report.name).cause
 }
 
 /// A check of a history or of a run.

@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use checker_algorithms::linearizability::{self, Limits};
+use checker_algorithms::transactions;
+use checker_base::history::History;
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_history_checks::total_queue;
+
 use super::input::Input;
 use super::{Check, Error, Output};
-use crate::history::History;
-use crate::linearizability::{self, Limits};
-use crate::models::Model;
 use crate::properties::by_model;
-use crate::properties::histories::total_queue;
-use crate::report::Report;
-use crate::transactions;
-use crate::verdict::Verdict;
 
 /// The most steps of the search in a mutant. One that needs more counts as not detected.
 const MUTANT_STEPS: u64 = 4_096;

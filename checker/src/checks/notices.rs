@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
+use checker_algorithms::linearizability::Limits;
+use checker_base::history::History;
+use checker_base::trace::Trace;
+use checker_base::verdict::Verdict;
+
 use super::input::Input;
 use super::{Check, Error, Output, Reads, Task};
-use crate::history::History;
-use crate::linearizability::Limits;
 use crate::mutation::{self, Budget, Scores, Subject};
-use crate::trace::Trace;
-use crate::verdict::Verdict;
 
 /// Measures how many mutants the checks of the model and the rules of Raft detect.
 pub(super) struct Notices;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use checker_run_checks::faults_effective::RuleExpectation;
+use checker_run_checks::progress::ProgressLimit;
 use serde::{Deserialize, Serialize};
 
 use crate::properties;
-use crate::properties::runs::faults_effective::RuleExpectation;
-use crate::properties::runs::progress::ProgressLimit;
 
 /// How to judge a run: the object `judge` of `run.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -3,21 +3,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::input::{Input, Run};
-use super::{Check, Error, Output};
-use crate::models::Model;
-use crate::nemesis::Note;
-use crate::properties::Writes;
-use crate::properties::consensus::{follower_reads, split_votes};
-use crate::properties::runs::excuses::crashes::Contract;
-use crate::properties::runs::throughput::Comparison;
-use crate::properties::runs::{
+use checker_base::models::Model;
+use checker_base::nemesis::Note;
+use checker_base::report::Report;
+use checker_base::trace::Trace;
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::{follower_reads, split_votes};
+use checker_run_checks::excuses::crashes::Contract;
+use checker_run_checks::throughput::Comparison;
+use checker_run_checks::writes::Writes;
+use checker_run_checks::{
     availability, commands, durable_copies, evidence, faults_effective, final_reads,
     messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
 };
-use crate::report::Report;
-use crate::trace::Trace;
-use crate::verdict::Verdict;
+
+use super::input::{Input, Run};
+use super::{Check, Error, Output};
 
 /// A check of a run. It returns nothing if it does not apply.
 pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<Report>);
@@ -156,7 +157,8 @@ pub(super) fn messages_per_operation(input: &Input<'_>, run: &Run) -> Option<Rep
 /// A slow host may be why other checks are unknown.
 pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<Report> {
     let complete = run_complete(input);
-    run.host.check(&input.earlier.iter().chain(&complete).collect::<Vec<_>>(), input.history)
+    let checks: Vec<_> = input.earlier.iter().chain(&complete).collect();
+    checker_run_checks::slow_host::check(&run.host, &checks, input.history)
 }
 
 /// An incomplete history proves no pass. One that stands alone is complete, unless it comes from a
@@ -179,8 +181,9 @@ fn untraced(nodes: &[String], traces: &[Trace]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::traces;
+
     use super::*;
-    use crate::properties::consensus::raft::tests::traces;
 
     #[test]
     fn node_without_a_trace_is_named_unless_no_node_has_one() {

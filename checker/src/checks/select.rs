@@ -1,18 +1,19 @@
 //! Chooses the rows of the table for a history or a run.
 
+use checker_algorithms::linearizability;
+use checker_algorithms::transactions::Consistency;
+use checker_base::history::History;
+use checker_base::models::{Family, Model};
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::raft;
+use checker_run_checks::skipped_checks;
+
 use super::input::{Input, Run};
 use super::plan::JudgePlan;
 use super::table::{CHECKS, Row, When};
 use super::{Check, Error, Output, Reads, Task};
-use crate::history::History;
-use crate::linearizability;
-use crate::models::{Family, Model};
-use crate::properties::consensus::raft;
-use crate::properties::runs::skipped_checks;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::transactions::Consistency;
-use crate::verdict::Verdict;
 
 /// Checks a history by one model, whose names its operations have.
 pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> Report {

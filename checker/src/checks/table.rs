@@ -1,20 +1,24 @@
 //! The table of all checks: when each runs, and what its verdict means.
 
+use checker_algorithms::linearizability;
+use checker_base::models::{Family, Model};
+use checker_run_checks::consensus::{
+    disk_repairs, follower_reads, raft, split_votes, wire_leaders,
+};
+use checker_run_checks::{
+    availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
+    invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
+    run_complete,
+};
+use checker_timeline::host;
+
 use super::Check;
 use super::class::Class;
 use super::models::{Custom, Linearizable, Property, Transactions};
 use super::notices::Notices;
 use super::runs::{self, Always, OfRun, Progress, Recovery};
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
-use crate::models::{Family, Model};
-use crate::properties::consensus::{disk_repairs, follower_reads, raft, split_votes, wire_leaders};
-use crate::properties::host;
-use crate::properties::runs::{
-    availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
-    invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
-    run_complete,
-};
-use crate::{linearizability, mutation};
+use crate::mutation;
 
 /// A check in the table.
 pub(super) struct Row {

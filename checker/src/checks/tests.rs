@@ -4,19 +4,19 @@ mod cases;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker_base::fixtures::history;
+use checker_base::history::History;
+use checker_base::specification::{Call, CustomObject, ObjectConsistency, Specification};
+use checker_timeline::host::Host;
 use rayon::prelude::*;
 use serde_json::Value;
 
 use super::runs::Always;
 use super::table::{CHECKS, When};
 use super::*;
-use crate::history::History;
-use crate::history::tests::history;
 use crate::judge::check_object;
 use crate::mutation;
-use crate::properties::host::Host;
 use crate::settings::Settings;
-use crate::specification::{Call, CustomObject, ObjectConsistency, Specification};
 
 fn written_and_read(read: u64) -> History {
     let read = format!("0 ok read {read}");

@@ -1,13 +1,14 @@
 //! The checks that read the traces of nodes.
 
+use checker_base::report::Report;
+use checker_base::trace::{self, Trace};
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::{raft, told_leaders};
+use checker_run_checks::state_digests;
+use checker_timeline::host::Host;
+
 use super::input::Input;
 use super::{Check, Error, Output};
-use crate::properties::consensus::{raft, told_leaders};
-use crate::properties::host::Host;
-use crate::properties::runs::state_digests;
-use crate::report::Report;
-use crate::trace::{self, Trace};
-use crate::verdict::Verdict;
 
 /// A rule of Raft that the run names. Nodes without traces are checked by their messages, or by
 /// whom they call their leader.
@@ -115,8 +116,9 @@ fn confirmed(first: Report, second: Report) -> Report {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::traces;
+
     use super::*;
-    use crate::properties::consensus::raft::tests::traces;
 
     #[test]
     fn violation_in_a_running_cluster_needs_a_second_reading() {

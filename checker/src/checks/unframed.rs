@@ -3,11 +3,12 @@
 //! A history passes if it is valid with these responses, and fails if it is invalid without them.
 //! Otherwise it is unknown: no client can distinguish a wrong response from a truncated one.
 
+use checker_base::history::{History, strip_unframed};
+use checker_base::models::Model;
+use checker_base::report::Report;
+
 use super::{Error, Input, Output, Task};
-use crate::history::{History, strip_unframed};
-use crate::models::Model;
 use crate::prepare;
-use crate::report::Report;
 
 const CAUSE: &str = "that rests on responses without a length, which a crash may have truncated: \
     send a JSON object or, over HTTP, Content-Length";

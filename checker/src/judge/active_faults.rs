@@ -1,9 +1,10 @@
 //! Adds to the explanation of a lost write which faults were active when it was written.
 
+use checker_base::history::Access;
+use checker_base::text::seconds;
+use checker_base::verdict::{FaultReport, OperationReport};
+
 use super::run_verdict::RunVerdict;
-use crate::history::Access;
-use crate::text::seconds;
-use crate::verdict::{FaultReport, OperationReport};
 
 /// Fingerprints with one of these words are about a write that a later operation did not see.
 const LOSSES: [&str; 3] = ["lost", "stale", "missing"];

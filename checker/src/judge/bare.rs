@@ -3,20 +3,21 @@
 use std::borrow::Cow;
 use std::path::Path;
 
+use checker_base::choice::{Choice, Rival};
+use checker_base::history::{History, mapping};
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_history_checks::lease;
+use checker_run_checks::incidents::incidents;
+use checker_timeline::demands::Demands;
+
 use super::error::Error;
 use super::evaluate::check_history;
 use super::outcome::{Analysis, Checked};
 use super::{ambiguity, readings};
-use crate::history::{History, mapping};
-use crate::models::Model;
 use crate::prepare;
-use crate::prepare::{Choice, Rival};
-use crate::properties::histories::lease;
-use crate::properties::runs::incidents::incidents;
-use crate::properties::runs::timeline::demands::Demands;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::verdict::Verdict;
 
 /// Reads a history file, chooses its model, and checks it.
 pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {

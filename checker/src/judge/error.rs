@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use crate::models::Model;
-use crate::{history, trace};
+use checker_base::models::Model;
+use checker_base::{history, trace};
 
 /// An error that makes it impossible to judge a recording. All of them are malformed input.
 #[derive(Debug, thiserror::Error)]

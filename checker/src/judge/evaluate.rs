@@ -4,19 +4,20 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use checker_base::history::{self, History};
+use checker_base::models::{Family, InitialValues, Model};
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_timeline::faults::faults;
+
 use super::error::Error;
 use super::outcome::Checked;
 use super::run_verdict::RunVerdict;
 use super::{active_faults, proof_errors};
 use crate::certificate::{Certificate, Fingerprint, consistency_of};
 use crate::checks::{self, Input, Proofs, Run};
-use crate::history::{self, History};
-use crate::models::{Family, InitialValues, Model};
 use crate::prepare;
-use crate::properties::runs::timeline::faults::faults;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::verdict::Verdict;
 
 /// Checks a history that is not part of a run.
 pub(super) fn check_history(

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use checker_algorithms::transactions::Drawing;
+use checker_base::models::{InitialValues, Model};
+use checker_base::report::Report;
+use checker_base::verdict::{CheckReport, Judgement, Verdict};
+
 use super::run_verdict::RunVerdict;
 use crate::certificate::Certificate;
-use crate::models::{InitialValues, Model};
-use crate::report::Report;
-use crate::transactions::Drawing;
-use crate::verdict::{CheckReport, Judgement, Verdict};
 
 /// All that the checks of a history or a run found. Its released form is [`Judged`].
 pub(super) struct Checked {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::History;
-use crate::properties::runs::commands;
-use crate::report::{Report, Violation};
-use crate::text::printable;
-use crate::verdict::OperationReport;
+use checker_base::history::History;
+use checker_base::report::{Report, Violation};
+use checker_base::text::printable;
+use checker_base::verdict::OperationReport;
+use checker_run_checks::commands;
 
 /// The most errors that one proof quotes.
 const ERRORS_MAX: usize = 3;
@@ -53,10 +53,11 @@ fn steps(violation: &Violation, errors: &Errors<'_>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::history;
+    use checker_base::report::Fingerprint;
+    use checker_base::text::operation_report;
+
     use super::*;
-    use crate::history::tests::history;
-    use crate::report::Fingerprint;
-    use crate::text::operation_report;
 
     #[test]
     fn proof_quotes_each_error_of_its_operations_once() {

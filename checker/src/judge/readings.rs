@@ -2,10 +2,9 @@
 
 use std::mem::discriminant;
 
+use checker_base::history::{History, Recorded, ValueId, is_read};
+use checker_base::text::{describe_interval, describe_value, name};
 use rustc_hash::FxHashSet;
-
-use crate::history::{History, Recorded, ValueId, is_read};
-use crate::text::{describe_interval, describe_value, name};
 
 const SAMPLES_MAX: usize = 16;
 

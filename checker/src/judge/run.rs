@@ -2,6 +2,18 @@
 
 use std::path::Path;
 
+use checker_algorithms::transactions::Consistency;
+use checker_base::history::{Access, History, Tuples};
+use checker_base::input::InputLimits;
+use checker_base::models::Model;
+use checker_base::trace::{self, Trace};
+use checker_base::verdict::Verdict;
+use checker_run_checks::incidents::incidents;
+use checker_run_checks::warnings::warnings;
+use checker_run_checks::{availability, progress};
+use checker_timeline::demands::{Demands, ProgressOf};
+use checker_timeline::host::Host;
+
 use super::error::Error;
 use super::evaluate::evaluate;
 use super::outcome::Analysis;
@@ -10,20 +22,8 @@ use super::run_verdict::RunVerdict;
 use crate::checks::plan::JudgePlan;
 use crate::checks::{self, Run};
 use crate::coverage;
-use crate::history::{Access, History, Tuples};
-use crate::input::InputLimits;
-use crate::models::Model;
-use crate::properties::CheckOptions;
-use crate::properties::host::Host;
-use crate::properties::runs::incidents::incidents;
-use crate::properties::runs::timeline::demands::{Demands, ProgressOf};
-use crate::properties::runs::warnings::warnings;
-use crate::properties::runs::{availability, progress};
 use crate::settings::JudgeOptions;
 use crate::settings::Settings;
-use crate::trace::{self, Trace};
-use crate::transactions::Consistency;
-use crate::verdict::Verdict;
 
 impl JudgePlan {
     /// The models by which the history is judged, and the consistency that transactions must have.
@@ -52,7 +52,7 @@ impl JudgePlan {
 pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> {
     let file = RunFile::read(dir)?;
     let plan = &file.plan;
-    let options = CheckOptions::of_run(&plan.options, &file.demands.clone().unwrap_or_default());
+    let options = file.demands.clone().unwrap_or_default().options(&plan.options);
     let settings = &Settings { options, ..settings.clone() };
     let path = dir.join("history.jsonl");
     let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
+use checker_base::input::{self, InputLimits};
+use checker_run_checks::skipped_checks::Skipped;
+use checker_timeline::demands::Demands;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::error::Error;
 use crate::checks::plan::JudgePlan;
-use crate::input::{self, InputLimits};
-use crate::properties::runs::skipped_checks::Skipped;
-use crate::properties::runs::timeline::demands::Demands;
 
 /// The newest format of run directories that this version reads, and the one that it writes. A
 /// change that older versions would misunderstand raises it.
@@ -22,15 +22,13 @@ impl JudgePlan {
     }
 }
 
-impl Demands {
-    /// Reads those of a run directory.
-    ///
-    /// # Errors
-    ///
-    /// If its `run.json` is missing or invalid.
-    pub fn read(dir: &Path) -> Result<Self, Error> {
-        Ok(RunFile::read(dir)?.demands.unwrap_or_default())
-    }
+/// Reads the demands of a run directory.
+///
+/// # Errors
+///
+/// If its `run.json` is missing or invalid.
+pub fn read_demands(dir: &Path) -> Result<Demands, Error> {
+    Ok(RunFile::read(dir)?.demands.unwrap_or_default())
 }
 
 /// What the checker needs of `run.json`.

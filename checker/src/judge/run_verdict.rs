@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker_base::report::{LoggedCrash, Report, Warning};
+use checker_base::verdict::{FailureReason, FaultReport, Judgement, OutcomeCounts, Verdict};
+use checker_run_checks::incidents::Incident;
 use serde::{Deserialize, Serialize};
-
-use crate::properties::runs::incidents::Incident;
-use crate::report::{LoggedCrash, Report, Warning};
-use crate::verdict::{FailureReason, FaultReport, Judgement, OutcomeCounts, Verdict};
 
 /// The content of `verdict.json`. Its released form is [`Judgement`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -67,6 +66,11 @@ impl RunVerdict {
     /// Returns the crashes that have two of these fingerprints.
     pub fn logged_crashes(&self) -> impl Iterator<Item = &LoggedCrash> {
         self.checks.iter().flat_map(|check| &check.logged_crashes)
+    }
+
+    /// Returns the fingerprints that earlier releases wrote, by those that replace them.
+    pub fn former_fingerprints(&self) -> BTreeMap<String, String> {
+        self.checks.iter().flat_map(|check| check.former_fingerprints.clone()).collect()
     }
 
     /// Returns the fingerprint of the first violation, by which reports group failures.

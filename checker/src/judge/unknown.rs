@@ -2,12 +2,13 @@
 
 use std::fmt;
 
+use checker_base::report::Report;
+use checker_base::verdict::{FailureReason, Verdict};
+use checker_run_checks::{commands, evidence, final_reads, operations, run_complete};
+use checker_timeline::host;
+
 use super::run_verdict::RunVerdict;
-use crate::checks::Class;
-use crate::properties::host;
-use crate::properties::runs::{commands, evidence, final_reads, operations, run_complete};
-use crate::report::Report;
-use crate::verdict::{FailureReason, Verdict};
+use crate::checks::{self, Class};
 
 /// The most specific reason for an unknown verdict.
 #[derive(Clone, Copy, Debug)]
@@ -71,7 +72,7 @@ impl<'a> Unknown<'a> {
                 )
             }
             None if self.is_due_to_host() => "repeat the run with less load on this machine".into(),
-            None => self.check.next_step().into(),
+            None => checks::next_step(self.check).into(),
         }
     }
 
@@ -85,7 +86,7 @@ impl<'a> Unknown<'a> {
         let never_succeeded = |f: &String| self.run.operations.get(f).is_some_and(|it| it.ok == 0);
         let mut errors = self.run.failures.iter().filter(|it| !it.reason.is_empty());
         let of_whole_kind = errors.clone().find(|it| it.operations.keys().any(never_succeeded));
-        match self.check.class() {
+        match Class::of(self.check) {
             Class::Safety => of_whole_kind,
             class if class == Class::Outage || self.check.name == final_reads::NAME => {
                 of_whole_kind.or_else(|| errors.next())
@@ -109,7 +110,7 @@ impl<'a> Unknown<'a> {
         if check.name == operations::NAME && has_kind_without_success {
             return self.is_due_to_host();
         }
-        check.class().is_unknown_by_chance()
+        Class::of(check).is_unknown_by_chance()
     }
 }
 
@@ -141,9 +142,9 @@ impl Explanation {
         if check.is_excused() {
             return Self::SlowHost;
         }
-        match check.rank_as_cause() {
+        match checks::rank_as_cause(check) {
             Some(rank) => Self::Cause(rank),
-            None if check.class() == Class::Host => Self::Reference,
+            None if Class::of(check) == Class::Host => Self::Reference,
             None => Self::Other,
         }
     }
@@ -151,4 +152,21 @@ impl Explanation {
 
 fn unknown_checks(run: &RunVerdict) -> impl Iterator<Item = &Report> {
     run.checks.iter().filter(|check| check.verdict == Verdict::Unknown)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_hook_is_named_before_the_node_that_it_left_down() {
+        let alive = Report::new("nodes-alive", Verdict::Unknown, "db-3 was down");
+        let mut faults = Report::new("faults-effective", Verdict::Unknown, "the hook failed");
+        faults.failed_hook = Some("`ssh db-3 heal`".into());
+        let run = RunVerdict::of_checks(vec![alive, faults]);
+
+        let unknown = Unknown::of(&run).unwrap();
+        assert_eq!(unknown.to_string(), "faults-effective: the hook failed");
+        assert!(unknown.next_step().starts_with("find out why `ssh db-3 heal` failed"));
+    }
 }

@@ -3,8 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use checker_base::models::Model;
+
 use super::object::{can_insert, can_read};
-use crate::models::Model;
 
 /// A kind of anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker_base::history::{History, Outcome, ValueId};
+use checker_base::models::Model;
 use rustc_hash::FxHashMap;
 
 use super::object::{Request, Response, State};
-use crate::history::{History, Outcome, ValueId};
-use crate::models::Model;
 
 /// Returns the state with which these operations can begin if `responses` replace theirs. Changes
 /// the responses of reads accordingly.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::linearizability::Limits;
+use checker_algorithms::linearizability::Limits;
 
 /// The most operations that are measured, from the beginning of the history on.
 const OPERATIONS_MAX: usize = 100_000;

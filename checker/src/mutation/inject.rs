@@ -16,12 +16,13 @@
 
 use std::collections::BTreeMap;
 
+use checker_base::history::{History, NEVER, OtherEnd, Outcome};
+use checker_base::models::Model;
+
 use super::anomaly::Anomaly;
 use super::beginning::shortened;
 use super::object::{Request, Response, State};
 use super::witness::Witness;
-use crate::history::{History, NEVER, OtherEnd, Outcome};
-use crate::models::Model;
 
 /// A mutant ends after this many changed responses, which keeps its check short.
 const CHANGED_RESPONSES_MAX: usize = 20;

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::str::FromStr;
 
+use checker_base::models::Model;
+
 use super::anomaly::Anomaly;
 use super::edits::{self, KINDS};
-use crate::models::Model;
 
 /// A kind of mutant: every [`Anomaly`], and those of streams, brokers, leases and custom objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -26,6 +26,11 @@ mod tests;
 mod traces;
 mod witness;
 
+use checker_algorithms::transactions::Consistency;
+use checker_base::history::History;
+use checker_base::models::Model;
+use checker_base::trace::Trace;
+
 pub use self::anomaly::{Anomaly, Anomaly as Lie};
 pub(crate) use self::budget::{Budget, Spent};
 pub use self::kind::Mutation;
@@ -34,10 +39,6 @@ pub(crate) use self::score::Scores;
 pub use self::score::{Noticed, describe, of, scores, scores_in, summary};
 use self::serial::first;
 use self::witness::Witness;
-use crate::history::History;
-use crate::models::Model;
-use crate::trace::Trace;
-use crate::transactions::Consistency;
 
 /// The name of the check.
 pub const NAME: &str = "notices";

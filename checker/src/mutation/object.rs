@@ -5,11 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use checker_base::history::Object;
+use checker_base::history::{History, Operation, Outcome, Shape, ValueId, Values};
+use checker_base::models::{InitialValues, Model};
 use serde_json::{Value, json};
-
-use crate::history::{History, Operation, Outcome, Shape, ValueId, Values};
-use crate::linearizability::Object;
-use crate::models::{InitialValues, Model};
 
 /// The state of an object.
 #[derive(Clone, Debug, PartialEq)]

@@ -7,6 +7,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use checker_algorithms::linearizability::{self, Limits};
+use checker_algorithms::transactions::{self, Consistency};
+use checker_base::history::{History, ValueId};
+use checker_base::history::{Object, Objects};
+use checker_base::models::{Family, Model};
+use checker_base::proof::{ObjectProof, Proof};
 use rayon::prelude::*;
 
 use super::Subject;
@@ -17,12 +23,7 @@ use super::sample::{MUTANTS, Series};
 use super::serial::{in_order_of_completion, replay_serially};
 use super::spread::spread;
 use super::witness::Witness;
-use crate::history::{History, ValueId};
-use crate::linearizability::{self, Limits, Object, Objects};
-use crate::models::{Family, Model};
 use crate::prepare;
-use crate::proof::{ObjectProof, Proof};
-use crate::transactions::{self, Consistency};
 
 /// The most operations and elements that all mutants of a kind may go through. Where a mutant
 /// changes much, fewer are tried.

@@ -72,9 +72,10 @@ pub(super) fn score(mut all: Vec<Series<'_>>, budget: &Budget) -> Scores {
 
 #[cfg(test)]
 mod tests {
+    use checker_algorithms::linearizability::Limits;
+
     use super::super::Anomaly;
     use super::*;
-    use crate::linearizability::Limits;
 
     fn budget(milliseconds: u64) -> Budget {
         Budget::full(&Limits { time: Duration::from_millis(milliseconds), ..Limits::default() })

@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Add;
 use std::str::FromStr;
 
+use checker_base::history::History;
+use checker_base::report::Report;
+use checker_base::text::counted;
+use checker_base::verdict::{Judgement, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::json;
@@ -11,10 +15,6 @@ use serde_json::json;
 use super::NAME;
 use super::anomaly::Anomaly;
 use super::kind::Mutation;
-use crate::history::History;
-use crate::report::Report;
-use crate::text::counted;
-use crate::verdict::{Judgement, Verdict};
 
 /// The fewest mutants that meet an expectation.
 const MUTANTS_MIN: u32 = 10;

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use checker_base::history::{History, Operation, Outcome};
+use checker_base::history::{Object, Objects};
+use checker_base::models::Model;
+
 use super::object::{Request, Response, State};
-use crate::history::{History, Operation, Outcome};
-use crate::linearizability::{Object, Objects};
-use crate::models::Model;
 
 /// How many elements all responses may have together, for each operation and each recorded value. A
 /// system whose reads were short or empty would otherwise be replayed with reads of everything.

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use checker_algorithms::linearizability::Limits;
+use checker_base::fixtures::history;
+use checker_base::history::ValueId;
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::raft;
 use serde_json::{Value, json};
 
 use super::inject::{Mutant, inject, sites};
@@ -11,12 +16,7 @@ use super::serial::replay_serially;
 use super::spread::spread;
 use super::*;
 use crate::checks::{self, Input};
-use crate::history::ValueId;
-use crate::history::tests::history;
-use crate::linearizability::Limits;
-use crate::properties::consensus::raft;
 use crate::settings::Settings;
-use crate::verdict::Verdict;
 
 /// Draws numbers below a limit.
 struct Draw(u64);
@@ -360,7 +360,7 @@ fn anomalies_in_traces_are_noticed_by_the_rules_of_raft() {
     let text = "n1.1 1 candidate\nn1.1 1 vote n1\nn2.1 1 vote n1\nn1.1 1 leader\n\
                 n1.1 1 append 1@1 a\nn2.1 1 append 1@1 a\nn1.1 1 commit 1@1 a\n\
                 n2.1 1 commit 1@1 a\nn1.1 1 apply 1@1 a\nn2.1 1 apply 1@1 a";
-    let traces = raft::tests::traces(text);
+    let traces = checker_base::fixtures::traces(text);
     let names = ["vote-once", "state-machine-safety"];
     let detects = |traces: &[Trace]| {
         let mut reports = names.iter().map(|name| raft::check(name, traces).unwrap());

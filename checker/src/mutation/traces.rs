@@ -1,10 +1,11 @@
 //! Anomalies in the protocol, put into the traces of a run.
 
+use checker_base::trace::{Event, Hash, Line, Trace};
+
 use super::Subject;
 use super::anomaly::Anomaly;
 use super::sample::Series;
 use super::spread::spread;
-use crate::trace::{Event, Hash, Line, Trace};
 
 /// How many anomalies of a kind are injected.
 const MUTANTS: usize = 20;

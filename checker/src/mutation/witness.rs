@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use checker_base::history::{History, NEVER, Operation, Outcome};
+
 use super::object::{Request, State};
-use crate::history::{History, NEVER, Operation, Outcome};
 
 /// The least number of operations between two checkpoints.
 const STRIDE: usize = 64;

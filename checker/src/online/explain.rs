@@ -1,14 +1,15 @@
 //! Explains a violation that the online judge found. It builds a small history from the operations
 //! in memory, and uses the explanation of the offline judge.
 
+use checker_algorithms::linearizability;
+use checker_base::history::{Event, EventType, History, NEVER, Outcome, Process};
+use checker_base::report::{Fingerprint, Violation};
+use checker_base::sort::SharedSort;
+use checker_base::text::{describe_value, name};
+use checker_base::verdict::OperationReport;
 use serde_json::Value;
 
 use super::interner::{Interner, Symbol};
-use crate::history::{Event, EventType, History, NEVER, Outcome, Process};
-use crate::linearizability;
-use crate::report::{Fingerprint, Violation};
-use crate::text::{describe_value, name};
-use crate::verdict::OperationReport;
 
 /// An operation on a register.
 #[derive(Clone, Copy, Debug)]
@@ -108,7 +109,7 @@ impl Contradiction {
     fn in_full(&self, recording: &Recording<'_>) -> Option<Violation> {
         let mut operations = self.operations.clone();
         operations.push(self.culprit);
-        operations.sort_by_key(|operation| (operation.invoked, operation.completed == 0));
+        operations.shared_sort_by_key(|operation| (operation.invoked, operation.completed == 0));
         operations.dedup_by_key(|operation| operation.invoked);
         let is_culprit = |operation: &Operation| operation.invoked == self.culprit.invoked;
         let culprit = operations.iter().position(is_culprit)?;
@@ -136,7 +137,7 @@ impl Contradiction {
         };
         let mut shown = self.operations.clone();
         shown.push(self.culprit);
-        shown.sort_by_key(|operation| operation.invoked);
+        shown.shared_sort_by_key(|operation| operation.invoked);
         shown.dedup_by_key(|operation| operation.invoked);
         Violation {
             fingerprint: Fingerprint::of_object(
@@ -177,7 +178,7 @@ impl Recording<'_> {
             };
             events.push(self.event(operation, operation.completed, event_type));
         }
-        events.sort_by_key(|event| event.index);
+        events.shared_sort_by_key(|event| event.index);
         History::pair(events).ok()
     }
 

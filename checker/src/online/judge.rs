@@ -2,20 +2,20 @@
 
 use std::path::Path;
 
+use checker_algorithms::linearizability;
+use checker_base::history::{Event, EventType, Malformed, Process};
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::trace;
+use checker_base::verdict::CheckReport;
+use checker_timeline::demands::Demands;
+
 use super::followed::Followed;
 use super::prefix::Prefix;
 use super::registers::Registers;
 use super::traces::Traces;
-use crate::history::{Event, EventType, Malformed, Process};
 use crate::judge::{JudgeOptions, JudgePlan};
-use crate::linearizability;
-use crate::models::Model;
-use crate::properties::CheckOptions;
-use crate::properties::demands::Demands;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::trace;
-use crate::verdict::CheckReport;
 
 /// The most events that are kept while the model is unknown.
 const UNDETERMINED_EVENTS_MAX: usize = 100_000;
@@ -96,7 +96,7 @@ impl Judge {
     ) -> Result<Self, String> {
         let (models, consistency) = plan.models(question)?;
         let base = Settings::from(JudgeOptions { consistency, ..question.clone() });
-        let options = CheckOptions::of_run(&plan.options, demands);
+        let options = demands.options(&plan.options);
         let judge = Self::with_settings(&models, &Settings { options, ..base });
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());
         Ok(Self { undetermined: None, traces: Some(traces), ..judge })

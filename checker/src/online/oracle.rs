@@ -4,10 +4,10 @@
 
 use std::collections::HashSet;
 
+use checker_base::history::{Event, EventType, Process};
 use serde_json::{Value, json};
 
 use super::registers::Registers;
-use crate::history::{Event, EventType, Process};
 
 /// An operation of a prefix, with its interval.
 #[derive(Clone, Debug)]

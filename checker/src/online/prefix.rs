@@ -8,14 +8,15 @@
 
 use std::time::Duration;
 
+use checker_base::history::{Event, HistoryBuilder, Malformed};
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::specification::ObjectConsistency;
+
 use super::throttle::Throttle;
 use crate::checks::{self, Input};
-use crate::history::{Event, HistoryBuilder, Malformed};
-use crate::models::Model;
 use crate::prepare;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::specification::ObjectConsistency;
 
 /// The time limit of a search on one prefix. The offline judge has more time for the whole history.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);

@@ -11,13 +11,13 @@
 
 use std::collections::HashMap;
 
+use checker_base::history::Outcome;
 use rustc_hash::FxBuildHasher;
 
 use super::blocks::{Blocks, INITIAL, Number};
 use super::explain::{Contradiction, Operation, Step};
 use super::interner::Symbol;
 use super::open_operations::{OpenOperations, Ticket};
-use crate::history::Outcome;
 
 /// A register and its operations so far.
 #[derive(Debug)]

@@ -2,6 +2,12 @@
 
 use std::collections::{HashMap, HashSet};
 
+use checker_base::history::{
+    Event, EventType, Malformed, Outcome, Process, is_retired, strip_unframed,
+};
+use checker_base::report::Violation;
+use checker_base::text::name;
+use checker_base::verdict;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
@@ -10,10 +16,6 @@ use super::followed::Followed;
 use super::interner::{Interner, Symbol};
 use super::open_operations::Ticket;
 use super::register::Register;
-use crate::history::{Event, EventType, Malformed, Outcome, Process, is_retired, strip_unframed};
-use crate::report::Violation;
-use crate::text::name;
-use crate::verdict;
 
 /// How many values and blocks of each key are kept for explanations.
 const REMEMBERED: usize = 256;

@@ -8,12 +8,13 @@
 
 use std::path::{Path, PathBuf};
 
+use checker_base::report::Report;
+use checker_base::trace::{self, Trace};
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::raft;
+
 use super::throttle::Throttle;
-use crate::properties::consensus::raft;
 use crate::properties::guard::isolated;
-use crate::report::Report;
-use crate::trace::{self, Trace};
-use crate::verdict::Verdict;
 
 /// The traces of a running cluster.
 #[derive(Debug)]
@@ -68,8 +69,9 @@ fn confirm(traces: &[Trace], checks: &[String], suspected: &mut Vec<String>) -> 
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::traces;
+
     use super::*;
-    use crate::properties::consensus::raft::tests::traces;
 
     fn named(checks: &[&str]) -> Vec<String> {
         checks.iter().map(|name| (*name).to_string()).collect()

@@ -4,13 +4,12 @@
 //! `write 1` completes with 2. The client may have written 2, or recorded the server's response to
 //! writing 1. Either guess could give a wrong verdict, so the history is malformed.
 
+use checker_base::history::wrapper::outcome;
+use checker_base::history::{History, Outcome, ValueId, Values, View};
+use checker_base::models::Model;
+use checker_base::models::names::{Meaning, implies_value, meaning, own_name};
+use checker_base::text::{describe_value, name};
 use rustc_hash::FxHashSet;
-
-use super::names::{Meaning, implies_value, meaning, own_name};
-use crate::history::wrapper::outcome;
-use crate::history::{History, Outcome, ValueId, Values, View};
-use crate::models::Model;
-use crate::text::{describe_value, name};
 
 /// Checks each completion against its invocation. The error names the first that contradicts it.
 pub(super) fn validate(history: &History, model: Model) -> Result<(), String> {
@@ -240,8 +239,9 @@ fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
 
 #[cfg(test)]
 mod tests {
+    use checker_base::fixtures::history;
+
     use super::*;
-    use crate::history::tests::history;
 
     /// Validates one operation, given as `f argument completion`.
     fn check(model: Model, operation: &str, agrees: bool) {

@@ -9,11 +9,12 @@ mod probe;
 
 use std::borrow::Cow;
 
+use checker_base::history::wrapper::Wrappers;
+use checker_base::history::{History, Reading, Row, Rows, ValueId, field_name};
+use checker_base::specification::Specification;
+
 use self::function::Function;
 use self::probe::{Probe, same_name};
-use crate::history::wrapper::Wrappers;
-use crate::history::{History, Reading, Row, Rows, ValueId, field_name};
-use crate::specification::Specification;
 
 /// Returns a history with the names and results that a specification means. `operations` has the
 /// names of its operations, if they are known. Fails if an output may be a result or an outcome.

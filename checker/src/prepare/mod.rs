@@ -5,27 +5,26 @@
 //! agree on its meaning.
 
 mod arguments;
-mod choice;
 mod custom;
-mod guess;
-mod names;
 mod outputs;
 mod shapes;
 mod unused;
 
 use std::borrow::Cow;
 
-pub(crate) use self::choice::{Choice, Rival};
+use checker_algorithms::transactions::has_scans;
+use checker_base::history::History;
+use checker_base::models::names::own_name;
+use checker_base::models::names::{canonical, others};
+use checker_base::models::{InitialValues, Model};
+use checker_base::options::CheckOptions;
+use checker_base::text::name;
+use checker_history_checks::syntax::Syntax;
+use checker_history_checks::{delivery, lease, stream};
+
 pub(crate) use self::custom::read_results;
-use self::names::{canonical, others, syntax};
-pub(crate) use self::names::{implies_value, own_name};
 pub(crate) use self::outputs::read_outputs;
 pub(crate) use self::unused::{unused_fields, unused_options, uses_field};
-use crate::history::History;
-use crate::models::{InitialValues, Model};
-use crate::properties::CheckOptions;
-use crate::text::name;
-use crate::transactions::has_scans;
 
 /// Returns a history as a model checks it with these options, or the first thing that the model
 /// cannot read.
@@ -76,6 +75,16 @@ pub(crate) fn named(history: &History, model: Model) -> Result<Cow<'_, History>,
     }
     arguments::validate(&history, model)?;
     canonical(history, model)
+}
+
+/// Returns how a model reads a history, if it has a way of its own.
+fn syntax(model: Model) -> Option<&'static Syntax> {
+    match model {
+        Model::Stream => Some(&stream::syntax::SYNTAX),
+        Model::Delivery => Some(&delivery::syntax::SYNTAX),
+        Model::Lease => Some(&lease::syntax::SYNTAX),
+        _ => None,
+    }
 }
 
 /// Checks that the model has every operation, and that each cas has two values. `original` has

@@ -1,9 +1,11 @@
 //! Reads the outputs of one-line operations as a built-in model means them.
 
-use super::names::{meaning, syntax};
-use crate::history::outputs::{Convention, of_object, of_set};
-use crate::history::{Completion, History, Recorded, ValueId, Values};
-use crate::models::Model;
+use checker_base::history::outputs::{Convention, of_object, of_set};
+use checker_base::history::{Completion, History, Recorded, ValueId, Values};
+use checker_base::models::Model;
+use checker_base::models::names::meaning;
+
+use super::syntax;
 
 /// Converts outputs to completions. A history with two lines for each operation stays as it is.
 pub(crate) fn read_outputs(history: &mut History, model: Model) {

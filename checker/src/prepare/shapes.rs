@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
-use super::names::own_name;
-use crate::history::{
-    Completion, History, Layout, Outcome, Reading, Recorded, Shape, ValueId, Values, field_name,
+use checker_base::history::{
+    Completion, History, Layout, Outcome, Reading, Recorded, ValueId, Values,
 };
-use crate::models::Model;
+use checker_base::models::Model;
+use checker_base::models::lock::token_in;
+use checker_base::models::names::own_name;
 
 /// Gives values the shape that a model has for them.
 pub(super) fn normalize(history: &mut Cow<'_, History>, model: Model) {
@@ -90,15 +91,6 @@ fn read_locks(history: &mut Cow<'_, History>, names: &[&str], has_tokens: bool) 
         };
         Reading { argument: row.input, completion, unused: ValueId::NIL }
     });
-}
-
-/// Returns the field `token` of a map.
-pub(super) fn token_in(values: &Values, map: ValueId) -> Option<ValueId> {
-    let Shape::Map(entries) = values.shape(map) else { return None };
-    entries
-        .chunks_exact(2)
-        .find(|entry| field_name(&values.words(entry[0])) == "token")
-        .map(|entry| entry[1])
 }
 
 /// A read that begins with a placeholder such as 0, and ends with `null`, found nothing. But if no

@@ -1,12 +1,13 @@
 //! Names the fields and options that a model does not use, so that none is dropped silently.
 
-use super::names::syntax;
-use crate::history::mapping::is_note;
-use crate::history::wrapper::is_acknowledgement;
-use crate::history::{History, OUTPUT};
-use crate::models::Model;
-use crate::properties::CheckOptions;
-use crate::text::name;
+use checker_base::history::mapping::is_note;
+use checker_base::history::wrapper::is_acknowledgement;
+use checker_base::history::{History, OUTPUT};
+use checker_base::models::Model;
+use checker_base::options::CheckOptions;
+use checker_base::text::name;
+
+use super::syntax;
 
 /// The fields and the options that a model uses, unless it has a [`syntax`].
 const USED: [(Model, &[&str], &[&str]); 8] = [

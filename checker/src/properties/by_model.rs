@@ -1,20 +1,21 @@
 //! Calls the check of each model that is a property.
 
-use super::check_options::CheckOptions;
-use super::guard;
-use super::histories::{
+use checker_algorithms::linearizability::Limits;
+use checker_base::history::History;
+use checker_base::models::{Family, Model};
+use checker_base::options::CheckOptions;
+use checker_base::options::Options;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use checker_history_checks::{
     bank, bounded_staleness, counter_bounds, delivery, echo, eventual_counter, latency, lease,
     long_fork, monotonic_ids, monotonic_reads, session_guarantees, set_full, stream, total_queue,
     unique_ids,
 };
-use super::host::{Excuse, Host};
-use super::options::Options;
-use super::runs::{availability, state_digests};
-use crate::history::History;
-use crate::linearizability::Limits;
-use crate::models::{Family, Model};
-use crate::report::Report;
-use crate::verdict::Verdict;
+use checker_run_checks::{availability, state_digests};
+use checker_timeline::host::{Excuse, Host};
+
+use super::guard;
 
 /// Checks one property of a history. The verdict is unknown for a model that is not a property.
 pub(super) fn check(history: &History, property: Model, options: &Options) -> Report {

@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::history::{History, is_initial};
-use crate::models::Model;
-use crate::report::Report;
-use crate::verdict::Verdict;
+use checker_base::history::{History, is_initial};
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
 
 /// Returns the report for a history that lacks operations, which no model can check.
 pub(crate) fn truncated(history: &History, model: Model) -> Option<Report> {

@@ -1,33 +1,22 @@
-//! The checks other than linearizability and transactional consistency, with a module for each.
+//! The checks other than linearizability and transactional consistency, under their released paths.
 //!
-//! They are sorted into checks of `histories`, of `consensus` and of `runs`. The files beside these
-//! are shared. No check needs an order of events across nodes. With nothing to check, a check is
-//! *unknown*. `docs/checks.md` describes each.
+//! They are in the crates `checker_history_checks` and `checker_run_checks`. No check needs an
+//! order of events across nodes. With nothing to check, a check is *unknown*. `docs/checks.md`
+//! describes each.
 
-pub(crate) mod consensus;
-pub(crate) mod histories;
-pub(crate) mod runs;
-
-mod answers;
 pub(crate) mod by_model;
-mod check_options;
-mod disk_losses;
-mod findings;
 pub(crate) mod guard;
-pub mod host;
-mod last_reads;
-mod options;
-mod quantiles;
 mod released;
 
-pub use self::answers::is_answer;
-pub use self::check_options::CheckOptions;
-pub use self::consensus::disk_repairs;
-pub(crate) use self::histories::syntax::Syntax;
-pub use self::options::Options;
+pub use checker_base::options::CheckOptions;
+pub use checker_base::options::Options;
+pub use checker_run_checks::consensus::disk_repairs;
+pub use checker_run_checks::state_digests::SAMPLE as DIGEST_SAMPLE;
+pub use checker_run_checks::{
+    commands, convergence, evidence, incidents, invariants, progress, recovery,
+};
+pub use checker_timeline::answers::is_answer;
+pub use checker_timeline::conditions::Premise;
+pub use checker_timeline::{baseline, demands, host, pauses, shard_leaders};
+
 pub use self::released::*;
-pub use self::runs::state_digests::SAMPLE as DIGEST_SAMPLE;
-pub use self::runs::timeline::conditions::Premise;
-pub use self::runs::timeline::{baseline, demands, pauses, shard_leaders};
-pub(crate) use self::runs::writes::Writes;
-pub use self::runs::{commands, convergence, evidence, incidents, invariants, progress, recovery};

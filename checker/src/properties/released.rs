@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use super::Options;
-use crate::history::History;
-use crate::models::Model;
-use crate::report::Report;
-use crate::trace::Trace;
-use crate::verdict::CheckReport;
+use checker_base::history::History;
+use checker_base::models::Model;
+use checker_base::options::Options;
+use checker_base::report::Report;
+use checker_base::trace::Trace;
+use checker_base::verdict::CheckReport;
+use checker_run_checks::consensus;
 
 /// Checks one property of a history. The verdict is unknown for a model that is not a property.
 pub fn check(history: &History, property: Model, options: &Options) -> CheckReport {
@@ -21,8 +22,8 @@ macro_rules! modules {
     })*) => {$(
         pub mod $module {
             use super::*;
-            use crate::properties::$group::$module as internal;
-            pub use crate::properties::$group::$module::*;
+            use $group::$module as internal;
+            pub use $group::$module::*;
 
             $(pub fn $function($($argument: $type),*) -> $result {
                 internal::$function($($argument),*).into_released()
@@ -32,70 +33,71 @@ macro_rules! modules {
 }
 
 modules! {
-    histories::bank {
+    checker_history_checks::bank {
         fn check(history: &History, total: Option<i64>, negative_balances: bool) -> CheckReport;
     }
-    histories::bounded_staleness { fn check(history: &History, options: &Options) -> CheckReport; }
-    histories::counter_bounds { fn check(history: &History) -> CheckReport; }
-    histories::delivery {
+    checker_history_checks::bounded_staleness { fn check(history: &History, options: &Options) -> CheckReport; }
+    checker_history_checks::counter_bounds { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::delivery {
         fn check(history: &History, guarantee: Guarantee, redelivers_within: Option<u64>)
             -> CheckReport;
     }
-    histories::echo { fn check(history: &History) -> CheckReport; }
-    histories::eventual_counter { fn check(history: &History) -> CheckReport; }
-    histories::latency {
+    checker_history_checks::echo { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::eventual_counter { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::latency {
         fn check(history: &History, limits: &BTreeMap<String, BTreeMap<String, u64>>)
             -> CheckReport;
     }
-    histories::lease { fn check(history: &History, options: &Options) -> CheckReport; }
-    histories::long_fork { fn check(history: &History) -> CheckReport; }
-    histories::monotonic_ids { fn check(history: &History) -> CheckReport; }
-    histories::monotonic_reads { fn check(history: &History) -> CheckReport; }
-    histories::session_guarantees { fn check(history: &History) -> CheckReport; }
-    histories::set_full { fn check(history: &History, linearizable: bool) -> CheckReport; }
-    histories::stream { fn check(history: &History, linearizable: bool) -> CheckReport; }
-    histories::total_queue { fn check(history: &History) -> CheckReport; }
-    histories::unique_ids { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::lease { fn check(history: &History, options: &Options) -> CheckReport; }
+    checker_history_checks::long_fork { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::monotonic_ids { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::monotonic_reads { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::session_guarantees { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::set_full { fn check(history: &History, linearizable: bool) -> CheckReport; }
+    checker_history_checks::stream { fn check(history: &History, linearizable: bool) -> CheckReport; }
+    checker_history_checks::total_queue { fn check(history: &History) -> CheckReport; }
+    checker_history_checks::unique_ids { fn check(history: &History) -> CheckReport; }
     consensus::follower_reads { fn check(history: &History, expected: u64) -> CheckReport; }
     consensus::split_votes { fn check(traces: &[Trace], expected: u64) -> CheckReport; }
     consensus::wire_leaders {
         fn check(history: &History, traces: &[Trace]) -> Option<CheckReport>;
     }
-    runs::availability { fn check(history: &History, options: &Options) -> CheckReport; }
-    runs::durable_copies { fn check(history: &History, expected: u64) -> CheckReport; }
-    runs::faults_effective {
+    checker_run_checks::availability { fn check(history: &History, options: &Options) -> CheckReport; }
+    checker_run_checks::durable_copies { fn check(history: &History, expected: u64) -> CheckReport; }
+    checker_run_checks::faults_effective {
         fn check(history: &History) -> CheckReport;
         fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport;
     }
-    runs::final_reads { fn check(history: &History, keys: &[String]) -> CheckReport; }
-    runs::messages_per_operation {
+    checker_run_checks::final_reads { fn check(history: &History, keys: &[String]) -> CheckReport; }
+    checker_run_checks::messages_per_operation {
         fn check(history: &History, limit: Option<f64>) -> Option<CheckReport>;
     }
-    runs::node_logs { fn check(history: &History) -> Option<CheckReport>; }
-    runs::nodes_alive { fn check(history: &History) -> CheckReport; }
-    runs::operations {
+    checker_run_checks::node_logs { fn check(history: &History) -> Option<CheckReport>; }
+    checker_run_checks::nodes_alive { fn check(history: &History) -> CheckReport; }
+    checker_run_checks::operations {
         fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport;
     }
-    runs::run_complete {
+    checker_run_checks::run_complete {
         fn check(history: &History) -> CheckReport;
         fn check_files(history: &History, missing: Vec<String>) -> CheckReport;
     }
-    runs::state_digests { fn check(history: &History, traces: &[Trace]) -> CheckReport; }
+    checker_run_checks::state_digests { fn check(history: &History, traces: &[Trace]) -> CheckReport; }
 }
 
 pub mod told_leaders {
     use super::*;
 
     pub fn check(history: &History) -> CheckReport {
-        crate::properties::consensus::told_leaders::check(history).into()
+        consensus::told_leaders::check(history).into()
     }
 }
 
 pub mod skipped_checks {
+    use checker_base::verdict::Judgement;
+    use checker_run_checks::skipped_checks as internal;
+    pub use checker_run_checks::skipped_checks::{NAME, Skipped};
+
     use super::*;
-    use crate::properties::runs::skipped_checks as internal;
-    pub use crate::properties::runs::skipped_checks::{NAME, Skipped};
-    use crate::verdict::Judgement;
 
     /// Returns the reports of the checks that a run skipped.
     pub fn reports(judgement: &Judgement) -> Vec<CheckReport> {
@@ -115,7 +117,7 @@ macro_rules! rules {
     ($($rule:ident),*) => {
         $(pub mod $rule {
             use super::*;
-            pub use crate::properties::consensus::raft::$rule::*;
+            pub use checker_run_checks::consensus::raft::$rule::*;
 
             pub fn check(traces: &[Trace]) -> CheckReport {
                 internal::$rule::check(traces).into()
@@ -128,9 +130,10 @@ macro_rules! rules {
 }
 
 pub mod raft {
+    use checker_run_checks::consensus::raft as internal;
+    pub use checker_run_checks::consensus::raft::*;
+
     use super::*;
-    use crate::properties::consensus::raft as internal;
-    pub use crate::properties::consensus::raft::*;
 
     /// A check of the traces of a run.
     pub type Check = fn(&[Trace]) -> CheckReport;

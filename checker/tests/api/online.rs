@@ -113,7 +113,7 @@ fn both_judges_explain_replacement_by_cas_alike() {
     assert!(whole(&events[..place]).is_none() && whole(&events).is_some());
     assert_eq!(
         violation.summary,
-        "key k1: impossible result at 0.050 s: process 2 on n3 got ok for cas 1 -> 3"
+        "key k1: stale read at 0.050 s: process 2 on n3 got ok for cas 1 -> 3"
     );
 }
 

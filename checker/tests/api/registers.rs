@@ -89,6 +89,31 @@ fn violations_are_named_by_their_cause() {
 }
 
 #[test]
+fn stale_read_has_one_name_also_among_concurrent_writes() {
+    let writes = "0 invoke write 1\n1 invoke write 2\n0 ok write 1\n1 ok write 2\n";
+    let first_read = "2 invoke read null\n2 ok read 2\n";
+    for last in [
+        "2 invoke read null\n2 ok read 1",
+        "2 invoke cas [1,3]\n2 ok cas [1,3]",
+        "2 invoke cas [2,3]\n2 fail cas [2,3] mismatch",
+        "2 invoke cas [2,3]\n3 invoke cas [2,4]\n2 ok cas [2,3]\n3 ok cas [2,4]",
+    ] {
+        let text = format!("{writes}{first_read}{last}");
+        check_invalid(&text, "stale read", "one of them saw a value that had been replaced");
+        let judgement = judge(&history(&text), &Limits::default());
+        let former = judgement.checks[0].figures["former_fingerprints"].to_string();
+        assert!(former.contains("impossible result"), "{former}");
+    }
+}
+
+#[test]
+fn value_that_the_register_never_had_is_no_stale_read() {
+    let text = "0 invoke write 1\n0 ok write 1\n0 invoke cas [7,2]\n0 info cas [7,2]\n\
+                1 invoke read null\n1 ok read 2";
+    check_invalid(text, "impossible result", "No order of the operations");
+}
+
+#[test]
 fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     let replaced = "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n";
     let (old, new) = ("1 invoke read null\n1 ok read 1\n", "2 invoke read null\n2 ok read 2\n");

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-use checker::input::located;
+use checker_base::input::located;
 use flate2::read::MultiGzDecoder;
 
 /// One mebibyte.

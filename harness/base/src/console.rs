@@ -14,12 +14,11 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, OnceLock};
 
-use checker::verdict::ExitCode;
+use checker_base::verdict::ExitCode;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::sanitize::{self, secrets};
-
 pub use self::spelling::{nearest, suggest};
+use crate::sanitize::{self, secrets};
 
 /// Whether standard output failed in another way than by a closed pipe.
 static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);

@@ -15,9 +15,9 @@ use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::history::{Access, Cause, Event, EventType, Process, Stage, operation_kind};
-use checker::nemesis::{self, FaultLine, Note};
-use checker::verdict::OutcomeCounts;
+use checker_base::history::{Access, Cause, Event, EventType, Process, Stage, operation_kind};
+use checker_base::nemesis::{self, FaultLine, Note};
+use checker_base::verdict::OutcomeCounts;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 use serde_json::Value;

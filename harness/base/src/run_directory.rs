@@ -10,9 +10,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use anyhow::{Context, bail};
-use checker::judge::RunVerdict;
-use checker::properties::demands::Demands;
-use checker::properties::skipped_checks::Skipped;
+use checker_timeline::demands::{Demands, Skipped};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -71,7 +69,7 @@ pub struct RunInfo {
     /// The checks that the workload leaves out. Their results are shown, and do not count.
     #[serde(default, skip_serializing_if = "Skipped::is_empty")]
     pub skipped: Skipped,
-    /// The situations that the run reached ([`checker::coverage`]). Empty until it is judged.
+    /// The situations that the run reached (`checker::coverage`). Empty until it is judged.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub coverage: BTreeSet<String>,
 }
@@ -94,17 +92,6 @@ impl RunInfo {
     pub fn is_simulated(&self) -> bool {
         self.node_binary.is_empty() && self.folder.is_none()
     }
-}
-
-/// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
-pub fn read_judgement(directory: &Path) -> anyhow::Result<Option<RunVerdict>> {
-    let path = directory.join("verdict.json");
-    if !path.exists() {
-        return Ok(None);
-    }
-    let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
-    let judgement = text.and_then(|text| Ok(serde_json::from_str(&text)?));
-    judgement.map(Some).with_context(|| format!("{}", path.display()))
 }
 
 impl RunInfo {

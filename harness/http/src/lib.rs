@@ -1,7 +1,4 @@
 //! Sends the HTTP requests of system files, and makes TLS connections for the built-in clients.
-//!
-//! This is most of the harness's work for an operation. It is a crate of its own so that the
-//! profile `release` can optimise it alone.
 
 mod client;
 mod request;

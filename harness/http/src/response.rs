@@ -1,6 +1,6 @@
 //! What can come of a request, also of one by a command or over bare TCP.
 
-use checker::history::Cause;
+use checker_base::history::Cause;
 use faultline_template::Scope;
 use serde_json::Value;
 use thiserror::Error;

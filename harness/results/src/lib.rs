@@ -10,4 +10,5 @@ pub mod old_runs;
 pub mod reference;
 pub mod report;
 pub mod serve;
+pub mod stored;
 mod story;

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
 use checker::history::{Compression, Compressor};
+use checker::sort::SharedSort;
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::lock::Lock;
@@ -61,7 +62,7 @@ pub fn list(folder: &Path) -> anyhow::Result<Vec<OldRun>> {
     let entries =
         std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?;
     let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
-    runs.sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
+    runs.shared_sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
     Ok(runs)
 }
 

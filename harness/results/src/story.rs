@@ -3,6 +3,7 @@
 use checker::judge::{Class, RunVerdict};
 use checker::properties::incidents::Incident;
 use checker::report::{STALE_READ, Violation, ViolationGroup};
+use checker::sort::SharedSort;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::console::counted;
 
@@ -41,9 +42,9 @@ impl<'a> Story<'a> {
     pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
         let mut entries = Vec::new();
         for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
-            let mut groups = check.violation_groups(nodes);
+            let mut groups = checker::judge::violation_groups(check, nodes);
             // The operation that ends an outage says nothing about its cause.
-            if check.class() == Class::Outage {
+            if Class::of(check) == Class::Outage {
                 groups.iter_mut().for_each(|group| group.nodes.clear());
             }
             // "16 of them on n1" would suggest that the others were on another node.
@@ -54,16 +55,16 @@ impl<'a> Story<'a> {
             }
             entries.extend(groups.into_iter().map(|group| Entry {
                 check: &check.name,
-                class: check.class(),
+                class: Class::of(check),
                 proof: &check.violations[group.proof],
                 incident:
                     incident_of(&group, &check.violations[group.proof], &verdict.incidents).filter(
-                        |_| verdict.incidents.len() == 1 || !check.class().compares_replicas(),
+                        |_| verdict.incidents.len() == 1 || !Class::of(check).compares_replicas(),
                     ),
                 group,
             }));
         }
-        entries.sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
+        entries.shared_sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
         let first = entries.first().and_then(|entry| Some(entry.incident?.0));
         let loss_shown = entries.first().filter(|it| it.group.is_loss).and_then(|it| it.proof.time);
         let by_id =

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use checker::properties::shard_leaders::ShardLeaders;
+use checker::sort::SharedSort;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{KnownLeader, Monitor, Status, System};
 use serde_json::json;
@@ -156,7 +157,7 @@ impl Observer {
     /// Returns all nodes whose latest status says that they lead, the newest last.
     pub(crate) fn leaders(&self) -> Vec<Leader> {
         let mut all = Vec::from_iter(leaders(&self.bulletin.board()));
-        all.sort_by_key(|leader| (leader.term, leader.since));
+        all.shared_sort_by_key(|leader| (leader.term, leader.since));
         all
     }
 

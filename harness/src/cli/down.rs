@@ -8,8 +8,9 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::err;
 use faultline_base::lock::Lock;
-use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::run_directory::RunInfo;
 use faultline_results::report::{Outcome, RunRecord};
+use faultline_results::stored::read_verdict;
 
 use super::detached::show_messages;
 use super::live::end_cluster;
@@ -48,7 +49,7 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
 }
 
 fn stored(run: &Path, denies_warnings: bool) -> anyhow::Result<RunRecord> {
-    let (info, judgement) = (RunInfo::read(run)?, read_judgement(run)?);
+    let (info, judgement) = (RunInfo::read(run)?, read_verdict(run)?);
     let judgement = judgement.context("the run failed or was killed, and nothing was checked")?;
     let ended = run.join("verdict.json").metadata()?.modified()?;
     Ok(RunRecord {

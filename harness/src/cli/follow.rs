@@ -11,7 +11,6 @@ use checker::history::{Event, EventType, Process};
 use checker::input::located;
 use checker::judge::{self, JudgePlan, RunVerdict, Settings};
 use checker::online::Judge;
-use checker::properties::demands::Demands;
 use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
 use faultline_base::console::err;
 use faultline_spec::objects;
@@ -102,7 +101,7 @@ impl Follower {
                 let options = objects::with_object(path, options)?;
                 let judge = Judge::with_demands(
                     &plan,
-                    &Demands::read(path)?,
+                    &judge::read_demands(path)?,
                     &path.join("trace"),
                     &options,
                 );

@@ -8,9 +8,10 @@ use checker::judge::{JudgeOptions, RunVerdict};
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{counted, err, out};
-use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_results::logs::{MergedLog, Selection};
+use faultline_results::stored::read_verdict;
 use faultline_spec::objects;
 
 use super::{Exit, usage};
@@ -99,7 +100,7 @@ impl LogsArguments {
     /// Returns the stored verdict, unless checking again shows the first violation better. Versions
     /// without incidents proved the last stale read, and a killed run was never checked.
     fn verdict(&self) -> anyhow::Result<Option<RunVerdict>> {
-        let stored = read_judgement(&self.run)?;
+        let stored = read_verdict(&self.run)?;
         let is_outdated = match stored.as_ref().filter(|it| it.verdict == Verdict::Invalid) {
             Some(failed) => failed.incidents.is_empty() && !failed.faults.is_empty(),
             None => matches!(self.around, Some(Moment::Violation)),

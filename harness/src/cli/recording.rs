@@ -6,7 +6,8 @@ use std::path::{Component, Path, PathBuf};
 use checker::input::located;
 use checker::judge::{JudgeOptions, RunVerdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
-use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::run_directory::RunInfo;
+use faultline_results::stored::read_verdict;
 use faultline_spec::objects;
 use faultline_spec::plan::Schedule;
 use faultline_spec::workload::Workload;
@@ -193,7 +194,7 @@ fn workload(
 
 /// Returns the judgement of a run, or judges it now if it was killed before it was judged.
 pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
-    match read_judgement(dir).map_err(|error| format!("{error:#}"))? {
+    match read_verdict(dir).map_err(|error| format!("{error:#}"))? {
         Some(judgement) => Ok(judgement),
         None => judge_now(dir, limits),
     }

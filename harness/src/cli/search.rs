@@ -11,12 +11,13 @@ use clap::Args;
 use faultline_base::bounded_file::read_text;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
-use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
 use faultline_results::report::{
     self, GitHub, nights_summary, search_line, search_summary, write_search,
 };
+use faultline_results::stored::read_verdict;
 use faultline_search::campaign::{Known, Shard};
 use faultline_search::nights::{Compared, Nights};
 use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
@@ -218,7 +219,7 @@ fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()
     let (mut info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
     info.command = RunPlan { workload, seed: info.seed, variant: archive.variant() }.command();
     suspicion.command = Some(info.command.clone());
-    let Some(mut verdict) = read_judgement(&run)? else { return Ok(()) };
+    let Some(mut verdict) = read_verdict(&run)? else { return Ok(()) };
     if verdict.verdict == Verdict::Valid {
         verdict.warnings.insert(0, Warning::suspicion(suspicion.text.clone()));
     }
@@ -255,7 +256,7 @@ fn fingerprints(folder: &Path, finding: &Finding) -> BTreeSet<String> {
         return finding.also.iter().chain([&finding.fingerprint]).cloned().collect();
     }
     let check = check_of(&finding.fingerprint);
-    let verdict = finding.run.as_ref().and_then(|run| read_judgement(&folder.join(run)).ok()?);
+    let verdict = finding.run.as_ref().and_then(|run| read_verdict(&folder.join(run)).ok()?);
     let violated = verdict.and_then(|verdict| verdict.check(check)?.fingerprints().pop());
     [violated.unwrap_or_else(|| check.into())].into()
 }

@@ -105,7 +105,8 @@ fn every_flag_of_a_released_version_is_accepted() {
     let mut root = Cli::command();
     root.build();
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples");
-    for release in ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd"] {
+    for release in ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"]
+    {
         let lines = std::fs::read_to_string(samples.join(release).join("flags.txt")).unwrap();
         for line in lines.lines() {
             let (flags, names): (Vec<_>, Vec<_>) =

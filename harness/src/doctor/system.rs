@@ -10,7 +10,7 @@ use faultline_run::cluster::ELECTION_TIMEOUT_MS;
 const SYNCS: usize = 5;
 const NAPS: usize = 60;
 const NAP: Duration = Duration::from_millis(5);
-/// A later wake-up lets healthy leaders be deposed (`checker/src/properties/host.rs`).
+/// A later wake-up lets healthy leaders be deposed (`checker/timeline/src/host.rs`).
 const LATE: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS / 2);
 
 /// Checks that writes to the directory of runs reach the disk, and how fast.

@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
+use checker::history::NOT_UNDERSTOOD;
 use checker::history::{Cause, EventType, UNFRAMED};
-use checker::properties::evidence::NOT_UNDERSTOOD;
 use faultline_base::sanitize;
 use faultline_spec::plan::{Action, Operation};
 use serde_json::Value;

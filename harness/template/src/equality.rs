@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use checker_base::sort::SharedSort;
 use minijinja::value::{Value as Item, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State};
 
@@ -72,7 +73,7 @@ pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
 
 fn edited(source: &str, rewrite: Rewrite) -> String {
     let mut edits = edits(source, rewrite);
-    edits.sort_by_key(|(range, _)| (range.start, range.end));
+    edits.shared_sort_by_key(|(range, _)| (range.start, range.end));
     let (mut text, mut done) = (String::new(), 0);
     for (range, replacement) in edits {
         text.extend([&source[done..range.start], replacement]);

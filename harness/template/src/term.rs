@@ -8,7 +8,7 @@ mod comparisons;
 
 use std::sync::{Arc, LazyLock};
 
-use checker::history::mapping::{Mapping, Term};
+use checker_base::history::mapping::{Mapping, Term};
 use minijinja::value::Value as Item;
 use minijinja::{Environment, context};
 use serde_json::Value;

@@ -24,17 +24,25 @@ fn code_map_names_every_top_level_module() {
 #[test]
 fn table_of_layers_has_the_dependencies_of_the_manifests() {
     let document = read("docs/ARCHITECTURE.md");
-    let harness = workspace().join("harness");
-    for path in crates().iter().filter(|path| path.parent() == Some(&harness)) {
-        let name = path.file_name().unwrap().display();
-        let row = document.lines().find(|line| line.starts_with(&format!("| `{name}` |")));
-        let uses = row.and_then(|row| row.split('|').nth(3)).unwrap_or_default();
-        let manifest = read(&format!("harness/{name}/Cargo.toml"));
-        let lines = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
-        let used = lines.filter_map(|line| line.strip_prefix("faultline-")?.split('.').next());
-        // Every layer may use `base`, `spec` and the checker.
-        let used = used.filter(|name| !["base", "spec", "checker"].contains(name));
-        assert_eq!(code(uses).collect::<BTreeSet<_>>(), used.collect(), "what {name} uses");
+    for (top, prefix, shared) in [
+        (
+            "harness",
+            "faultline-",
+            &["base", "spec", "checker", "checker-base", "checker-timeline"][..],
+        ),
+        ("checker", "faultline-checker-", &["base"]),
+    ] {
+        let (_, table) = document.split_once(&format!("| crate in `{top}/` |")).unwrap();
+        for path in crates().iter().filter(|path| path.parent() == Some(&workspace().join(top))) {
+            let name = path.file_name().unwrap().display();
+            let row = table.lines().find(|line| line.starts_with(&format!("| `{name}` |")));
+            let uses = row.and_then(|row| row.split('|').nth(3)).unwrap_or_default();
+            let manifest = read(&format!("{top}/{name}/Cargo.toml"));
+            let lines = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
+            let used = lines.filter_map(|line| line.strip_prefix(prefix)?.split('.').next());
+            let used = used.filter(|name| !shared.contains(name));
+            assert_eq!(code(uses).collect::<BTreeSet<_>>(), used.collect(), "what {name} uses");
+        }
     }
 }
 

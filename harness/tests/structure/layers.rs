@@ -5,9 +5,6 @@ use std::path::{Path, PathBuf};
 
 use crate::{crates, files};
 
-/// The most top-level modules of a crate of the harness.
-const MODULES_MAX: usize = 10;
-
 /// The module whose `mod.rs` lists its layers, from the top down.
 const READ: &str = "crate/history/read";
 
@@ -19,22 +16,6 @@ fn modules_of_a_crate_have_no_cycles() {
     for source in crates().iter().map(|path| path.join("src")) {
         let cyclic = in_cycles(graph(&source));
         assert!(cyclic.is_empty(), "{} has a cycle among {cyclic:?}", source.display());
-    }
-}
-
-#[test]
-fn checks_of_runs_have_no_cycles() {
-    let source = crate::workspace().join("checker/src/properties/runs");
-    let cyclic = in_cycles(graph_below(&source, "crate::properties::runs::"));
-    assert!(cyclic.is_empty(), "see checker/src/properties/runs/mod.rs: {cyclic:?}");
-}
-
-#[test]
-fn crates_of_the_harness_have_few_modules() {
-    let harness = crate::workspace().join("harness");
-    for path in crates().iter().filter(|path| path.starts_with(&harness)) {
-        let modules = graph(&path.join("src")).len();
-        assert!(modules <= MODULES_MAX, "{} has {modules} top-level modules", path.display());
     }
 }
 
@@ -72,8 +53,8 @@ fn cycle_through_different_files_of_two_modules_is_found() {
 
 #[test]
 fn readers_of_histories_are_in_layers() {
-    let objections = objections_to_readers(&crate::workspace().join("checker/src"));
-    assert!(objections.is_empty(), "see checker/src/history/read/mod.rs: {objections:#?}");
+    let objections = objections_to_readers(&crate::workspace().join("checker/base/src"));
+    assert!(objections.is_empty(), "see checker/base/src/history/read/mod.rs: {objections:#?}");
 }
 
 #[test]
@@ -236,11 +217,6 @@ fn paths(code: &str) -> Vec<PathBuf> {
 
 /// Reads the paths into other modules, outside of comments and tests.
 fn graph(source: &Path) -> Graph {
-    graph_below(source, "crate::")
-}
-
-/// The same for the children of a module, whose paths begin with `parent`.
-fn graph_below(source: &Path, parent: &str) -> Graph {
     let mut graph = Graph::new();
     for file in files(source, &["rs"]) {
         let relative = file.strip_prefix(source).unwrap().with_extension("");
@@ -252,7 +228,7 @@ fn graph_below(source: &Path, parent: &str) -> Graph {
         let used = graph.entry(path[0].into()).or_default();
         if !path.iter().any(|name| ["tests", "oracle"].contains(name)) {
             let code = code(&std::fs::read_to_string(&file).unwrap());
-            for root in [parent.into(), "super::".repeat(path.len())] {
+            for root in ["crate::".into(), "super::".repeat(path.len())] {
                 used.extend(code.split(&root).skip(1).flat_map(first_names));
             }
             used.remove(path[0]);

@@ -1,25 +1,25 @@
 //! Every check can fail. For each row of the table, and each source of evidence that it reads, a
 //! case passes, and no longer does after one change.
 
+use checker_algorithms::transactions::Consistency;
+use checker_base::fixtures::traces;
+use checker_base::history::History;
+use checker_base::models::{Family, Model};
+use checker_base::report::Report;
+use checker_base::trace::{Event, Trace};
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::raft;
+use checker_run_checks::evidence;
+use checker_timeline::demands::Demands;
+use checker_timeline::host::Host;
 use serde_json::{Value, json};
 
 use super::super::table::{CHECKS, Row, When};
 use super::super::{Input, Reads, Run, Task, compose};
 use super::cases::{self, Case};
 use crate::checks::plan::JudgePlan;
-use crate::history::History;
-use crate::models::{Family, Model};
 use crate::prepare;
-use crate::properties::consensus::raft::tests::traces;
-use crate::properties::consensus::raft::{self};
-use crate::properties::host::Host;
-use crate::properties::runs::evidence;
-use crate::properties::runs::timeline::demands::Demands;
-use crate::report::Report;
 use crate::settings::Settings;
-use crate::trace::{Event, Trace};
-use crate::transactions::Consistency;
-use crate::verdict::Verdict;
 
 #[test]
 fn every_row_has_a_case_for_each_of_its_names() {

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use checker_base::models::Model;
+use checker_base::specification::{Call, CustomObject, ObjectConsistency, Specification};
+use checker_base::verdict::Verdict;
+use checker_run_checks::consensus::raft;
 use serde_json::{Value, json};
 
 use super::super::table::{CHECKS, When};
-use crate::models::Model;
-use crate::properties::consensus::raft;
-use crate::specification::{Call, CustomObject, ObjectConsistency, Specification};
-use crate::verdict::Verdict;
 
 /// The evidence for one check.
 pub(super) struct Case {

@@ -1,16 +1,17 @@
 //! Responses that may say whether a delete found a value. No built-in model checks that, so two
 //! deletes could both find the value of one put, and the history would pass.
 
+use checker_algorithms::linearizability::{self, Limits};
+use checker_base::history::status::Hint;
+use checker_base::history::wrapper::{is_acknowledgement, is_empty};
+use checker_base::history::{History, Outcome, Part, Shape, ValueId};
+use checker_base::models::Model;
+use checker_base::models::names::implies_value;
+use checker_base::verdict::Verdict;
 use rustc_hash::FxHashMap;
 
 use super::{Case, Change, Kind, ignored};
-use crate::history::status::Hint;
-use crate::history::wrapper::{is_acknowledgement, is_empty};
-use crate::history::{History, Outcome, Part, Shape, ValueId};
-use crate::linearizability::{self, Limits};
-use crate::models::Model;
-use crate::prepare::{self, implies_value};
-use crate::verdict::Verdict;
+use crate::prepare;
 
 /// Finds a part that contradicts the history if it says whether a delete found a value.
 pub(super) fn contradictory(case: &Case<'_>) -> Option<String> {

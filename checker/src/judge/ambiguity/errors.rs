@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker_base::history::status::{self, Hint};
+use checker_base::history::wrapper::is_empty;
+use checker_base::history::{EventType, FORBIDDEN, Outcome, field_name};
+use checker_base::models::Model;
+use checker_base::text::describe_value;
+use checker_base::verdict::Verdict;
+
 use super::{Alternative, Case, Change, Kind, Op};
-use crate::history::status::{self, Hint};
-use crate::history::wrapper::is_empty;
-use crate::history::{EventType, FORBIDDEN, Outcome, field_name};
-use crate::models::Model;
-use crate::text::describe_value;
-use crate::verdict::Verdict;
 
 /// What an error may mean, with the words for it in the message.
 const MEANINGS: [(Change, &str); 3] = [

@@ -4,13 +4,13 @@
 //! A name alone does not tell an outcome from a label, so the rules also ask which operations have
 //! each value. They compare with *hits*: reads that found something, and so certainly succeeded.
 
+use checker_base::history::status::{self, Hint};
+use checker_base::history::wrapper::is_empty;
+use checker_base::history::{EventType, Part, Shape, ValueId};
+use checker_base::text::name;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Alternative, Case, Change, Kind, Op};
-use crate::history::status::{self, Hint};
-use crate::history::wrapper::is_empty;
-use crate::history::{EventType, Part, Shape, ValueId};
-use crate::text::name;
 
 /// A status has at most so many values.
 const STATUSES_MAX: usize = 12;

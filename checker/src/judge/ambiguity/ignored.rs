@@ -1,19 +1,12 @@
 //! Collects the fields and parts of responses that no model read.
 
+use checker_base::history::mapping::{is_note, unused_fields};
+use checker_base::history::{OUTPUT, Part, Parts, Rows, Shape, ValueId, field_name};
+use checker_base::models::Model;
 use rustc_hash::FxHashMap;
 
 use super::{Case, Kind};
-use crate::history::mapping::{is_note, unused_fields};
-use crate::history::wrapper::is_output;
-use crate::history::{OUTPUT, Part, Parts, Rows, Shape, ValueId, field_name};
-use crate::models::Model;
 use crate::prepare::uses_field;
-
-/// The last words of fields that say which node served a request, when, or how fast.
-const METADATA: &str = "node server host replica leader term epoch version revision seq phase \
-    attempt attempts retry retries latency duration elapsed time timestamp";
-/// Those of fields that say where. Unlike a term, a zone may also be a key.
-const LOCATIONS: &str = "role zone az dc datacenter rack";
 
 /// Lists the parts that the inference or the map has ignored.
 pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
@@ -86,39 +79,4 @@ fn add_responses_and_requests(case: &Case<'_>, rows: &Rows, parts: &mut Parts) {
 fn named(case: &Case<'_>, parts: Parts) -> Vec<Part> {
     let output = case.rows.and_then(|rows| rows.layout.output.as_deref()).unwrap_or("output");
     parts.finish(case.values(), output)
-}
-
-impl Part {
-    pub(super) fn values(&self) -> impl Iterator<Item = ValueId> {
-        self.entries.iter().map(|(_, value)| *value)
-    }
-
-    pub(super) fn by_place(&self) -> FxHashMap<usize, ValueId> {
-        self.entries.iter().copied().collect()
-    }
-
-    /// Whether it is in the response, or in a field with such a name, as `reply.found` is.
-    pub(super) fn is_output(&self) -> bool {
-        self.is_response || is_output(&self.name)
-    }
-
-    pub(super) fn is_identifier(&self) -> bool {
-        field_name(&self.name).ends_with("_id")
-    }
-
-    /// Whether its name says that it describes the request. A `site` or `tag` may be a key instead.
-    pub(super) fn is_metadata(&self) -> bool {
-        self.is_named(METADATA) || self.is_location()
-    }
-
-    pub(super) fn is_location(&self) -> bool {
-        self.is_named(LOCATIONS)
-    }
-
-    /// Whether its last noun is one of these. That of `raft_leader_id` is `leader`.
-    fn is_named(&self, nouns: &str) -> bool {
-        let name = field_name(&self.name);
-        let noun = name.rsplit('_').find(|word| !["id", "s", "ms", "us", "ns"].contains(word));
-        nouns.split(' ').any(|word| Some(word) == noun)
-    }
 }

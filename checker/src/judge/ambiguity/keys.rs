@@ -1,12 +1,12 @@
 //! Ignored fields that may be the key, or a part of it. After `write 1` and `write 2`, `read 1` is
 //! stale, unless a column such as `path` says that the second write went to another object.
 
+use checker_base::history::wrapper::is_key;
+use checker_base::history::{History, Part, Row, Shape, ValueId};
+use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Case, Kind};
-use crate::history::wrapper::is_key;
-use crate::history::{History, Part, Row, Shape, ValueId};
-use crate::verdict::Verdict;
 
 /// So many requests may all have different keys by chance.
 const DISTINCT_BY_CHANCE_MAX: usize = 3;

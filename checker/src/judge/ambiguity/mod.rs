@@ -27,20 +27,20 @@ mod values;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use checker_base::history::mapping::{DRAFT_HINT, has_unused_fields, uncovered};
+use checker_base::history::{
+    Completion, History, Layout, Operation, Outcome, Part, Reading, Row, Rows, ValueId, Values,
+    View, is_read,
+};
+use checker_base::models::Model;
+use checker_base::models::names::{implies_value, own_name};
+use checker_base::text::describe_value;
+use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evaluate::check_history;
 use super::outcome::Checked;
-use crate::history::mapping::{DRAFT_HINT, has_unused_fields, uncovered};
-use crate::history::{
-    Completion, History, Layout, Operation, Outcome, Part, Reading, Row, Rows, ValueId, Values,
-    View, is_read,
-};
-use crate::models::Model;
-use crate::prepare::{implies_value, own_name};
 use crate::settings::Settings;
-use crate::text::describe_value;
-use crate::verdict::Verdict;
 
 /// Many unknown outcomes make a search slow, and asking for a map is better than waiting.
 const WEAKENED_TIME_MAX: Duration = Duration::from_secs(10);

@@ -1,12 +1,12 @@
 //! Responses from which the reader inferred an outcome or a token.
 
+use checker_base::history::status::{self, Hint};
+use checker_base::history::wrapper::Wrappers;
+use checker_base::history::{Outcome, Part, Rows, Shape, ValueId};
+use checker_base::models::Model;
 use rustc_hash::FxHashSet;
 
 use super::{Alternative, Case, Change, Kind, Op};
-use crate::history::status::{self, Hint};
-use crate::history::wrapper::Wrappers;
-use crate::history::{Outcome, Part, Rows, Shape, ValueId};
-use crate::models::Model;
 
 /// Lists the other readings of responses that made an outcome unknown.
 pub(super) fn of_unknown_outcomes(case: &Case<'_>, parts: &[Part]) -> Vec<Alternative> {

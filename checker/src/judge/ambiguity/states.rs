@@ -6,16 +6,16 @@
 //!
 //! All values are compared as strings, because a server may return `"5"` for 5.
 
+use checker_algorithms::linearizability::{Limits, check_custom};
+use checker_base::history::{History, Operation, Outcome, ValueId};
+use checker_base::models::Model;
+use checker_base::specification::{Call, ObjectConsistency, Specification};
+use checker_base::verdict::Verdict;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::json;
 
 use super::{Case, WEAKENED_TIME_MAX};
-use crate::history::{History, Operation, Outcome, ValueId};
-use crate::linearizability::{Limits, check_custom};
-use crate::models::Model;
 use crate::prepare;
-use crate::specification::{Call, ObjectConsistency, Specification};
-use crate::verdict::Verdict;
 
 /// In a chain, nearly all responses show a state that an update left.
 const LINKED_RESPONSES_PERCENT_MIN: usize = 90;

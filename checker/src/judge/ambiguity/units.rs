@@ -1,8 +1,9 @@
 //! Times that may be unset, or whose unit is implausible. All durations are in nanoseconds.
 
+use checker_base::history::View;
+use checker_base::models::Model;
+
 use super::{Alternative, Case, Change};
-use crate::history::View;
-use crate::models::Model;
 
 const SECOND: f64 = 1e9;
 /// Seconds since 1970 that can be the date of a test.

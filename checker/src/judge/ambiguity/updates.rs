@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use checker_base::history::wrapper::{is_acknowledgement, is_empty};
+use checker_base::history::{Part, ValueId};
+use checker_base::models::Model::{CasRegister, Counter, Kv, Register};
+use checker_base::text::name;
 use rustc_hash::FxHashSet;
 
 use super::states::{self, Responses};
 use super::{Case, Kind, Op, ignored};
-use crate::history::wrapper::{is_acknowledgement, is_empty};
-use crate::history::{Part, ValueId};
-use crate::models::Model::{CasRegister, Counter, Kv, Register};
-use crate::text::name;
 
 /// Finds a part of responses that looks like the state, but can be neither the state before its
 /// update nor that after it.

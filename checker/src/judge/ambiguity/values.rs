@@ -2,14 +2,14 @@
 
 use std::mem::{Discriminant, discriminant};
 
+use checker_base::history::status::Hint;
+use checker_base::history::wrapper::is_empty;
+use checker_base::history::{Access, Outcome, Part, Shape, ValueId, field_name};
+use checker_base::models::Model;
+use checker_base::text::name;
 use rustc_hash::FxHashSet;
 
 use super::{Alternative, Case, Change, Kind, Op};
-use crate::history::status::Hint;
-use crate::history::wrapper::is_empty;
-use crate::history::{Access, Outcome, Part, Shape, ValueId, field_name};
-use crate::models::Model;
-use crate::text::name;
 
 /// A server rarely returns so many different values that nothing wrote, and no other.
 const ENCODED_MIN: usize = 3;

@@ -1,11 +1,11 @@
 //! Mutants of brokers: consumers get other messages.
 
+use checker_base::history::{History, Outcome, ValueId};
+use checker_base::models::Model;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
 use super::{Edit, Kind, Mutants, at_places, invented, responds, successes};
-use crate::history::{History, Outcome, ValueId};
-use crate::models::Model;
 
 pub(super) const LOST: Kind = Kind {
     name: "lost_message",

@@ -1,10 +1,10 @@
 //! Mutants of leases: an `acquire` gets another response.
 
+use checker_base::history::{FORBIDDEN, History, Outcome, Recorded, ValueId};
+use checker_base::models::Model;
 use rustc_hash::FxHashMap;
 
 use super::{Kind, Mutants, at_places, responds, successes};
-use crate::history::{FORBIDDEN, History, Outcome, Recorded, ValueId};
-use crate::models::Model;
 
 pub(super) const GRANT_WHILE_HELD: Kind = Kind {
     name: "grant_while_held",

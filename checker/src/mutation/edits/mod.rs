@@ -12,11 +12,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use checker_base::history::{History, NEVER, OtherEnd, Outcome};
+use checker_base::models::Model;
 use serde_json::Value;
 
 use super::spread::spread;
-use crate::history::{History, NEVER, OtherEnd, Outcome};
-use crate::models::Model;
 use crate::prepare;
 
 /// Another completion for an operation.

@@ -1,11 +1,11 @@
 //! Mutants of user-defined models, of whose operations nothing is known but their responses.
 
+use checker_base::history::{History, Recorded, ValueId};
+use checker_base::models::Model;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
 use super::{Kind, Mutants, at_places, responds, successes};
-use crate::history::{History, Recorded, ValueId};
-use crate::models::Model;
 
 pub(super) const STALE: Kind = Kind {
     name: "stale_response",

@@ -1,11 +1,11 @@
 //! Mutants of streams: polls return other entries.
 
+use checker_base::history::{History, Shape, ValueId, Values};
+use checker_base::models::Model;
 use rustc_hash::FxHashSet;
 use serde_json::Value;
 
 use super::{Edit, Kind, Mutants, at_places, invented, responds, successes};
-use crate::history::{History, Shape, ValueId, Values};
-use crate::models::Model;
 
 pub(super) const LOST: Kind = Kind {
     name: "lost_entry",

@@ -1,11 +1,11 @@
+use checker_algorithms::transactions::Consistency;
+use checker_base::fixtures::history;
 use serde_json::json;
 
 use super::super::{Budget, Subject, measure};
 use super::*;
 use crate::checks::{self, Input};
-use crate::history::tests::history;
 use crate::settings::Settings;
-use crate::transactions::Consistency;
 
 /// Builds a history of operations that follow one another: `process type f argument response`.
 fn sequential(lines: &[&str]) -> History {

@@ -1,12 +1,14 @@
 //! How the outputs of one function of a user-defined model are read.
 
+use checker_base::history::wrapper::{Wrappers, outcome};
+use checker_base::history::{
+    Completion, EventType, Layout, Outcome, Row, ValueId, Values, is_observer,
+};
+use checker_base::specification::Specification;
 use rustc_hash::FxHashSet;
 use serde_json::Value;
 
 use super::probe::Probe;
-use crate::history::wrapper::{Wrappers, outcome};
-use crate::history::{Completion, EventType, Layout, Outcome, Row, ValueId, Values, is_observer};
-use crate::specification::Specification;
 
 /// How many operations of each function are tried.
 const TRIED_MAX: usize = 100;

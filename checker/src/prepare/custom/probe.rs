@@ -3,11 +3,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use checker_base::history::{Outcome, Row, Rows, ValueId, Values};
+use checker_base::specification::{Call, Specification};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
-
-use crate::history::{Outcome, Row, Rows, ValueId, Values};
-use crate::specification::{Call, Specification};
 
 /// How many operations are executed to find states.
 const REPLAYED_MAX: usize = 2_000;

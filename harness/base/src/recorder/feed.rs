@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 
-use checker::history::Event;
+use checker_base::history::Event;
 
 /// The recorder's end of the queue.
 #[derive(Debug)]

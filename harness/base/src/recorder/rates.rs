@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use checker::history::Access;
-use checker::properties::baseline::{Baseline, Counted};
+use checker_base::history::Access;
+use checker_timeline::baseline::{Baseline, Counted};
 
 use super::Recorder;
 

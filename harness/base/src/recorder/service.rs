@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::history::{Cause, Event, EventType, Stage, operation_kind};
+use checker_base::history::{Cause, Event, EventType, Stage, operation_kind};
 
 use super::{Open, Recorder};
 
@@ -242,7 +242,7 @@ impl Kind {
 
 #[cfg(test)]
 mod tests {
-    use checker::history::Process;
+    use checker_base::history::Process;
     use serde_json::json;
 
     use super::super::Line;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use checker::history::{Access, Event, EventType, operation_kind};
+use checker_base::history::{Access, Event, EventType, operation_kind};
 use tokio::sync::Notify;
 
 use super::{Recorder, State};
@@ -67,7 +67,7 @@ fn is_acknowledged_write(end: &Event) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use checker::history::Process;
+    use checker_base::history::Process;
     use serde_json::{Value, json};
 
     use super::super::Line;

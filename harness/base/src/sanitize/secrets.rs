@@ -14,7 +14,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use checker::properties::evidence::NOT_UNDERSTOOD;
+use checker_base::history::NOT_UNDERSTOOD;
+use checker_base::sort::SharedSort;
 use serde_json::Value;
 
 pub use self::declared::{declare, declared, for_output, has_declared, publish};
@@ -55,7 +56,7 @@ pub fn hide(value: &str, configuration: &str) -> bool {
     let Known { hidden, parts, .. } = &mut *write();
     if hidden.iter().all(|(known, _)| known != value) {
         hidden.push((value.into(), pattern));
-        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
+        hidden.shared_sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         // Most of a URL or a configuration file is no secret, and logs need those words.
         let passwords = Vec::from_iter(literals(value).into_iter().map(|range| &value[range]));
         let confidential = if passwords.is_empty() { vec![value.trim()] } else { passwords };

@@ -1,5 +1,5 @@
 //! Finds the numbers that clients write in the files of any system, and records when they are
-//! durable (`checker/src/properties/runs/durable_copies.rs`).
+//! durable (`checker/run-checks/src/durable_copies.rs`).
 
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};

@@ -3,7 +3,7 @@
 //!
 //! A slow host stretches deadlines. So all three are measured during the whole run, in the
 //! process and the directory of the run, and recorded each second. The checker draws the
-//! conclusions (`checker/src/properties/host.rs`).
+//! conclusions (`checker/timeline/src/host.rs`).
 
 mod processors;
 mod usage;

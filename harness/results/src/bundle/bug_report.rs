@@ -165,7 +165,7 @@ fn happened(
     if violation.explanation.is_empty() {
         let _ = writeln!(text, "1. {}", markdown(&in_their_words(&violation.summary)));
     }
-    if check.is_some_and(|check| check.class() == Class::Crash) {
+    if check.is_some_and(|check| Class::of(check) == Class::Crash) {
         let log = steps(violation, Class::Crash, markdown);
         let _ = write!(text, "{}. {log}", markdown(&violation.summary));
     } else {

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 use std::sync::LazyLock;
 
+use checker::sort::SharedSort;
 use faultline_base::sanitize::secrets::{self, Pattern, is_distinctive, literals};
 use regex::{Captures, Regex, escape};
 use serde::Serialize;
@@ -93,7 +94,7 @@ impl Redactor {
     pub(super) fn know_folder(&mut self, folder: &Path, name: &'static str) {
         self.folders.push((folder.display().to_string(), name));
         // One may contain another.
-        self.folders.sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
+        self.folders.shared_sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
     }
 
     /// Gives the addresses of nodes their names. `hosts` has one a line.
@@ -152,7 +153,7 @@ impl Redactor {
     /// Returns what was replaced, the most frequent first.
     pub(super) fn replaced(&self) -> Vec<Replaced> {
         let mut all: Vec<_> = self.replaced.values().cloned().collect();
-        all.sort_by_key(|one| std::cmp::Reverse(one.times));
+        all.shared_sort_by_key(|one| std::cmp::Reverse(one.times));
         all
     }
 
@@ -255,7 +256,7 @@ fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
         (Vec::from_iter(variables.chain(written)), secrets::without_literals(words));
     all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
     // One may contain another.
-    all.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+    all.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
     let suspect = |(what, value): (String, String)| {
         let is_word = !is_distinctive(&value) && value.chars().all(char::is_lowercase);
         let is_ambiguous = is_word || value.parse::<f64>().is_ok();

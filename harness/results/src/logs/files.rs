@@ -7,6 +7,7 @@ use std::rc::Rc;
 use checker::history::History;
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::commands::Execution;
+use checker::sort::SharedSort;
 use faultline_base::console::counted;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::run_directory::logs::{self, LineTimes};
@@ -29,7 +30,7 @@ pub(super) fn lines(
     caveats: &mut Vec<String>,
 ) -> Vec<Line> {
     let (mut lines, mut names) = (Vec::new(), logs::names(run));
-    names.sort_by_cached_key(|name| {
+    names.shared_sort_by_key(|name| {
         let times = LineTimes::read(&run.join("logs").join(name))?;
         Some(times.of(1).saturating_sub(moment).max(moment.saturating_sub(times.of(usize::MAX))))
     });

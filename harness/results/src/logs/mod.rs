@@ -21,11 +21,12 @@ use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::read_text;
+use faultline_base::run_directory::RunInfo;
 use faultline_base::run_directory::logs::kinds;
-use faultline_base::run_directory::{RunInfo, read_judgement};
 use serde::Serialize;
 
 pub use self::excerpt::{Excerpt, Row, Selection};
+use crate::stored::read_verdict;
 use crate::story::Story;
 
 /// The length of the excerpt in a report, in rows.
@@ -117,7 +118,7 @@ impl MergedLog {
 
     /// Reads a run for a report, with the verdict that it has stored.
     pub(crate) fn stored(run: &Path) -> anyhow::Result<Self> {
-        Self::read_within(run, &RunInfo::read(run)?, read_judgement(run)?, LINES_IN_REPORTS)
+        Self::read_within(run, &RunInfo::read(run)?, read_verdict(run)?, LINES_IN_REPORTS)
     }
 
     pub(crate) fn of(

@@ -5,6 +5,7 @@ use std::fmt::Write;
 
 use checker::judge::{Class, RunVerdict};
 use checker::report::Violation;
+use checker::sort::SharedSort;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{line, markdown, markdown_code};
@@ -31,7 +32,7 @@ pub(super) fn overview(runs: &[RunRecord], left: u64) -> String {
 pub(super) fn job_summary(runs: &[RunRecord], left: u64, bytes: usize) -> String {
     let mut text = shortened(table(runs, left), bytes / 2);
     let mut runs = Vec::from_iter(runs);
-    runs.sort_by_key(|run| run.exit_code() == ExitCode::Valid);
+    runs.shared_sort_by_key(|run| run.exit_code() == ExitCode::Valid);
     for run in runs.into_iter().take(DESCRIBED_MAX) {
         text += &shortened(describe(run, short), bytes / 2 / DESCRIBED_MAX);
     }
@@ -150,7 +151,7 @@ pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
     }
     for check in &judgement.checks {
-        text.extend(check.violations.iter().map(|violation| proof(violation, check.class())));
+        text.extend(check.violations.iter().map(|violation| proof(violation, Class::of(check))));
     }
     if !judgement.faults.is_empty() {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";

@@ -28,11 +28,12 @@ use checker::judge::{Class, RunVerdict, Unknown};
 use checker::properties::faults_effective;
 use checker::report::Report;
 use checker::verdict::{ExitCode, Verdict};
-use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
 
 use self::remarks::remarks;
 use crate::old_runs::OldRun;
+use crate::stored::read_verdict;
 pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
@@ -132,7 +133,7 @@ pub(crate) fn runs_page(
 
 /// Builds the page of a run, which may still go on.
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
-    match read_judgement(&run.path)?.filter(|_| !run.is_running()) {
+    match read_verdict(&run.path)?.filter(|_| !run.is_running()) {
         Some(judgement) => {
             let (info, judgement) = (sanitize::texts(&run.info), sanitize::texts(&judgement));
             html::page(&run.path, Some(&info), "", &judgement, &(*limits).into())
@@ -145,7 +146,7 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
 pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
     let judged = |run| -> anyhow::Result<(_, RunVerdict)> {
         let run: &OldRun = run;
-        let judgement = read_judgement(&run.path)?;
+        let judgement = read_verdict(&run.path)?;
         let judgement = judgement.with_context(|| format!("{} has no verdict yet", run.name()))?;
         Ok((run, sanitize::texts(&judgement)))
     };
@@ -262,8 +263,8 @@ fn culprit(judgement: &RunVerdict) -> &'static str {
         Verdict::Valid => "pass",
         // Who is late and also wrong is wrong.
         Verdict::Invalid => {
-            match worst.clone().all(|check| check.class().is_about_availability()) {
-                true if worst.clone().any(|check| check.class() == Class::Crash) => {
+            match worst.clone().all(|check| Class::of(check).is_about_availability()) {
+                true if worst.clone().any(|check| Class::of(check) == Class::Crash) => {
                     "fail: the system was unavailable (a node exited or did not restart)"
                 }
                 true => "fail: the system was unavailable",
@@ -282,7 +283,7 @@ fn culprit(judgement: &RunVerdict) -> &'static str {
 /// nothing is said of the system's other promises.
 fn finding(judgement: &RunVerdict) -> String {
     let decisive =
-        |check: &&Report| check.verdict == judgement.verdict && check.class().is_about_system();
+        |check: &&Report| check.verdict == judgement.verdict && Class::of(check).is_about_system();
     let names: Vec<_> =
         judgement.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
     let names = names.join(", ");
@@ -409,7 +410,7 @@ mod tests {
     #[test]
     fn violations_on_a_single_node_are_not_divided_by_node() {
         let mut failure = judgement(Verdict::Invalid);
-        failure.checks[0].groups = failure.checks[0].violation_groups(&[]);
+        failure.checks[0].groups = checker::judge::violation_groups(&failure.checks[0], &[]);
         failure.checks[0].groups[0].count = 148;
         let told =
             |nodes: &[String]| crate::story::Story::of(&failure, nodes).entries[0].to_string();

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::sort::SharedSort;
 use faultline_base::console::{Screen, counted};
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code, message};
@@ -219,7 +220,7 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
 pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
     let all = summary.time.values().sum::<f64>().max(1.0);
     let mut parts = Vec::from_iter(&summary.time);
-    parts.sort_by(|a, b| b.1.total_cmp(a.1));
+    parts.shared_sort_by(|a, b| b.1.total_cmp(a.1));
     parts.into_iter().map(move |(name, seconds)| (*name, *seconds, 100.0 * seconds / all))
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 use checker::judge::RunVerdict;
+use checker::sort::SharedSort;
 use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
 use faultline_base::run_directory::RunInfo;
@@ -84,13 +85,13 @@ fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> Stri
 /// Formats as many incidents as fit: first those with a remark, then the longest outages.
 fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
     let mut ranked = Vec::from_iter(&story.incidents);
-    ranked.sort_by_cached_key(|row| {
+    ranked.shared_sort_by_key(|row| {
         (!row.has_first_violation, row.remarks().is_empty(), Reverse(row.incident.write_gap_ns))
     });
     let mut text = String::new();
     for count in (1..=ranked.len().min(lines.max(1))).rev() {
         let mut rows = ranked[..count].to_vec();
-        rows.sort_by_key(|row| row.number);
+        rows.shared_sort_by_key(|row| row.number);
         text = table(&rows, screen);
         if count < ranked.len() {
             text += &format!(
@@ -151,7 +152,9 @@ fn violations(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Sc
     let Some((first, others)) = story.entries.split_first() else { return String::new() };
     let mut others = Vec::from_iter(others);
     // The line of the verdict names this check.
-    others.sort_by_key(|entry| decisive(verdict).is_none_or(|check| check.name != entry.check));
+    others.shared_sort_by_key(|entry| {
+        decisive(verdict).is_none_or(|check| check.name != entry.check)
+    });
     let head = format!("\n{}", entry(first, 3, screen));
     let room = lines.saturating_sub(height(&head, screen));
     // The proof keeps at least half of the room.

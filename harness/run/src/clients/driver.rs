@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::history::NOT_UNDERSTOOD;
 use checker::history::{Cause, EventType};
-use checker::properties::evidence::{NOT_UNDERSTOOD, ZERO_AS_MISSING};
+use checker::properties::evidence::ZERO_AS_MISSING;
+use checker::sort::SharedSort;
 use faultline_spec::plan::{
     Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
     preparations,
@@ -56,7 +58,7 @@ impl ClientPool {
             });
         }
         let mut clients = connecting.join_all().await;
-        clients.sort_by_key(|(index, _)| *index);
+        clients.shared_sort_by_key(|(index, _)| *index);
         clients.into_iter().map(|(_, client)| client).collect()
     }
 

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use checker::history::EventType;
+use checker::sort::SharedSort;
 use faultline_spec::plan::{Operation, final_steps, last_changes};
 use faultline_spec::workload::{Routing, Workload};
 use serde_json::Value;
@@ -158,7 +159,7 @@ async fn read_all(
         });
     }
     let mut done = reading.join_all().await;
-    done.sort_by_key(|(index, ..)| *index);
+    done.shared_sort_by_key(|(index, ..)| *index);
     done.into_iter().map(|(_, reader, answers)| (reader, answers)).unzip()
 }
 

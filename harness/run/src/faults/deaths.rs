@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, NodeLine, Note, ProcessEnd};
+use checker::sort::SharedSort;
 use faultline_base::recorder::Line;
 
 use super::injection::Threat;
@@ -132,7 +133,7 @@ impl FaultInjector {
         let mut suspects: Vec<_> =
             self.active.iter_mut().map(|active| &mut active.injected).collect();
         // A disk with errors is the cause rather than one that is slow or full.
-        suspects.sort_by_cached_key(|suspect| suspect.threat() != Threat::BrokenDisk);
+        suspects.shared_sort_by_key(|suspect| suspect.threat() != Threat::BrokenDisk);
         suspects.into_iter().any(|suspect| suspect.explains(exit, follows_contract))
     }
 

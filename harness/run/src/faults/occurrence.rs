@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
+use checker::sort::SharedSort;
 use faultline_base::random::stream;
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
@@ -272,7 +273,9 @@ impl OccurrenceTask {
     /// Names the nodes of a step. The leader comes first, because `any` could take its node.
     async fn give_names(&mut self, step: &Step, seed: u64) -> Result<(), String> {
         let mut names = Vec::from_iter(&step.names);
-        names.sort_by_key(|(_, target)| !matches!(target, Target::Leader | Target::LeaderOf(_)));
+        names.shared_sort_by_key(|(_, target)| {
+            !matches!(target, Target::Leader | Target::LeaderOf(_))
+        });
         for (name, target) in names {
             let found = self.events.find_unnamed(target, stream(seed, name).next_u64());
             let node = timeout(step.within.unwrap_or(TARGET_LIMIT), found).await;

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use checker::sort::SharedSort;
 use faultline_base::console::counted;
 
 use crate::detection::{Detection, Effort, Kind, Tally, upper_bound};
@@ -76,7 +77,7 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     let rank = (efforts.len() * percent).div_ceil(100).max(1) - 1;
     let mut at = |value: fn(&Effort) -> f64| {
         let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, value);
-        efforts.sort_by(|a, b| value(a).total_cmp(&value(b)));
+        efforts.shared_sort_by(|a, b| value(a).total_cmp(&value(b)));
         value(&efforts[rank])
     };
     let (runs, seconds) = (at(|effort| effort.runs as f64), at(|effort| effort.seconds));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::sort::SharedSort;
 use faultline_base::sanitize;
 use serde::Serialize;
 
@@ -36,7 +37,7 @@ impl Assertions {
     /// Returns a line for each of the rarest assertions.
     pub fn lines(&self) -> Vec<String> {
         let mut all = Vec::from_iter(&self.0);
-        all.sort_by_key(|(_, runs)| **runs);
+        all.shared_sort_by_key(|(_, runs)| **runs);
         let line = |(message, runs): &(&String, &u64)| match runs {
             0 => format!("none: {}", sanitize::line(message)),
             runs => format!("{runs}: {}", sanitize::line(message)),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::sort::SharedSort;
 use faultline_base::console::counted;
 
 use super::origin::{Origin, listed};
@@ -84,7 +85,7 @@ fn missing_runs(
 fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) -> Vec<String> {
     let (mut campaigns, mut latest) = (BTreeMap::<_, BTreeSet<u64>>::new(), BTreeMap::new());
     let mut plans = Vec::from(plans);
-    plans.sort_by_key(|plan| &plan.origin);
+    plans.shared_sort_by_key(|plan| &plan.origin);
     for plan in plans {
         let Some(Origin { shard, .. }) = plan.origin else { continue };
         latest.insert((&plan.cases, shard), plan);

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::report::without_signature;
+use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
 
@@ -41,7 +42,9 @@ impl Known {
     /// Returns a warning for each line that is no violation of any trial: it may be misspelt, or
     /// mended.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
-        let seen = results.trials().into_iter().flat_map(|trial| &trial.violations);
+        let trials = results.trials().into_iter();
+        let seen =
+            trials.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
         self.not_among(&seen.map(String::as_str).collect())
     }
 
@@ -78,13 +81,15 @@ impl Known {
     /// Whether a violation of a trial is known. One fingerprint of a crash may accept both.
     pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
         let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
-        self.contains(violation) || aliases.any(|alias| self.names(alias))
+        let former = record.former_fingerprints.get(violation);
+        let was_accepted = former.is_some_and(|former| self.contains(former));
+        self.contains(violation) || was_accepted || aliases.any(|alias| self.names(alias))
     }
 
     /// Moves the known violations of a trial to the end, so that a new one is named as its cause.
     pub fn new_first(&self, record: &Record) -> Record {
         let mut sorted = record.clone();
-        sorted.violations.sort_by_key(|violation| self.accepts(record, violation));
+        sorted.violations.shared_sort_by_key(|violation| self.accepts(record, violation));
         sorted
     }
 
@@ -131,6 +136,18 @@ mod tests {
         assert!(covers(&["linearizable: stale read", "recovery: never"]));
         assert!(!covers(&["linearizable: stale read", "linearizable: lost write"]));
         assert!(!covers(&[]));
+    }
+
+    #[test]
+    fn released_line_accepts_only_the_stale_reads_that_had_its_name() {
+        let [stale, impossible] = ["linearizable: stale read", "linearizable: impossible result"];
+        let plain = record(1, RunOutcome::Violation, &[stale]);
+        let mut renamed = plain.clone();
+        renamed.former_fingerprints.insert(stale.into(), impossible.into());
+
+        assert!(list(stale).covers(&plain) && list(stale).covers(&renamed));
+        assert!(list(impossible).covers(&renamed) && !list(impossible).covers(&plain));
+        assert_eq!(list(impossible).unmatched(&results([renamed])), [""; 0]);
     }
 
     #[test]

@@ -41,6 +41,9 @@ pub struct Record {
     /// The crashes that have two of them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) logged_crashes: BTreeSet<LoggedCrash>,
+    /// The fingerprints that earlier releases wrote in place of some of them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) former_fingerprints: BTreeMap<String, String>,
     /// The violated checks that the workload leaves out.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) skipped_violations: BTreeSet<String>,
@@ -87,6 +90,7 @@ impl Record {
         let logged_crashes = judgement.into_iter().flat_map(RunVerdict::logged_crashes);
         Self {
             logged_crashes: logged_crashes.cloned().collect(),
+            former_fingerprints: judgement.map(RunVerdict::former_fingerprints).unwrap_or_default(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::origin::Origin;
@@ -101,7 +102,7 @@ impl Results {
     /// Faultline did not record builds, so only a label shows that its cases are of another one.
     pub(super) fn outdated(&self) -> BTreeSet<Case> {
         let mut plans = self.plans_without(&self.replaced);
-        plans.sort_by_key(|plan| &plan.origin);
+        plans.shared_sort_by_key(|plan| &plan.origin);
         let origins = plans.iter().filter_map(|plan| plan.origin.as_ref());
         let label = origins.clone().next_back().and_then(|it| it.build.label.as_deref());
         let systems = BTreeMap::from_iter(origins.flat_map(|origin| &origin.systems));
@@ -140,7 +141,7 @@ impl Results {
         let counts =
             |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));
         let mut trials = Vec::from_iter(self.trials.values().filter(counts));
-        trials.sort_by_key(|record| &record.plan);
+        trials.shared_sort_by_key(|record| &record.plan);
         trials
     }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::Path;
 
 use checker::mutation::{self, Mutation, Noticed};
+use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::sanitize;
 use faultline_spec::shipped;
@@ -338,7 +339,7 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
         }
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|group| std::cmp::Reverse(group.trials));
+    groups.shared_sort_by_key(|group| std::cmp::Reverse(group.trials));
     groups
 }
 

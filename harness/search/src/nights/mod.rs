@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::sort::SharedSort;
 use serde::Serialize;
 
 pub use self::night::{Night, Tested};
@@ -87,7 +88,7 @@ impl Nights {
         let nights =
             folders.iter().flat_map(|folder| Night::read(folder, known).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
-        nights.sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
+        nights.shared_sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
         Self { unreadable, ..Self::compare(&nights, tonight, known) }
     }
 
@@ -100,7 +101,7 @@ impl Nights {
             tracks.values_mut().for_each(|track| track.add(night));
         }
         let mut failures = Vec::from_iter(tracks.values().map(|it| it.failure(tonight, known)));
-        failures.sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
+        failures.shared_sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
         let nights = earlier.iter().map(|night| night.tested.clone()).collect();
         Self { nights, failures, unreadable: Vec::new() }
     }

@@ -5,6 +5,7 @@
 
 use checker::properties::{commands, invariants, node_logs, state_digests};
 use checker::report::{check_of, without_signature};
+use checker::sort::SharedSort;
 
 use super::data_loss::DATA_LOSS;
 use super::findings::{Findings, Group};
@@ -15,7 +16,9 @@ use crate::campaign::Known;
 pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut all = findings.groups().to_vec();
     // The first of a cause gives it its title and its workload.
-    all.sort_by_key(|it| (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced()));
+    all.shared_sort_by_key(|it| {
+        (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced())
+    });
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));

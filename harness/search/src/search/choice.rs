@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::sort::SharedSort;
 use faultline_base::random::stream;
 use serde_json::{Value, json};
 
@@ -44,10 +45,10 @@ impl Chooser<'_> {
             (turn, self.share_used(family, &open), family, open)
         };
         let mut ranks = Vec::from_iter(families.into_iter().map(rank));
-        ranks.sort_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        ranks.shared_sort_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
         let mut offers = ranks.into_iter().map(|(.., family, open)| self.scenarios(family, open));
         let mut scenarios = offers.find(|scenarios| !scenarios.is_empty())?;
-        scenarios.sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+        scenarios.shared_sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
         Some((self.setup(&scenarios), scenarios))
     }
 

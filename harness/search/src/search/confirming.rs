@@ -10,6 +10,8 @@
 
 use std::collections::BTreeMap;
 
+use checker::sort::SharedSort;
+
 use super::data_loss::of_checker;
 use super::findings::{Group, Stage};
 use super::job::{Job, Jobs};
@@ -143,7 +145,7 @@ fn by_urgency<'a>(jobs: &Jobs<'a>) -> Vec<&'a Group> {
         *runs_of_kind.entry(kind(group)).or_default() += group.confirming.runs;
     }
     let mut waiting = Vec::from_iter(all.iter().filter(|group| needs_run(jobs, group)));
-    waiting.sort_by_cached_key(|group| {
+    waiting.shared_sort_by_key(|group| {
         let delay = if group.is_reproduced() { HEAD_START } else { 0 };
         (comes_last(group), runs_of_kind[&kind(group)] + delay)
     });

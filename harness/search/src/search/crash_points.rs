@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use checker::history::Event;
 use checker::nemesis::{FaultLine, Note};
+use checker::sort::SharedSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -118,7 +119,7 @@ pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
             files: files.into(),
         };
     let mut points: Vec<_> = counts.into_iter().map(point).collect();
-    points.sort_by_key(|point| point.total);
+    points.shared_sort_by_key(|point| point.total);
     points
 }
 

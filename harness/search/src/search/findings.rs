@@ -9,9 +9,10 @@ use std::fmt::Display;
 use std::path::PathBuf;
 
 use checker::report::without_signature;
+use checker::sort::SharedSort;
 use serde_json::Value;
 
-use super::data_loss::of_checker;
+use super::data_loss::{STALE_READ, of_checker};
 use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
@@ -142,6 +143,10 @@ impl Findings {
             match self.seen.iter_mut().find(|seen| seen.is(sighting)) {
                 Some(seen) => {
                     seen.count += count;
+                    // The former name of some stale reads must not accept the others.
+                    if of_checker(&seen.fingerprint) == STALE_READ && sighting.alias.is_none() {
+                        seen.alias = None;
+                    }
                     // That an earlier outage ended says nothing about this one.
                     let is_open = seen.observation.certainty == Certainty::Suspected
                         && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
@@ -202,7 +207,7 @@ impl Findings {
                 None => add_group(&mut groups, self.group(seen)),
             }
         }
-        groups.sort_by(|a, b| a.first.total_cmp(&b.first));
+        groups.shared_sort_by(|a, b| a.first.total_cmp(&b.first));
         groups
     }
 

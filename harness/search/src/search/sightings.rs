@@ -38,15 +38,19 @@ pub(super) fn sightings(
             let mut sighting = sighting(job, check, violation, spans);
             let alias =
                 judgement.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
-            sighting.alias = alias.map(String::from);
+            let former = check.former_fingerprints.get(&sighting.fingerprint);
+            sighting.alias = alias.map(String::from).or_else(|| former.cloned());
             let key = (place, sighting.fingerprint.clone(), sighting.needs.clone());
             found.entry(key).or_insert(sighting);
         }
     }
-    let may_have_lost = job.workload["workload"]["kind"] == "register"
-        && found.values().any(|it| it.fingerprint == STALE_READ);
+    let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
+    let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
     let loss = may_have_lost.then(|| first_loss(history, &judgement.faults)).flatten();
-    let loss = loss.map(|it| attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans));
+    let loss = loss.map(|it| Sighting {
+        alias: stale_read.and_then(|stale_read| stale_read.alias.clone()),
+        ..attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans)
+    });
     loss.into_iter().chain(found.into_values()).collect()
 }
 

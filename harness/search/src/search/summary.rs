@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use checker::report::Warning;
+use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;
@@ -186,7 +187,9 @@ impl Summary {
         let mut titles = BTreeSet::new();
         let of = |first: &Finding| {
             let mut all = Vec::from_iter(self.findings.iter().filter(|it| it.title == first.title));
-            all.sort_by_key(|it| (it.known, !it.shrunk, it.reproduced.hits == 0, it.needs.len()));
+            all.shared_sort_by_key(|it| {
+                (it.known, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
+            });
             all
         };
         self.findings.iter().filter(|it| titles.insert(&it.title)).map(of).collect()

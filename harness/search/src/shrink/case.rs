@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
+use checker::sort::SharedSort;
 use faultline_spec::objects;
 use faultline_spec::plan::drawn;
 use faultline_spec::workload::{MaelstromProgram, Workload, duration_words};
@@ -177,6 +178,6 @@ fn sorted(value: &Value) -> Vec<(&str, &Value)> {
     let mut fields: Vec<_> = fields.map(|(key, value)| (key.as_str(), value)).collect();
     let rank =
         |key: &str| FIRST_KEYS.iter().position(|first| *first == key).unwrap_or(FIRST_KEYS.len());
-    fields.sort_by_key(|(key, _)| (rank(key), *key));
+    fields.shared_sort_by_key(|(key, _)| (rank(key), *key));
     fields
 }

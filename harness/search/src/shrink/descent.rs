@@ -8,6 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
+use checker::sort::SharedSort;
 use serde_json::Value;
 
 use super::case::{Case, text};
@@ -199,7 +200,7 @@ impl Descent {
         for trial in &self.trials {
             *failures.entry(&trial.change).or_default() += trial.started - trial.rate.hits;
         }
-        details.sort_by_cached_key(|file| failures.get(&*change(&case.file, file)).copied());
+        details.shared_sort_by_key(|file| failures.get(&*change(&case.file, file)).copied());
         let faults = faults.into_iter().map(|file| (Phase::Faults, file));
         self.untried = faults.chain(details.into_iter().map(|it| (Phase::Details, it))).collect();
     }

@@ -25,6 +25,7 @@ pub enum Reproduction {
 impl Reproduction {
     pub fn of<'a>(wanted: impl IntoIterator<Item = &'a String>, verdict: &RunVerdict) -> Self {
         let mut found = verdict.fingerprints();
+        found.extend(verdict.former_fingerprints().into_values());
         found.extend(outages(verdict).map(String::from));
         let same =
             wanted.into_iter().find_map(|wanted| found.iter().find(|it| is_same(wanted, it)));

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use checker::sort::SharedSort;
 use faultline_base::random::{Random, stream};
 use serde::{Deserialize, Serialize};
 
@@ -96,7 +97,8 @@ impl Schedule {
             let mut random = stream(seed, &format!("faults {place}"));
             occurrences.extend(occurrences_of(rule, workload.duration, &mut random));
         }
-        occurrences.sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
+        occurrences
+            .shared_sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
         let faults = rounds.flatten().flat_map(|step| &mut step.faults);
         for (number, fault) in faults.enumerate() {

@@ -1,7 +1,7 @@
 //! Finds the fields that an expression of a map compares with constants, so that the checker can
 //! tell which of their values no rule covers.
 
-use checker::history::mapping::{Comparison, Term};
+use checker_base::history::mapping::{Comparison, Term};
 use serde_json::Value;
 
 use crate::language::ENVIRONMENT;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checker::History;
 use checker::judge::RunVerdict;
 use checker::properties::commands::{self, End, Execution};
+use checker::sort::SharedSort;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -18,7 +19,7 @@ pub(super) fn assertions(judgement: &RunVerdict) -> String {
     if all.is_empty() {
         return String::new();
     }
-    all.sort_by_key(|(_, is_reached)| *is_reached);
+    all.shared_sort_by_key(|(_, is_reached)| *is_reached);
     let row = |(message, is_reached): &(String, bool)| {
         vec![escape(message), if *is_reached { "yes" } else { "no" }.into()]
     };

@@ -1,5 +1,6 @@
 //! What a campaign or search has tested, and how it compares with earlier nights.
 
+use checker::sort::SharedSort;
 use faultline_search::campaign::Origin;
 use faultline_search::nights::{Failure, Nights, Status};
 
@@ -16,7 +17,7 @@ pub(super) fn tested(origins: &[Origin], notes: &[String]) -> String {
 /// Lists where and when each shard ran.
 pub(super) fn shards(origins: &[Origin]) -> String {
     let mut origins = Vec::from_iter(origins);
-    origins.sort_by_key(|origin| origin.shard);
+    origins.shared_sort_by_key(|origin| origin.shard);
     let row = |it: &&Origin| {
         let (shard, build) = (it.shard.to_string(), it.build.to_string());
         let cells = [shard, it.date(), it.host.clone(), it.seeds(), build, it.version()];

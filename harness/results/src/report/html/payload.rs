@@ -237,7 +237,7 @@ fn violations(recording: &Recording, judgement: &RunVerdict, tick: u64) -> Vec<V
         .flat_map(|check| check.violations.iter().map(move |violation| (check, violation)));
     let shown = of_checks.map(|(check, violation)| {
         // Without operations, a violation has only one moment of its outage.
-        let is_outage = check.class() == Class::Outage && violation.operations.is_empty();
+        let is_outage = Class::of(check) == Class::Outage && violation.operations.is_empty();
         let outage = violation.time.filter(|_| is_outage).and_then(|at| recording.outage_at(at));
         json!({
             "check": check.name, "summary": violation.summary,

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use checker::sort::SharedSort;
 use checker::trace::Trace;
 use faultline_base::console::counted;
 use faultline_base::sanitize::{html as escape, shortened};
@@ -52,7 +53,7 @@ impl Quotes {
         };
         let mut parts = Vec::from_iter((0..=self.log.end()).step_by(length as usize).map(part));
         // Quiet parts leave their share to busy ones.
-        parts.sort_by_key(|(_, excerpt)| excerpt.rows.len());
+        parts.shared_sort_by_key(|(_, excerpt)| excerpt.rows.len());
         let mut rows = Vec::new();
         for (left, (from, excerpt)) in (1..=parts.len()).rev().zip(parts) {
             let excerpt = excerpt.within(ROWS_MAX.saturating_sub(rows.len()) / left);
@@ -85,7 +86,7 @@ impl Quotes {
             };
             rows.extend(excerpt.rows.iter().map(cells));
         }
-        rows.sort_by_key(|row| row[0].as_u64());
+        rows.shared_sort_by_key(|row| row[0].as_u64());
         rows
     }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use checker::history::ReadOptions;
-use faultline_base::run_directory::read_judgement;
+use checker::sort::SharedSort;
 use faultline_search::nights::Compared;
 use faultline_search::search::{Coverage, Finding, ScenarioResult, Summary};
 
@@ -13,6 +13,7 @@ use super::quotes::Quotes;
 use super::recording::Recording;
 use super::tables::table;
 use super::{address, charts, code_class, escape, head, nights};
+use crate::stored::read_verdict;
 
 pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary>) -> String {
     let summary = compared.summary;
@@ -56,7 +57,7 @@ fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
 
 fn timeline(run: &Path) -> Option<String> {
     let history = Recording::read(run, &ReadOptions::default()).ok()?;
-    let results = read_judgement(run).ok()??;
+    let results = read_verdict(run).ok()??;
     let faults =
         Vec::from_iter(results.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));
     let faults = listing("The faults, which are shaded", faults.iter().map(String::as_str));
@@ -72,7 +73,7 @@ fn listing<'a>(title: &str, lines: impl Iterator<Item = &'a str>) -> String {
 fn scenarios(coverage: &[Coverage]) -> String {
     let row = |family: &Coverage| {
         let mut results = Vec::from_iter(&family.results);
-        results.sort_by_key(|(_, result)| **result);
+        results.shared_sort_by_key(|(_, result)| **result);
         let cells: String = results.iter().map(|(name, result)| cell(name, **result)).collect();
         let begun = format!("{} of {}", results.len(), family.scenarios);
         vec![escape(family.family), begun, format!("<div class=\"grid\">{cells}</div>")]

@@ -69,7 +69,7 @@ fn section(
     (number, violation): (usize, &Violation),
     entry: Option<&Entry<'_>>,
 ) -> String {
-    let mut crashes = judgement.checks.iter().filter(|check| check.class() == Class::Crash);
+    let mut crashes = judgement.checks.iter().filter(|check| Class::of(check) == Class::Crash);
     let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
     let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
     let steps = String::from_iter(parts.iter().map(|it| explanation(it, recording, quotes)));

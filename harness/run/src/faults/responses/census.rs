@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use checker::nemesis::{FaultLine, Note};
+use checker::sort::SharedSort;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::{LinkName, Replacement, Selector, Switch, Turn};
@@ -52,7 +53,7 @@ impl Census {
     /// Returns each kind with its number of requests: commits first, and then the frequent ones.
     pub(super) fn kinds(&self) -> Vec<(RequestKind, u64)> {
         let mut kinds = Vec::from_iter(self.0.lock().expect(NO_PANIC).clone());
-        kinds.sort_by_key(|(kind, count)| (kind.purpose, std::cmp::Reverse(*count)));
+        kinds.shared_sort_by_key(|(kind, count)| (kind.purpose, std::cmp::Reverse(*count)));
         kinds
     }
 }

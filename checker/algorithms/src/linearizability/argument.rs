@@ -1,0 +1,107 @@
+//! The argument that an object is not linearizable, and the violation that reports it.
+
+use std::borrow::Cow;
+
+use checker_base::history::{History, Outcome, View};
+use checker_base::models::Model;
+use checker_base::report::{Fingerprint, Violation};
+use checker_base::text::{
+    describe_operation, describe_process, describe_value, object_name, operation_report, seconds,
+};
+
+/// More operations or values than this do not help a reader.
+pub(super) const SHOWN_MAX: usize = 12;
+/// The kind of a violation for which there is no simpler argument than that every order fails.
+pub(super) const IMPOSSIBLE: &str = "impossible result";
+
+/// Why an object is not linearizable.
+#[derive(Debug)]
+pub(super) struct Contradiction {
+    /// The places of operations that are not linearizable by themselves.
+    pub(super) core: Vec<u32>,
+    /// The explanation.
+    pub(super) argument: Argument,
+}
+
+/// The steps that lead to a contradiction.
+#[derive(Debug)]
+pub(super) struct Argument {
+    /// The name of the violation: `out of order`, `lost value`, …
+    pub(super) kind: Cow<'static, str>,
+    /// The place of the operation that cannot have had its result.
+    pub(super) culprit: u32,
+    /// The steps, one sentence each.
+    pub(super) steps: Vec<String>,
+    /// The places of the operations to list beside the culprit.
+    pub(super) shown: Vec<u32>,
+}
+
+impl Argument {
+    /// Returns the places of the operations to list, in order of invocation.
+    pub(super) fn listed(&self) -> Vec<u32> {
+        let mut places = [&self.shown[..], &[self.culprit]].concat();
+        places.sort_unstable();
+        places.dedup();
+        places
+    }
+
+    pub(super) fn fingerprint(&self, history: &History, model: Model) -> Fingerprint {
+        let culprit = history.view(self.culprit as usize);
+        let object = object_name(culprit, noun(model));
+        Fingerprint::of_object(&self.kind, culprit.key().is_some(), &object)
+    }
+
+    /// Builds the report of the violation.
+    pub(super) fn violation(self, history: &History, model: Model) -> Violation {
+        let culprit = history.view(self.culprit as usize);
+        let listed: Vec<_> = self.listed().iter().map(|at| history.view(*at as usize)).collect();
+        let ends = listed.iter().filter_map(View::completed_time);
+        let time = culprit.completed_time().or_else(|| ends.max());
+        let time = time.unwrap_or_else(|| culprit.invoked_time());
+        let object = object_name(culprit, noun(model));
+        Violation {
+            fingerprint: self.fingerprint(history, model),
+            summary: format!("{object}: {} at {}: {}", self.kind, seconds(time), claim(culprit)),
+            time: Some(time),
+            key: culprit.key().map(Cow::into_owned),
+            explanation: self.steps,
+            operations: listed.into_iter().map(operation_report).collect(),
+            cycle: vec![],
+        }
+    }
+}
+
+/// Names the object of a model.
+pub(super) fn noun(model: Model) -> &'static str {
+    match model {
+        Model::Register | Model::CasRegister => "the register",
+        Model::MultiRegister => "the map",
+        Model::Kv => "the text",
+        Model::Counter => "the counter",
+        Model::Set => "the set",
+        Model::Queue => "the queue",
+        Model::Stack => "the stack",
+        Model::Lock | Model::Mutex => "the lock",
+        Model::List => "the list",
+        _ => "the object",
+    }
+}
+
+/// Returns the place of an operation in its history.
+pub(super) fn place_of(history: &History, operation: View<'_>) -> u32 {
+    let invoked = operation.operation().invoked;
+    history.operations().partition_point(|other| other.invoked < invoked) as u32
+}
+
+/// Says what the culprit returned.
+fn claim(culprit: View<'_>) -> String {
+    let (process, operation) = (describe_process(culprit), describe_operation(culprit));
+    match culprit.outcome() {
+        Outcome::Ok => format!("{process} got ok for {operation}"),
+        Outcome::Fail if culprit.f() == "cas" => {
+            let expected = describe_value(&culprit.value()[0]);
+            format!("{process} was told that the value was not {expected}")
+        }
+        _ => format!("{process} began {operation}"),
+    }
+}

@@ -1,0 +1,303 @@
+//! Judges collections that only grow and are read as a whole: lists with `append`, and sets with
+//! `add`.
+//!
+//! Each read must be a prefix of the longest one; for a set, a subset of the next larger one. So
+//! each element has a *level*, which is the size of the smallest read that contains it. Sorting by
+//! level, with adds before reads, explains every result. Within a level only real time matters, and
+//! elements that no read contains come last. So it is enough to check this one order.
+
+use checker_base::history::Object;
+use checker_base::history::{History, NEVER, Operation, Outcome, ValueId};
+
+use super::elements::{NONE, Numbers};
+use super::explain::{Argument, Contradiction, Decided, describe_at, describe_element};
+
+/// Judges a list. Returns nothing if an element was appended twice.
+pub(in crate::linearizability) fn list(
+    history: &History,
+    object: &Object<'_>,
+    with_order: bool,
+) -> Option<Decided> {
+    judge(Whole::of(history, object, "append", true)?, with_order)
+}
+
+/// Judges a set without removes that is read as a whole. Returns nothing if an element was added
+/// twice.
+pub(super) fn growing_set(
+    history: &History,
+    object: &Object<'_>,
+    with_order: bool,
+) -> Option<Decided> {
+    judge(Whole::of(history, object, "add", false)?, with_order)
+}
+
+fn judge(mut whole: Whole<'_>, with_order: bool) -> Option<Decided> {
+    let leveled = if whole.is_list { whole.level_list() } else { whole.level_set()? };
+    let decided = leveled.and_then(|()| whole.order());
+    Some(match decided {
+        Ok(order) => Ok(with_order.then_some(order)),
+        Err(conflict) => Err(whole.contradiction(conflict)),
+    })
+}
+
+/// An add of an element.
+#[derive(Clone, Copy, Debug)]
+struct Add {
+    place: u32,
+    from: u32,
+    by: u32,
+    /// The size of the smallest read that contains the element; [`NEVER`] if none does.
+    level: u32,
+}
+
+/// A read of the whole collection.
+#[derive(Clone, Copy, Debug)]
+struct Read<'a> {
+    place: u32,
+    from: u32,
+    by: u32,
+    elements: &'a [ValueId],
+}
+
+/// The sort key of an operation: level, whether it is a read, invocation, completion, place.
+type Placement = (u32, bool, u32, u32, u32);
+
+/// The reason why the collection is not linearizable.
+struct Conflict {
+    kind: &'static str,
+    culprit: u32,
+    others: Vec<u32>,
+    /// The places of the reads that prove it.
+    reads: Vec<u32>,
+    why: String,
+}
+
+struct Whole<'a> {
+    history: &'a History,
+    object: Object<'a>,
+    adds: Vec<Add>,
+    numbers: Numbers,
+    /// The reads, sorted by size.
+    reads: Vec<Read<'a>>,
+    /// Whether the order of the elements matters.
+    is_list: bool,
+}
+
+impl<'a> Whole<'a> {
+    fn of(history: &'a History, object: &Object<'a>, add: &str, is_list: bool) -> Option<Self> {
+        let (add, read) = (history.function(add), history.function("read"));
+        let numbers = Numbers::new(object.len());
+        let mut whole = Self {
+            history,
+            object: *object,
+            adds: Vec::new(),
+            numbers,
+            reads: Vec::new(),
+            is_list,
+        };
+        for (place, operation) in object.iter() {
+            let Operation { invoked: from, completed: by, outcome, value, .. } = *operation;
+            let is_read = Some(operation.function) == read;
+            if !is_read && Some(operation.function) != add {
+                return None;
+            }
+            if outcome == Outcome::Fail || (is_read && outcome != Outcome::Ok) {
+                continue;
+            }
+            if is_read {
+                let elements =
+                    if value == ValueId::NIL { &[][..] } else { history.values().list(value)? };
+                if !elements.iter().all(|element| element.is_scalar()) {
+                    return None;
+                }
+                whole.reads.push(Read { place, from, by, elements });
+                continue;
+            }
+            let number = whole.adds.len() as u32;
+            if !value.is_scalar() || !whole.numbers.set_new(value, number) {
+                return None;
+            }
+            whole.adds.push(Add { place, from, by, level: NEVER });
+        }
+        whole.reads.sort_by_key(|read| read.elements.len());
+        Some(whole)
+    }
+
+    /// Sets the level of each element of a list, which is its position in the longest read. Fails
+    /// if another read is not a prefix of that.
+    fn level_list(&mut self) -> Result<(), Conflict> {
+        let Some(longest) = self.reads.last().copied() else {
+            return Ok(());
+        };
+        for (element, level) in longest.elements.iter().zip(1..) {
+            match self.adds.get_mut(self.numbers.of(*element) as usize) {
+                None => return Err(self.never_added(longest, *element)),
+                Some(add) if add.level != NEVER => return Err(self.twice(longest, *element)),
+                Some(add) => add.level = level,
+            }
+        }
+        for read in &self.reads {
+            let mut pairs = read.elements.iter().zip(longest.elements);
+            let Some((element, other)) = pairs.find(|(element, other)| element != other) else {
+                continue;
+            };
+            return Err(match self.numbers.of(*element) {
+                NONE => self.never_added(*read, *element),
+                _ => self.not_a_chain(*read, longest, *element, *other),
+            });
+        }
+        Ok(())
+    }
+
+    /// Sets the level of each element of a set. Fails if a read is not a superset of the one
+    /// before. Returns nothing if a read contains an element twice.
+    fn level_set(&mut self) -> Option<Result<(), Conflict>> {
+        let mut last_read = vec![NONE; self.adds.len()];
+        let mut before: &[ValueId] = &[];
+        for number in 0..self.reads.len() {
+            let read = self.reads[number];
+            let size = read.elements.len() as u32;
+            let mut known = 0;
+            for element in read.elements {
+                let add = self.numbers.of(*element);
+                let Some(last) = last_read.get_mut(add as usize) else {
+                    return Some(Err(self.never_added(read, *element)));
+                };
+                if std::mem::replace(last, number as u32) == number as u32 {
+                    return None;
+                }
+                let level = &mut self.adds[add as usize].level;
+                known += usize::from(*level != NEVER);
+                *level = size.min(*level);
+            }
+            if known < before.len() {
+                let missing = before.iter().find(|element| !read.elements.contains(element));
+                let (before, missing) = (self.reads[number - 1], missing.copied());
+                let more = read.elements.iter().find(|element| !before.elements.contains(element));
+                let (missing, more) =
+                    (missing.unwrap_or_default(), more.copied().unwrap_or_default());
+                return Some(Err(self.not_a_chain(read, before, more, missing)));
+            }
+            before = read.elements;
+        }
+        Some(Ok(()))
+    }
+
+    /// Returns the order of all operations, if it respects real time.
+    fn order(&self) -> Result<Vec<u32>, Conflict> {
+        let adds = self.adds.iter().filter(|add| add.level != NEVER || add.by != NEVER);
+        let adds = adds.map(|add| (add.level, false, add.from, add.by, add.place));
+        let size = |read: &Read<'_>| read.elements.len() as u32;
+        let reads =
+            self.reads.iter().map(|read| (size(read), true, read.from, read.by, read.place));
+        let mut placements: Vec<Placement> = adds.chain(reads).collect();
+        placements.sort_unstable();
+        let mut latest: Option<Placement> = None;
+        for placement in &placements {
+            if let Some(other) = latest.filter(|other| placement.3 < other.2) {
+                return Err(self.too_late(other, *placement));
+            }
+            if latest.is_none_or(|other| placement.2 > other.2) {
+                latest = Some(*placement);
+            }
+        }
+        Ok(placements.into_iter().map(|placement| placement.4).collect())
+    }
+}
+
+/// Explanations.
+impl<'a> Whole<'a> {
+    fn words(&self, element: ValueId) -> String {
+        describe_element(self.history, element)
+    }
+
+    fn never_added(&self, read: Read<'_>, element: ValueId) -> Conflict {
+        let added = |(_, operation): &(u32, &Operation)| {
+            operation.outcome == Outcome::Fail && operation.value == element
+        };
+        let aborted: Vec<_> = self.object.iter().filter(added).map(|(place, _)| place).collect();
+        let words = self.words(element);
+        let (kind, why) = match aborted.first() {
+            None => ("element never added", format!("No operation added {words}.")),
+            Some(add) => {
+                let add = describe_at(self.history, *add);
+                ("aborted read", format!("Only {add} added {words}, and that operation failed."))
+            }
+        };
+        Conflict { kind, culprit: read.place, others: aborted, reads: vec![read.place], why }
+    }
+
+    fn twice(&self, read: Read<'_>, element: ValueId) -> Conflict {
+        let why = format!("{} was added once, but read twice.", self.words(element));
+        let kind = "duplicate element";
+        Conflict { kind, culprit: read.place, others: vec![], reads: vec![read.place], why }
+    }
+
+    fn not_a_chain(&self, a: Read<'_>, b: Read<'_>, in_a: ValueId, in_b: ValueId) -> Conflict {
+        let (in_a, in_b) = (self.words(in_a), self.words(in_b));
+        let why = if self.is_list {
+            format!(
+                "One read has {in_a} where the other has {in_b}, so neither is a prefix of the other."
+            )
+        } else {
+            format!("One read has {in_a} but not {in_b}, the other has {in_b} but not {in_a}.")
+        };
+        let (culprit, other) = if a.by > b.by { (a, b) } else { (b, a) };
+        let reads = vec![a.place, b.place];
+        Conflict {
+            kind: "incompatible order",
+            culprit: culprit.place,
+            others: vec![other.place],
+            reads,
+            why,
+        }
+    }
+
+    /// Explains a conflict with real time: `first` precedes `second` in the order, but `second` had
+    /// completed before `first` began.
+    fn too_late(&self, first: Placement, second: Placement) -> Conflict {
+        let minimize = self.reads.partition_point(|read| (read.elements.len() as u32) < first.0);
+        let mut reads: Vec<_> =
+            self.reads.get(minimize).map(|read| read.place).into_iter().collect();
+        if first.1 {
+            reads = vec![first.4];
+        }
+        reads.extend(second.1.then_some(second.4));
+        let (told_first, told_second) =
+            (describe_at(self.history, first.4), describe_at(self.history, second.4));
+        let (kind, because) = match (first.1, second.1) {
+            (false, false) => ("incompatible order", "but was read as the first of the two"),
+            (false, true) => ("read from the future", "but had returned its element"),
+            (true, false) => ("stale read", "but its element is missing"),
+            (true, true) => ("stale read", "but returned more"),
+        };
+        let (earlier, later) = (told_second, told_first);
+        // The operation that lacks something comes first in the sentence.
+        let later = if first.1 { "this read began".into() } else { later };
+        let why = format!("{earlier}, had completed before {later}, {because}.");
+        let why = if (first.1, second.1) == (false, false) {
+            format!("{later} began only after {earlier}, {because}.")
+        } else {
+            why
+        };
+        let culprit = if second.1 && !first.1 { second.4 } else { first.4 };
+        let culprit =
+            if first.1 || second.1 { culprit } else { reads.first().copied().unwrap_or(culprit) };
+        Conflict { kind, culprit, others: vec![first.4, second.4], reads, why }
+    }
+
+    /// Adds the adds of all elements that the reads of the core contain. Without them the reads
+    /// would prove nothing.
+    fn contradiction(&self, conflict: Conflict) -> Contradiction {
+        let Conflict { kind, culprit, others, reads, why } = conflict;
+        let mut core = [&reads[..], &others].concat();
+        let in_core = self.reads.iter().filter(|read| reads.contains(&read.place));
+        for element in in_core.flat_map(|read| read.elements) {
+            let add = self.adds.get(self.numbers.of(*element) as usize);
+            core.extend(add.map(|add| add.place));
+        }
+        let steps = vec![format!("{}.", describe_at(self.history, culprit)), why];
+        let shown = others.into_iter().chain(reads).collect();
+        Contradiction { core, argument: Argument { kind: kind.into(), culprit, steps, shown } }
+    }
+}

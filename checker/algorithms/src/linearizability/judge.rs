@@ -1,0 +1,148 @@
+//! Chooses the algorithm for each object of a built-in model.
+
+use checker_base::history::History;
+use checker_base::history::Object;
+use checker_base::models::Model;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+
+use super::argument::{Contradiction, IMPOSSIBLE};
+use super::blame::Blame;
+use super::budget::{Budget, Exhausted};
+use super::decision::{Decision, Refutation};
+use super::minimal::is_proof_for_register;
+use super::register::{RegisterJudge, name_stale_read};
+use super::search::ObjectJudge;
+use super::{collections, parts};
+
+/// The most steps of a search that only improves an explanation: so many, and more for each
+/// operation.
+const BLAME_STEPS: (u64, u64) = (200_000, 32);
+
+/// Checks objects of one history and model.
+pub(super) struct Judge<'a> {
+    history: &'a History,
+    model: Model,
+    algorithm: Algorithm<'a>,
+}
+
+enum Algorithm<'a> {
+    Register(RegisterJudge<'a>),
+    /// A specialised algorithm where one applies, or else this search.
+    Object(ObjectJudge<'a>),
+}
+
+impl<'a> Judge<'a> {
+    pub(super) fn new(history: &'a History, model: Model) -> Self {
+        let algorithm = match model {
+            Model::Register | Model::CasRegister => {
+                Algorithm::Register(RegisterJudge::new(history))
+            }
+            model => Algorithm::Object(ObjectJudge::new(history, model)),
+        };
+        Self { history, model, algorithm }
+    }
+
+    /// Returns the number of objects if all of them are linearizable. Returns nothing if a quick
+    /// test cannot tell.
+    pub(super) fn all_are_valid(&self) -> Option<usize> {
+        match &self.algorithm {
+            Algorithm::Register(judge) => judge.all_are_valid(),
+            Algorithm::Object(_) => None,
+        }
+    }
+
+    /// Decides an object and explains a violation. Returns a linearization if one is asked for.
+    pub(super) fn judge(
+        &self,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision, Exhausted> {
+        Ok(match self.decide(object, budget, with_order)? {
+            Decision::Valid { order } => Decision::Valid { order },
+            Decision::Invalid(found) => {
+                Decision::Invalid(self.refute(object, *found, budget).into())
+            }
+            Decision::Undecided(reason) => Decision::Undecided(reason),
+        })
+    }
+
+    /// Adds the stale reads of all registers that were found invalid to their report.
+    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
+        if let Algorithm::Register(judge) = &self.algorithm
+            && report.verdict == Verdict::Invalid
+        {
+            judge.count_stale_reads(report, budget);
+        }
+    }
+
+    /// Whether an object is linearizable, without an explanation. Returns nothing if that is
+    /// undecided.
+    pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
+        let Self { history, model, .. } = *self;
+        let search = match &self.algorithm {
+            Algorithm::Register(judge) => return judge.test(object, budget),
+            Algorithm::Object(search) => search,
+        };
+        if let Some(is_violated) = collections::is_violated(history, model, object) {
+            return Some(!is_violated);
+        }
+        let Some(parts) = parts::split(history, model, object) else {
+            return search.test(object, budget);
+        };
+        let mut all = Some(true);
+        for places in &parts {
+            match search.test(&object.part(places), budget) {
+                Some(true) => {}
+                Some(false) => return Some(false),
+                None => all = None,
+            }
+        }
+        all
+    }
+
+    fn decide(
+        &self,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision<Contradiction>, Exhausted> {
+        let Self { history, model, .. } = *self;
+        match &self.algorithm {
+            Algorithm::Register(judge) => judge.judge(object, budget, with_order),
+            Algorithm::Object(search) => {
+                let decided = collections::decide(history, model, object, with_order);
+                let judge = |part: &Object<'_>| search.judge(part, budget, with_order);
+                decided.map_or_else(|| parts::judge_parts(history, model, object, judge), Ok)
+            }
+        }
+    }
+
+    fn refute(&self, object: &Object<'_>, mut found: Contradiction, budget: &Budget) -> Refutation {
+        let Self { history, model, .. } = *self;
+        let budget = budget.with_steps(BLAME_STEPS.0 + BLAME_STEPS.1 * object.len() as u64);
+        let test = |history: &History, object: &Object<'_>| {
+            Judge::new(history, model).test(object, &budget)
+        };
+        let blame = Blame::new(history, object, &test);
+        let is_register = matches!(self.algorithm, Algorithm::Register(_));
+        // Any other argument about a register shows that its culprit contradicts what was known.
+        if !is_register || found.argument.kind == IMPOSSIBLE {
+            blame.assign(&mut found);
+        }
+        // It may do so with other writes than those of the core, which would only distract.
+        if !is_register || !is_proof_for_register(history, object, found.argument.listed()) {
+            blame.complete_list(&mut found);
+        }
+        let general = found.argument.fingerprint(history, model);
+        let core = object.part(&found.core);
+        let is_renamed =
+            is_register && name_stale_read(&mut found.argument, history, &core, &budget);
+        Refutation {
+            core: found.core,
+            violation: found.argument.violation(history, model),
+            former_fingerprint: is_renamed.then_some(general),
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Makes a core minimal: without any single operation it proves nothing.
+//!
+//! The independent verifier (`verify/`) decides which cores prove a violation, because
+//! it knows which operations may be left out. Only the size of a core depends on it: the violation
+//! was found before.
+
+use std::cell::{Cell, RefCell};
+use std::cmp::Reverse;
+
+use checker_base::history::History;
+use checker_base::history::Object;
+use checker_base::models::Model;
+use checker_verifier::Cores;
+
+use super::delta_debugging::{Core, minimize, try_recent};
+
+/// Larger cores are only reduced to their most recent operations, or left as they are.
+const CORE_MAX: usize = 512;
+/// The most operations that all attempts together may look at, counting the whole object for each.
+const WORK_MAX: usize = 30_000_000;
+/// The most steps of the verifier for one attempt.
+const STEPS_PER_PART: u64 = 200_000;
+
+/// A minimal core.
+pub(super) struct Minimal {
+    /// The places of its operations, in order of invocation.
+    pub(super) core: Vec<u32>,
+    /// The operation whose completion no order explains.
+    pub(super) culprit: u32,
+}
+
+/// Removes operations from a core as long as it proves a violation, the culprit last.
+pub(super) fn minimal(
+    history: &History,
+    model: Model,
+    object: &Object<'_>,
+    core: Vec<u32>,
+    culprit: u32,
+) -> Minimal {
+    let completed = |place: &u32| history.operations()[*place as usize].completed;
+    let mut ordered = core.clone();
+    ordered.sort_unstable_by_key(|place| (*place != culprit, Reverse(completed(place)), *place));
+    ordered.dedup();
+    let parts = Parts::of(history, model, object);
+    let proves = |places| parts.proves(places);
+    let small = try_recent(&ordered, proves).or_else(|| {
+        let is_small = ordered.len() <= CORE_MAX;
+        is_small.then(|| proves(ordered)).flatten()
+    });
+    let Some(mut least) = small else { return Minimal { core, culprit } };
+    loop {
+        let before = least.witnesses.len();
+        least = minimize(least, proves);
+        if least.witnesses.len() == before {
+            break;
+        }
+    }
+    let Core { witnesses: mut core, part: end } = least;
+    core.sort_unstable();
+    let at_end = core.iter().copied().find(|place| completed(place) == end);
+    Minimal { core, culprit: at_end.unwrap_or(culprit) }
+}
+
+/// Whether some operations of a register prove a violation, whatever the others did.
+pub(super) fn is_proof_for_register(
+    history: &History,
+    object: &Object<'_>,
+    part: Vec<u32>,
+) -> bool {
+    let values = Vec::from_iter(part.iter().map(|at| history.operations()[*at as usize].value));
+    // Reads and writes of other values cannot matter, and the verifier would read them all. But an
+    // id says nothing about the values in a cas, or about equal lists and maps.
+    let are_scalars = values.iter().all(|value| value.is_scalar());
+    let mut relevant = Vec::new();
+    for (place, operation) in object.iter() {
+        if !are_scalars || !operation.value.is_scalar() || values.contains(&operation.value) {
+            relevant.push(place);
+        }
+    }
+    Parts::of(history, Model::CasRegister, &object.part(&relevant)).proves(part).is_some()
+}
+
+/// Candidates for cores of one object, and how many more may be tried.
+struct Parts<'a> {
+    cores: RefCell<Cores<'a>>,
+    left: Cell<usize>,
+}
+
+impl<'a> Parts<'a> {
+    fn of(history: &'a History, model: Model, object: &Object<'_>) -> Self {
+        let places: Vec<u32> = object.iter().map(|(place, _)| place).collect();
+        let left = Cell::new(WORK_MAX / places.len().max(1));
+        let cores = Cores::of(history, model, object.key, places, STEPS_PER_PART);
+        Self { cores: cores.into(), left }
+    }
+
+    /// Returns the core with the event at which it ends, if it proves a violation.
+    fn proves(&self, witnesses: Vec<u32>) -> Option<Core<u32>> {
+        self.left.set(self.left.get().checked_sub(1)?);
+        let end = self.cores.borrow_mut().end(&witnesses)?;
+        Some(Core { witnesses, part: end })
+    }
+}
+
+#[cfg(test)]
+pub(super) use tests::is_minimal;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a core proves a violation, but not without any single operation.
+    pub(in super::super) fn is_minimal(
+        history: &History,
+        model: Model,
+        object: &Object<'_>,
+        core: &[u32],
+    ) -> bool {
+        let parts = Parts::of(history, model, object);
+        let without =
+            |left_out: &u32| core.iter().copied().filter(|place| place != left_out).collect();
+        parts.proves(core.to_vec()).is_some()
+            && core.iter().all(|place| parts.proves(without(place)).is_none())
+    }
+}

@@ -1,0 +1,268 @@
+//! Checks the linearizability of registers, with and without cas.
+//!
+//! `calls.rs` reads the operations. If every observed value has only one possible writer, `unique/`
+//! decides in near-linear time. If values repeat, `search/` keeps the set of all possible
+//! configurations while it goes through the events. `shrink.rs` finds a small core, and
+//! `explain.rs` explains it.
+
+mod calls;
+mod concurrent;
+mod explain;
+mod search;
+mod shrink;
+mod stale;
+mod unique;
+
+#[cfg(test)]
+mod oracle;
+
+use std::sync::Mutex;
+
+use checker_base::history::{History, NEVER, ValueId};
+use checker_base::history::{Object, Objects};
+use checker_base::models::Model;
+use checker_base::report::{Report, STALE_READ, Violation, ViolationGroup};
+use rustc_hash::FxHashMap;
+
+use self::calls::{Call, Dense, Function, Register};
+pub(super) use self::concurrent::name_stale_read;
+use self::explain::{Evidence, explain};
+use self::search::{BeamResult, SearchResult};
+use self::unique::{Answer, Zones};
+use super::argument::Contradiction;
+use super::budget::{Budget, Exhausted, Limits};
+use super::decision::Decision;
+use super::minimal::minimal;
+
+/// The most steps of the search that finds the culprit within a core.
+const STEPS_PER_CULPRIT: u64 = 200_000;
+
+/// Judges registers of one history.
+pub(super) struct RegisterJudge<'a> {
+    history: &'a History,
+    functions: Vec<Function>,
+    /// The stale reads of each register that was found invalid, by key.
+    stale_reads: Mutex<FxHashMap<ValueId, Vec<Call>>>,
+}
+
+impl<'a> RegisterJudge<'a> {
+    /// Prepares what the registers of a history share.
+    pub(super) fn new(history: &'a History) -> Self {
+        Self { history, functions: calls::functions(history), stale_reads: Mutex::default() }
+    }
+
+    /// Returns the number of registers if all of them are linearizable. Returns nothing if a quick
+    /// test cannot tell.
+    pub(super) fn all_are_valid(&self) -> Option<usize> {
+        unique::zones_of_all(&self.functions, self.history)
+    }
+
+    /// Whether a register is linearizable. Returns nothing if that is undecided.
+    pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
+        let register = Register::prepare(self.history, &self.functions, object);
+        Some(decide(&register, budget, false).ok()?.is_ok())
+    }
+
+    /// Judges one register. Returns a linearization if one is asked for.
+    pub(super) fn judge(
+        &self,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision<Contradiction>, Exhausted> {
+        let mut decision = self.check_part(object, object, budget, with_order)?;
+        let Decision::Invalid(found) = &mut decision else { return Ok(decision) };
+        let stale = Register::prepare(self.history, &self.functions, object).stale_reads();
+        let known = self.history.operations()[found.argument.culprit as usize].completed;
+        if found.argument.kind == STALE_READ
+            && let Some(first) = self.first_stale_read(object, &stale, known, budget)
+        {
+            *found = first;
+        }
+        self.stale_reads.lock().expect("nothing panics under the lock").insert(object.key, stale);
+        Ok(decision)
+    }
+
+    /// Counts the stale reads of the registers that are not linearizable, for their report. Adds
+    /// a proof of the first if it precedes all violations there.
+    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
+        let by_key =
+            std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
+        let objects = Objects::of(self.history);
+        let (mut all, mut with_first) = (ViolationGroup::new(STALE_READ), None);
+        for object in (0..objects.len()).map(|number| objects.get(number)) {
+            let Some(stale) = by_key.get(&object.key) else { continue };
+            for read in stale {
+                if all.add_operation(self.history.view(read.operation as usize)) {
+                    with_first = Some((object, stale));
+                }
+            }
+        }
+        let with_first =
+            with_first.filter(|_| report.violations.iter().all(|it| all.from < it.time));
+        let first = with_first
+            .and_then(|(object, stale)| self.first_stale_read(&object, stale, NEVER, budget));
+        if let Some(first) = first {
+            report.violations.push(first.argument.violation(self.history, Model::CasRegister));
+            // This one always had the name of a stale read.
+            report.former_fingerprints.clear();
+        }
+        let mut groups = ViolationGroup::by_fingerprint(&report.violations);
+        let Some(proven) = groups.iter_mut().find(|it| it.kind.ends_with(STALE_READ)) else {
+            return;
+        };
+        // Where values repeat, only a search may show that a read is stale.
+        if all.count >= proven.count && all.from <= proven.from {
+            *proven = ViolationGroup { proof: proven.proof, ..all };
+        }
+        report.groups = groups;
+    }
+
+    /// Proves the first stale read, if it completed `before` an event. The fast algorithms find any
+    /// one, but the first is closest to the cause.
+    fn first_stale_read(
+        &self,
+        object: &Object<'_>,
+        stale: &[Call],
+        before: u32,
+        budget: &Budget,
+    ) -> Option<Box<Contradiction>> {
+        let first = stale.iter().map(|read| read.completed).min().filter(|it| *it < before)?;
+        let places =
+            Register::prepare(self.history, &self.functions, object).operations_until(first);
+        match self.check_part(object, &object.part(&places), budget, false) {
+            Ok(Decision::Invalid(earlier)) if earlier.argument.kind == STALE_READ => Some(earlier),
+            _ => None,
+        }
+    }
+
+    /// Checks some operations of a register. An explanation may refer to the `whole`.
+    fn check_part(
+        &self,
+        whole: &Object<'_>,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision<Contradiction>, Exhausted> {
+        let Self { history, functions, .. } = self;
+        let prepare = |object: &Object<'_>| Register::prepare(history, functions, object);
+        let register = match unique::zones(functions, object, history.events()) {
+            Zones::Valid if !with_order => return Ok(Decision::Valid { order: None }),
+            Zones::Conflict(places) => prepare(&object.part(&places)),
+            Zones::Valid | Zones::Undecided => prepare(object),
+        };
+        let places = |order: Vec<u32>| {
+            let operation = |place: u32| register.calls[place as usize].operation;
+            order.into_iter().map(operation).collect()
+        };
+        Ok(match decide(&register, budget, with_order)? {
+            Ok(order) => Decision::Valid { order: with_order.then(|| places(order)) },
+            Err(conflict) => {
+                let relevant = register.relevant_to(&conflict.core);
+                let conflict = conflict.minimal(history, &object.part(&relevant), budget);
+                Decision::Invalid(Box::new(self.contradiction(whole, conflict)))
+            }
+        })
+    }
+
+    fn contradiction(&self, object: &Object<'_>, conflict: Conflict) -> Contradiction {
+        let Conflict { core, at, possible } = conflict;
+        let operations: Vec<_> =
+            object.iter().map(|(place, _)| self.history.view(place as usize)).collect();
+        let evidence =
+            Evidence { operations: &operations, is_whole: true, core: &core, at, possible };
+        let argument = explain(self.history, evidence);
+        Contradiction { core: core.calls.iter().map(|call| call.operation).collect(), argument }
+    }
+}
+
+/// Explains why an operation of a register cannot have had its result. The history consists only of
+/// the few operations that prove it. Returns nothing if the operation has no consequence.
+pub fn explain_register(history: &History, culprit: usize) -> Option<Violation> {
+    let objects = Objects::of(history);
+    let core = Register::prepare(history, &calls::functions(history), &objects.get(0));
+    let at = core.calls.iter().position(|call| call.operation as usize == culprit)?;
+    let operations: Vec<_> = history.views().collect();
+    let evidence =
+        Evidence { operations: &operations, is_whole: false, core: &core, at, possible: None };
+    let mut argument = explain(history, evidence);
+    let budget = Budget::new(&Limits::default()).with_steps(STEPS_PER_CULPRIT);
+    name_stale_read(&mut argument, history, &objects.get(0), &budget);
+    Some(argument.violation(history, Model::CasRegister))
+}
+
+/// The proof that a register is not linearizable.
+struct Conflict {
+    /// The operations that are not linearizable by themselves.
+    core: Register,
+    /// The index of the operation whose completion no order explains.
+    at: usize,
+    /// The values that the register may have had just before, if the search over all operations
+    /// found them.
+    possible: Option<Vec<Dense>>,
+}
+
+/// Looks for a linearization, by index. It may be empty if none is asked for.
+fn decide(
+    register: &Register,
+    budget: &Budget,
+    with_order: bool,
+) -> Result<Result<Vec<u32>, Conflict>, Exhausted> {
+    match unique::blocks(register) {
+        Answer::Valid(order) => return Ok(Ok(order)),
+        Answer::Invalid(core) => {
+            let core = register.only(|place, _| core.binary_search(&(place as u32)).is_ok());
+            return Ok(Err(Conflict::new(core, None, budget)));
+        }
+        Answer::NotApplicable => {}
+    }
+    let found = match search::beam_search(register, budget, with_order)? {
+        BeamResult::Decided(found) => found,
+        BeamResult::Undecided { at } => {
+            // The cause is often close to the event, so look there before searching everything.
+            if let Some(core) = shrink::local(register, register.calls[at].completed, budget) {
+                return Ok(Err(Conflict::new(core, None, budget)));
+            }
+            search::exhaustive_search(register, budget, with_order)?
+        }
+    };
+    Ok(match found {
+        SearchResult::Linearizable(order) => Ok(order),
+        SearchResult::NotLinearizable { at, possible } => {
+            let end = register.calls[at].completed;
+            let core = shrink::shrink(register, at, budget);
+            Err(Conflict::new(core, Some((end, possible)), budget))
+        }
+    })
+}
+
+impl Conflict {
+    /// Finds the culprit within a core. `possible` are the event at which the search of all
+    /// operations ended, and the possible values just before.
+    fn new(core: Register, possible: Option<(u32, Vec<Dense>)>, budget: &Budget) -> Self {
+        let stuck = match search::search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {
+            Ok(SearchResult::NotLinearizable { at, .. }) => Some(at),
+            _ => None,
+        };
+        let certain = core.calls.iter().enumerate().filter(|(_, call)| call.is_certain());
+        let last = || certain.max_by_key(|(_, call)| call.completed).map(|(place, _)| place);
+        let at = stuck.or_else(last).unwrap_or(0);
+        let end = core.calls[at].completed;
+        let possible = possible.filter(|(event, _)| *event == end).map(|(_, possible)| possible);
+        Self { core, at, possible }
+    }
+
+    /// Returns the same proof with a minimal core.
+    fn minimal(self, history: &History, object: &Object<'_>, budget: &Budget) -> Self {
+        let Self { core, at, possible } = self;
+        let places = core.calls.iter().map(|call| call.operation).collect();
+        let Call { operation, completed, .. } = core.calls[at];
+        // The register may have cas, and a register without them is judged alike.
+        let least = minimal(history, Model::CasRegister, object, places, operation).core;
+        if least.len() == core.calls.len() {
+            return Self { core, at, possible };
+        }
+        let core = core.only(|_, call| least.binary_search(&call.operation).is_ok());
+        Self::new(core, possible.map(|possible| (completed, possible)), budget)
+    }
+}

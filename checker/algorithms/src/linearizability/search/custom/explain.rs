@@ -1,0 +1,127 @@
+//! Explains why an operation fits no state in which its object may have been.
+
+use checker_base::history::{self, Exchange, Exchanges, History, Outcome, ValueId};
+use checker_base::report::{Fingerprint, Violation};
+use checker_base::specification::Specification;
+use checker_base::text::{
+    describe_interval, describe_process, describe_value, name, object_name, operation_report,
+    seconds,
+};
+use checker_base::verdict::OperationReport;
+
+use super::super::explain::possible_states;
+use super::state_sets::{Ending, Kind};
+
+/// More operations than this do not help a reader.
+const SHOWN_MAX: usize = 12;
+
+/// The evidence that no order of the operations explains all results.
+pub(super) struct Evidence<'a, S: Specification + ?Sized> {
+    pub(super) history: &'a History,
+    pub(super) exchanges: &'a Exchanges<'a>,
+    pub(super) specification: &'a S,
+    /// The place of the operation that no order explains, and what it is.
+    pub(super) culprit: u32,
+    pub(super) kind: &'a Kind<'a>,
+    /// The place of another operation, if its result alone is wrong and the culprit's follows.
+    pub(super) cause: Option<u32>,
+    /// The states in which the object may have been just before.
+    pub(super) possible: Vec<&'a S::State>,
+    /// The places of the operations that are impossible by themselves.
+    pub(super) core: &'a [u32],
+    /// The places of the others that were open at that moment.
+    pub(super) open: Vec<u32>,
+}
+
+/// Explains why the culprit fits no state in which the object may have been.
+pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> Violation {
+    let Evidence { history, specification, kind, possible, core, .. } = evidence;
+    let culprit = history.view(evidence.culprit as usize);
+    let object = format!("the {}", specification.name().replace(['-', '_'], " "));
+    let (words, process) = (evidence.words(evidence.culprit), describe_process(culprit));
+    let mut explanation = vec![format!("{process}: {words}, {}.", describe_interval(culprit))];
+    let states: Vec<_> = possible.iter().map(|state| specification.describe(state)).collect();
+    explanation.push(possible_states(&object, &states));
+    if kind.ending == Ending::Forbidden {
+        explanation.push("There it is possible, so it must not be refused.".into());
+    } else if let [state] = possible[..] {
+        explanation.extend(specification.objection(state, &kind.call()));
+    }
+    explanation.push(evidence.open_operations());
+    explanation.push(match core.len() {
+        1 => "This operation is impossible by itself.".into(),
+        count => format!("No order of these {count} operations explains every result."),
+    });
+    if let Some(cause) = evidence.cause {
+        let (process, words) =
+            (describe_process(history.view(cause as usize)), evidence.words(cause));
+        explanation.push(format!(
+            "Without the result of {words} ({process}), an order explains all others."
+        ));
+    }
+    let accused = evidence.cause.unwrap_or(evidence.culprit);
+    let (culprit, words) = (history.view(accused as usize), evidence.words(accused));
+    let (process, end) = (describe_process(culprit), culprit.completed_time());
+    let end = end.unwrap_or_else(|| culprit.invoked_time());
+    let said = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
+    let (at, object) = (seconds(end), object_name(culprit, &object));
+    Violation {
+        fingerprint: Fingerprint::of_object("impossible result", culprit.key().is_some(), &object),
+        summary: format!("{object}: impossible result at {at}: {process} {said} {words}"),
+        time: Some(end),
+        key: culprit.key().map(|key| key.into_owned()),
+        explanation,
+        operations: evidence.shown(),
+        cycle: vec![],
+    }
+}
+
+impl<S: Specification + ?Sized> Evidence<'_, S> {
+    /// Formats an operation: `withdraw 20`, `balance -> 30`, `swap 1 -> 2`.
+    fn words(&self, place: u32) -> String {
+        let (view, values) = (self.history.view(place as usize), self.history.values());
+        let Exchange { argument, ending } = self.exchanges.get(place, view.operation());
+        let shown = |value| describe_value(&values.json(value));
+        let mut words = name(view.f());
+        if argument != ValueId::NIL {
+            words += &format!(" {}", shown(argument));
+        }
+        match ending {
+            history::Ending::Returned(result)
+                if result != ValueId::NIL && !values.same(result, argument) =>
+            {
+                words + &format!(" -> {}", shown(result))
+            }
+            _ => words,
+        }
+    }
+
+    /// Says which operations were open, and that none of them makes the result possible.
+    fn open_operations(&self) -> String {
+        let shown = self.open.iter().take(SHOWN_MAX).map(|place| {
+            let process = describe_process(self.history.view(*place as usize));
+            format!("{} ({process})", self.words(*place))
+        });
+        match shown.collect::<Vec<_>>().as_slice() {
+            [] => "No open operation could have changed that.".into(),
+            shown => {
+                format!("No open operation makes it possible either: {}.", shown.join(", "))
+            }
+        }
+    }
+
+    /// Returns the reports of the last operations of the core, with the culprit.
+    fn shown(&self) -> Vec<OperationReport> {
+        let accused: Vec<_> = self.cause.into_iter().chain([self.culprit]).collect();
+        let others = self.core.iter().copied().filter(|place| !accused.contains(place));
+        let mut places: Vec<_> = others.collect();
+        places.drain(..places.len().saturating_sub(SHOWN_MAX - accused.len()));
+        places.extend(accused);
+        places.sort_unstable();
+        let report = |place: u32| OperationReport {
+            operation: self.words(place),
+            ..operation_report(self.history.view(place as usize))
+        };
+        places.into_iter().map(report).collect()
+    }
+}

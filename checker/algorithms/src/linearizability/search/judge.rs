@@ -1,0 +1,192 @@
+//! Judges an object by searching with the specification of its model.
+
+use checker_base::history::Object;
+use checker_base::history::{History, NEVER};
+use checker_base::models::Model;
+use checker_base::models::counter::Counter;
+use checker_base::models::kv::Kv;
+use checker_base::models::list::List;
+use checker_base::models::lock::Lock;
+use checker_base::models::multi_register::MultiRegister;
+use checker_base::models::mutex::Mutex;
+use checker_base::models::sequence::{Queue, Stack};
+use checker_base::models::set::Set;
+use checker_base::models::specification::SequentialSpecification;
+
+use super::super::argument::Contradiction;
+use super::super::budget::{Budget, Exhausted};
+use super::super::decision::Decision;
+use super::super::explain_lock::explain_lock;
+use super::super::minimal::{Minimal, minimal};
+use super::calls::Calls;
+use super::explain::{Evidence, explain};
+use super::passes::{SearchResult, search};
+use super::shrink;
+
+/// Evaluates an expression with the specification of a model, or another one if the model has none.
+macro_rules! with_specification {
+    ($model:expr, $s:ident => $known:expr, $unknown:expr) => {
+        with_specification!(@ $model, $s, $known, $unknown,
+            MultiRegister, Kv, Counter, Set, Queue, Stack, Lock, Mutex, List)
+    };
+    (@ $model:expr, $s:ident, $known:expr, $unknown:expr, $($name:ident),*) => {
+        match $model {
+            $(Model::$name => {
+                type $s = $name;
+                $known
+            })*
+            _ => $unknown,
+        }
+    };
+}
+
+/// The most steps of the search that finds the culprit within a core.
+const STEPS_PER_CULPRIT: u64 = 200_000;
+
+/// Judges objects of one history and model.
+pub(in super::super) struct ObjectJudge<'a> {
+    history: &'a History,
+    model: Model,
+}
+
+impl<'a> ObjectJudge<'a> {
+    /// Prepares to judge a history by a model.
+    pub(in super::super) fn new(history: &'a History, model: Model) -> Self {
+        Self { history, model }
+    }
+
+    /// Judges one object. Returns a linearization if one is asked for.
+    pub(in super::super) fn judge(
+        &self,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision<Contradiction>, Exhausted> {
+        with_specification!(self.model, S => decide::<S>(self, object, budget, with_order), {
+            let reason = format!("a {} has no sequential specification", self.model);
+            Ok(Decision::Undecided(reason))
+        })
+    }
+
+    /// Whether an object is linearizable. Returns nothing if that is undecided.
+    pub(in super::super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
+        with_specification!(self.model, S => test::<S>(self, object, budget), None)
+    }
+}
+
+fn test<S: SequentialSpecification>(
+    judge: &ObjectJudge<'_>,
+    object: &Object<'_>,
+    budget: &Budget,
+) -> Option<bool> {
+    let calls = Calls::<S>::read(judge.history, object).ok()?;
+    Some(matches!(search(&calls, budget, false).ok()?, SearchResult::Linearizable(_)))
+}
+
+fn decide<S: SequentialSpecification>(
+    judge: &ObjectJudge<'_>,
+    object: &Object<'_>,
+    budget: &Budget,
+    with_order: bool,
+) -> Result<Decision<Contradiction>, Exhausted> {
+    let whole = match Calls::<S>::read(judge.history, object) {
+        Ok(whole) => whole,
+        Err(reason) => return Ok(Decision::Undecided(reason)),
+    };
+    let place = |call: u32| whole.calls[call as usize].operation;
+    Ok(match search(&whole, budget, with_order)? {
+        SearchResult::Linearizable(order) => {
+            Decision::Valid { order: with_order.then(|| order.into_iter().map(place).collect()) }
+        }
+        SearchResult::NotLinearizable { at, possible } => {
+            let core = shrink::shrink(&whole, at, budget);
+            Decision::Invalid(Box::new(convict(
+                judge,
+                object,
+                (&whole, at, &possible),
+                core,
+                budget,
+            )))
+        }
+    })
+}
+
+/// Builds the contradiction from a core. If the core ends at the same operation as the whole
+/// object, it reports the possible states of the whole, which are fewer.
+fn convict<S: SequentialSpecification>(
+    judge: &ObjectJudge<'_>,
+    object: &Object<'_>,
+    (whole, at, possible): (&Calls<S>, u32, &[S::State]),
+    core: Calls<S>,
+    budget: &Budget,
+) -> Contradiction {
+    let stuck = whole.calls[at as usize].operation;
+    let places = core.calls.iter().map(|call| call.operation).collect();
+    let found = minimal(judge.history, judge.model, object, places, stuck);
+    let Minimal { core: places, culprit } = found;
+    if matches!(judge.model, Model::Lock | Model::Mutex) {
+        let argument = explain_lock(judge.history, &places, culprit);
+        return Contradiction { core: places, argument };
+    }
+    let states = if culprit == stuck {
+        describe_states(judge, whole, possible)
+    } else {
+        let kept = core.calls.iter().filter(|d| places.contains(&d.operation)).copied();
+        let core = core.only(kept.collect());
+        match search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {
+            Ok(SearchResult::NotLinearizable { at, possible })
+                if core.calls[at as usize].operation == culprit =>
+            {
+                describe_states(judge, &core, &possible)
+            }
+            _ => Vec::new(),
+        }
+    };
+    let open = |place: &u32| {
+        let operation = &judge.history.operations()[*place as usize];
+        let end = judge.history.operations()[culprit as usize].completed;
+        operation.completed > end || operation.completed == NEVER
+    };
+    let open = places.iter().copied().filter(open).collect();
+    let evidence = Evidence { model: judge.model, culprit, states, core: &places, open };
+    let argument = explain(judge.history, &evidence);
+    Contradiction { core: places, argument }
+}
+
+fn describe_states<S: SequentialSpecification>(
+    judge: &ObjectJudge<'_>,
+    of: &Calls<S>,
+    states: &[S::State],
+) -> Vec<String> {
+    let values = judge.history.values();
+    states.iter().map(|state| of.specification.describe(state, values)).collect()
+}
+
+/// Returns what each pass alone can prove: that there is a linearization, that there is none, or
+/// nothing.
+#[cfg(test)]
+pub(super) fn each_pass(
+    model: Model,
+    history: &History,
+    object: &Object<'_>,
+    budget: &Budget,
+) -> [Option<bool>; 5] {
+    with_specification!(model, S => {
+        super::passes::each_pass(&Calls::<S>::read(history, object).unwrap(), budget)
+    }, [None; 5])
+}
+
+/// Whether any closed part around one or two witnesses is not linearizable. In a linearizable
+/// history none may be.
+#[cfg(test)]
+pub(super) fn some_part_is_impossible(
+    model: Model,
+    history: &History,
+    object: &Object<'_>,
+    budget: &Budget,
+) -> bool {
+    with_specification!(model, S => {
+        let whole = Calls::<S>::read(history, object).unwrap();
+        shrink::some_part_is_impossible(&whole, budget)
+    }, false)
+}

@@ -1,0 +1,414 @@
+//! Judges transactions by their dependency graph (Adya 1999; Kingsbury and Alvaro, *Elle*, 2020).
+//! The values that were read show the dependencies, and no serial order explains a cycle of them.
+//! The kinds of cycles rule out consistency models (`docs/consistency.md`).
+//!
+//! `order.rs` first searches for an order of all transactions that respects every dependency and
+//! real time. If there is one and nothing else is wrong, every model holds. Otherwise `cycles.rs`
+//! searches for a cycle of every kind.
+
+mod anomaly;
+mod budget;
+mod consistency;
+mod cycles;
+mod deletes;
+mod drawing;
+mod explain;
+mod findings;
+mod graph;
+mod levels;
+mod lists;
+mod micro;
+mod order;
+mod pattern;
+mod phantoms;
+mod polygraph;
+mod precedence;
+mod registers;
+mod report;
+mod rows;
+mod scans;
+mod states;
+mod stronger;
+mod subgraph;
+mod versions;
+
+use checker_base::history::{History, Outcome};
+use checker_base::models::Model;
+use checker_base::verdict::Verdict;
+
+pub use self::anomaly::{Anomaly, Order, Shape};
+use self::budget::Budget;
+pub use self::consistency::{Consistency, RuledOut};
+pub use self::drawing::draw_cycles;
+pub use self::drawing::{Drawing, drawings};
+use self::findings::Results;
+use self::findings::{Anomalies, Dependencies};
+pub use self::findings::{Findings, FoundAnomaly};
+use self::graph::Graph;
+use self::levels::{Contradiction, Decision};
+pub use self::micro::InvalidTransaction;
+pub(crate) use self::micro::Transactions;
+use self::polygraph::{Answer, Isolation};
+pub use self::registers::Assumptions;
+pub use self::scans::{has_scans, with_point_reads};
+use self::states::ListStates;
+use self::subgraph::CyclicSubgraph;
+use self::versions::{DuplicateWrite, Versions, without_repeated_values};
+use crate::linearizability::Limits;
+
+/// The name of [`FoundAnomaly`] in commit aaf388e.
+#[deprecated(note = "renamed to `FoundAnomaly`")]
+pub type Found = FoundAnomaly;
+
+/// The name of [`InvalidTransaction`] in commit aaf388e.
+#[deprecated(note = "renamed to `InvalidTransaction`")]
+pub type NoTransactions = InvalidTransaction;
+
+/// The memory of an arc while the graph is built, in bytes: two copies and its share of the tables.
+const ARC_BYTES: u64 = 64;
+
+/// Judges transactions of a model: [`Model::ListAppend`] or [`Model::RwRegister`].
+pub fn check(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    limits: &Limits,
+) -> Result<Findings, InvalidTransaction> {
+    check_assuming(history, model, consistency, Assumptions::default(), limits)
+}
+
+/// Like [`check`], with assumptions about registers.
+pub fn check_assuming(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    assumptions: Assumptions,
+    limits: &Limits,
+) -> Result<Findings, InvalidTransaction> {
+    check_within(history, model, consistency, assumptions, Budget::new(limits)).map(Findings::from)
+}
+
+/// Like [`check`], for the table of checks.
+pub fn find(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    limits: &Limits,
+) -> Result<Results, InvalidTransaction> {
+    check_within(history, model, consistency, Assumptions::default(), Budget::new(limits))
+}
+
+fn check_within(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    assumptions: Assumptions,
+    budget: Budget,
+) -> Result<Results, InvalidTransaction> {
+    let transactions = Transactions::of(history, model)?;
+    let case = Case { transactions, consistency };
+    if (0..case.transactions.len() as u32)
+        .all(|place| case.transactions.outcome(place) != Outcome::Ok)
+    {
+        return Ok(case.undecided("no transaction succeeded, so the result is unknown".into()));
+    }
+    if let Some((place, stray)) = case.transactions.stray_row {
+        let mut anomalies = Anomalies::default();
+        anomalies.record(stray.anomaly, stray.row.0, stray.row.1, &[place]);
+        return Ok(case.findings(Search { anomalies: anomalies.found, ..Search::default() }));
+    }
+    Ok(case.check(assumptions, budget).unwrap_or_else(|twice| {
+        // A violation among the other keys is certain all the same.
+        let rest = Case { transactions: without_repeated_values(&case.transactions), consistency };
+        match rest.check(assumptions, budget) {
+            Ok(mut findings) if findings.report.verdict == Verdict::Invalid => {
+                findings.report.detail += "; keys with a repeated value were left out";
+                findings
+            }
+            _ => case.undecided(case.duplicate_write(&twice)),
+        }
+    }))
+}
+
+/// Whether transactions certainly violate a consistency model, as far as the limits can tell.
+/// Quicker than [`check`] where no order respects real time, because it does not look for the
+/// shortest cycles.
+pub fn is_violated(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    limits: &Limits,
+) -> bool {
+    let budget = Budget::untimed(limits);
+    let is_cyclic = || {
+        let case = Case { transactions: Transactions::of(history, model).ok()?, consistency };
+        (!case.transactions.has_deletes()).then_some(())?;
+        let versions = Versions::of(&case.transactions).ok()?;
+        let found = case.dependencies(&versions, Assumptions::default(), budget);
+        let graph = Graph::of(case.transactions.len(), &found.arcs);
+        let order = order::in_real_time(&case.transactions, &graph, &found.live);
+        Some(!found.is_cut && order.is_none())
+    };
+    consistency == Consistency::StrictSerializable && is_cyclic() == Some(true)
+        || check_within(history, model, consistency, Assumptions::default(), budget)
+            .is_ok_and(|findings| findings.report.verdict == Verdict::Invalid)
+}
+
+/// A check of transactions against a consistency model.
+struct Case<'a> {
+    transactions: Transactions<'a>,
+    consistency: Consistency,
+}
+
+/// The result of searching for an order and for cycles.
+#[derive(Default)]
+struct Search {
+    anomalies: Vec<FoundAnomaly>,
+    /// An order of the transactions that proves the requested model.
+    order: Option<Vec<u32>>,
+    /// An order of the commits that proves the model only if no anomaly violates it.
+    commits: Option<Vec<u32>>,
+    /// Whether there is an order if no cycle was found.
+    exact: bool,
+    /// Which transactions took effect.
+    live: Vec<bool>,
+    /// The anomalies whose search reached a limit.
+    unsearched: Vec<Anomaly>,
+    /// Whether any transaction depends on another.
+    any_dependency: bool,
+    /// The answer about a level that `levels/` or `polygraph/` decided.
+    level: Option<LevelAnswer>,
+    /// The anomalies that are cycles through a key which a scan did not find.
+    phantoms: Vec<Anomaly>,
+    /// Whether no violation is known without the keys that scans did not find.
+    needs_gaps: bool,
+}
+
+impl Search {
+    /// Returns the models that the anomalies rule out.
+    fn ruled_out(&self) -> RuledOut {
+        let all = self.anomalies.iter().map(|found| match found.anomaly {
+            Anomaly::Contradiction(Consistency::MonotonicAtomicView) if self.needs_gaps => {
+                found.anomaly.all_ruled_out().without(Consistency::RepeatableRead)
+            }
+            anomaly => anomaly.all_ruled_out(),
+        });
+        all.fold(RuledOut::default(), RuledOut::and)
+    }
+}
+
+/// The answer about a level, if no anomaly convicted before.
+enum LevelAnswer {
+    Holds,
+    Violated(Contradiction),
+    Undecided,
+    /// The search for the deletes that reads of null saw reached its limit.
+    UnknownSources,
+}
+
+impl Case<'_> {
+    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Results, DuplicateWrite> {
+        Ok(self.findings(match self.transactions.has_gaps() {
+            true => phantoms::check(self, assumptions, budget)?,
+            false => self.check_reads(assumptions, budget)?,
+        }))
+    }
+
+    /// Checks the transactions as if every read were of a single key.
+    fn check_reads(
+        &self,
+        assumptions: Assumptions,
+        budget: Budget,
+    ) -> Result<Search, DuplicateWrite> {
+        if self.transactions.has_deletes() {
+            return deletes::check(self, assumptions, budget);
+        }
+        let versions = Versions::of(&self.transactions)?;
+        Ok(self.decide(&versions, assumptions, budget))
+    }
+
+    fn decide(&self, versions: &Versions, assumptions: Assumptions, budget: Budget) -> Search {
+        let mut search = match self.in_real_time(versions, budget) {
+            Some(search) => search,
+            None => self.search(self.dependencies(versions, assumptions, budget), budget),
+        };
+        self.order_versions(versions, &mut search, budget);
+        // The search for a level can take all the time, where a stronger model is easy to prove.
+        self.decide_level(versions, &mut search, self.quick_steps(), budget);
+        if self.is_open(&search) && !self.prove_stronger(versions, &mut search, budget) {
+            self.decide_level(versions, &mut search, budget.steps, budget);
+        }
+        self.certify_repeatable_read(versions, &mut search, budget);
+        search
+    }
+
+    /// Finds an order in real time that explains everything, without the graph of dependencies. It
+    /// proves every model, and most histories have one.
+    fn in_real_time(&self, versions: &Versions, budget: Budget) -> Option<Search> {
+        let transactions = &self.transactions;
+        let (order, any_dependency) = match transactions.model {
+            Model::ListAppend => {
+                let states = ListStates::of(transactions, versions)?;
+                let any_dependency = states.any_dependency();
+                let live = states.live.clone();
+                (order::in_real_time_after(transactions, states, &live)?, any_dependency)
+            }
+            _ => polygraph::in_real_time(transactions, versions, budget)?,
+        };
+        Some(Search { order: Some(order), any_dependency, ..Search::default() })
+    }
+
+    fn dependencies(
+        &self,
+        versions: &Versions,
+        assumptions: Assumptions,
+        budget: Budget,
+    ) -> Dependencies {
+        match self.transactions.model {
+            Model::RwRegister => {
+                registers::dependencies(&self.transactions, versions, assumptions, arcs_max(budget))
+            }
+            _ => lists::dependencies(&self.transactions, versions, arcs_max(budget)),
+        }
+    }
+
+    fn search(&self, dependencies: Dependencies, budget: Budget) -> Search {
+        let Dependencies { arcs, live, exact, is_cut, mut anomalies } = dependencies;
+        if is_cut {
+            let cycle = |order| Shape::ALL.map(|shape| Anomaly::Cycle(shape, order));
+            let unsearched = [Order::Plain, Order::Process, Order::RealTime].map(cycle).concat();
+            let anomalies = anomalies.found;
+            return Search {
+                anomalies,
+                unsearched,
+                live,
+                any_dependency: true,
+                ..Search::default()
+            };
+        }
+        let graph = Graph::of(self.transactions.len(), &arcs);
+        drop(arcs);
+        let any_dependency = !graph.arcs().is_empty();
+        let in_time = order::in_real_time(&self.transactions, &graph, &live);
+        let is_witness =
+            |order: &Vec<u32>| exact || order::explains_registers(&self.transactions, order);
+        let commits = order::of_commits(&self.transactions, &graph, &live, self.consistency);
+        let search = Search { live, commits, exact, any_dependency, ..Search::default() };
+        if anomalies.found.is_empty() && in_time.is_some() {
+            return Search { order: in_time.filter(is_witness), ..search };
+        }
+        match self.transactions.model {
+            Model::RwRegister => registers::lost_updates(&self.transactions, &mut anomalies),
+            _ => lists::lost_updates(&self.transactions, &mut anomalies),
+        }
+        let none_but_cycles = anomalies.found.is_empty();
+        let unsearched = match in_time {
+            Some(_) => vec![],
+            None => self.find_cycles(&graph, &search.live, &mut anomalies, budget),
+        };
+        let order = (none_but_cycles && self.consistency == Consistency::Serializable)
+            .then(|| order::in_any_time(&graph, &search.live))
+            .flatten()
+            .filter(is_witness);
+        Search { anomalies: anomalies.found, order, unsearched, ..search }
+    }
+
+    /// Searches for an order of the versions where the dependencies leave it open: that of blind
+    /// writes to registers, and that of appends which were never read. For the latter it matters
+    /// only who saw whom at the time of the append.
+    fn order_versions(&self, versions: &Versions, search: &mut Search, budget: Budget) {
+        let Some(isolation) = Isolation::of(self.consistency) else { return };
+        let is_list = self.transactions.model == Model::ListAppend;
+        if is_list && !isolation.has_snapshots()
+            || search.order.is_some()
+            || !search.any_dependency
+            || self.convicting(search).next().is_some()
+        {
+            return;
+        }
+        match polygraph::decide(&self.transactions, versions, &search.live, isolation, budget) {
+            Answer::Order(order) => {
+                search.order = Some(order);
+                search.unsearched.clear();
+            }
+            Answer::Impossible(found, contradiction) => {
+                search.anomalies.push(found);
+                search.level = Some(LevelAnswer::Violated(contradiction));
+            }
+            // Without open orders of versions, the search for cycles was complete.
+            Answer::Undecided if search.exact && !is_list => {}
+            Answer::Undecided => search.level = Some(LevelAnswer::Undecided),
+        }
+    }
+
+    /// Decides the level by its definition, unless an order of all transactions proves it or an
+    /// anomaly convicts.
+    fn decide_level(
+        &self,
+        versions: &Versions,
+        search: &mut Search,
+        steps_max: u64,
+        budget: Budget,
+    ) {
+        let is_open = search.order.is_none() && self.convicting(search).next().is_none();
+        if !is_open || !levels::is_decided(self.consistency) {
+            return;
+        }
+        let Case { transactions, consistency } = self;
+        search.level =
+            Some(match levels::decide(transactions, versions, *consistency, steps_max, budget) {
+                // The search for cycles did the rest.
+                Decision::Holds if *consistency == Consistency::StrongReadCommitted => return,
+                Decision::Holds => LevelAnswer::Holds,
+                Decision::Undecided => LevelAnswer::Undecided,
+                Decision::Forbidden(found) => {
+                    search.anomalies.extend(found);
+                    return;
+                }
+                Decision::Contradiction(contradiction) => {
+                    search.anomalies.push(contradiction.anomaly(*consistency));
+                    LevelAnswer::Violated(contradiction)
+                }
+            });
+    }
+
+    /// Finds a shortest cycle of every shape. Cycles in the order of processes or in real time are
+    /// searched for only if they would rule out more.
+    fn find_cycles(
+        &self,
+        graph: &Graph,
+        live: &[bool],
+        anomalies: &mut Anomalies,
+        mut budget: Budget,
+    ) -> Vec<Anomaly> {
+        let mut unsearched = Vec::new();
+        for order in [Order::Plain, Order::Process, Order::RealTime] {
+            let component = graph::components_in(order, &self.transactions, graph, live);
+            let subgraph = CyclicSubgraph::of(&self.transactions, graph, live, &component);
+            for shape in Shape::ALL {
+                let anomaly = Anomaly::Cycle(shape, order);
+                if order != Order::Plain && is_known(anomaly, anomalies) {
+                    continue;
+                }
+                match subgraph.shortest(shape, order, &mut budget) {
+                    Ok(Some(cycle)) => anomalies.record_cycle(anomaly, cycle),
+                    Ok(None) => {}
+                    Err(budget::LimitReached) => unsearched.push(anomaly),
+                }
+            }
+        }
+        unsearched
+    }
+}
+
+fn arcs_max(budget: Budget) -> usize {
+    usize::try_from(budget.memory_bytes / ARC_BYTES).unwrap_or(usize::MAX)
+}
+
+/// Whether cycles that were found rule out everything that an anomaly would.
+fn is_known(anomaly: Anomaly, anomalies: &Anomalies) -> bool {
+    let cycles = anomalies.found.iter().filter(|found| !found.cycle.is_empty());
+    let ruled_out = cycles.map(|found| found.anomaly.all_ruled_out());
+    let ruled_out = ruled_out.fold(RuledOut::default(), RuledOut::and);
+    anomaly.rules_out().iter().all(|model| ruled_out.has(*model))
+}

@@ -1,0 +1,263 @@
+//! Opens a history and unpacks it.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use flate2::bufread::MultiGzDecoder;
+use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+
+use super::foreign;
+use super::form::{Form, PREFIX_BYTES};
+use crate::history::Compression;
+use crate::history::read::options::field_map::FieldMap;
+use crate::history::read::syntax::encoding;
+use crate::history::read::syntax::encoding::{Newlines, Stream};
+use crate::input::{self, InputLimits, Limited};
+
+/// The bytes of a history.
+pub(crate) enum Input {
+    /// Plain JSON lines of this length, which several threads read at once.
+    File(File, u64),
+    /// Anything else is read from front to back.
+    Stream(Stream),
+}
+
+/// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
+pub(crate) fn open(
+    path: &Path,
+    limits: &InputLimits,
+    map: &FieldMap,
+) -> io::Result<(Option<Form>, Input)> {
+    let mut file = input::open(path, limits)?;
+    let metadata = file.metadata()?;
+    let prefix = prefix(&mut file)?;
+    if metadata.is_file() && compression(&prefix) == Compression::None {
+        let form = Form::of(&prefix, map);
+        let (length, bytes_max) = (metadata.len(), bytes_max(form.as_ref(), limits));
+        if length > bytes_max {
+            return Err(input::too_large(bytes_max));
+        }
+        if matches!(form, Some(Form::JsonLines)) && !encoding::ends_lines_with_returns(&prefix) {
+            return Ok((form, Input::File(file, length)));
+        }
+    }
+    unpacked(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
+}
+
+/// Reads a whole file into memory, unpacked.
+pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
+    let packed = input::read(path, limits)?;
+    if compression(&packed) == Compression::None {
+        return Ok(packed);
+    }
+    let mut bytes = Vec::new();
+    if let (_, Input::Stream(stream)) = of_bytes(&packed)? {
+        Limited::new(stream, limits.bytes_in_memory).read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
+}
+
+/// Detects the form of a text in memory.
+pub(crate) fn of_bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
+    unpacked(
+        compression(bytes),
+        io::Cursor::new(bytes.to_vec()),
+        &InputLimits::default(),
+        &FieldMap::default(),
+    )
+}
+
+/// JSON lines are read in chunks. All other forms are collected before they are judged.
+fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
+    match form {
+        None | Some(Form::JsonLines) => limits.bytes,
+        Some(_) => limits.bytes_in_memory,
+    }
+}
+
+fn unpacked(
+    compression: Compression,
+    packed: impl Read + Send + 'static,
+    limits: &InputLimits,
+    map: &FieldMap,
+) -> io::Result<(Option<Form>, Input)> {
+    let packed_bytes = Arc::new(AtomicU64::new(0));
+    let packed = Counted { inner: packed, count: packed_bytes.clone() };
+    // A packed file may go on for ever without unpacking to anything.
+    let packed = BufReader::with_capacity(BUFFER_BYTES, Limited::new(packed, limits.bytes));
+    let expansion_max = limits.expansion;
+    let stream: Stream = match compression {
+        Compression::None => Box::new(packed),
+        Compression::Gzip => {
+            let inner = MultiGzDecoder::new(packed);
+            Box::new(Expansion { inner, packed_bytes, bytes: 0, expansion_max })
+        }
+        Compression::Zstd => {
+            let inner = Zstd::new(packed);
+            Box::new(Expansion { inner, packed_bytes, bytes: 0, expansion_max })
+        }
+    };
+    let mut stream = encoding::to_utf8(stream)?;
+    let mut prefix = prefix(&mut stream)?;
+    if encoding::ends_lines_with_returns(&prefix) {
+        stream = Box::new(Newlines(io::Cursor::new(prefix).chain(stream)));
+        prefix = self::prefix(&mut stream)?;
+    }
+    let form = Form::of(&prefix, map);
+    let bytes_max = bytes_max(form.as_ref(), limits);
+    let whole = io::Cursor::new(prefix).chain(stream);
+    Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))
+}
+
+/// Counts the bytes that are read from a packed file.
+struct Counted<R> {
+    inner: R,
+    count: Arc<AtomicU64>,
+}
+
+impl<R: Read> Read for Counted<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.inner.read(buffer)?;
+        self.count.fetch_add(length as u64, Ordering::Relaxed);
+        Ok(length)
+    }
+}
+
+/// Refuses a file that unpacks to many times its size: a decompression bomb.
+struct Expansion<R> {
+    inner: R,
+    /// How much of the packed file has been read.
+    packed_bytes: Arc<AtomicU64>,
+    /// How much it has unpacked to.
+    bytes: u64,
+    expansion_max: u64,
+}
+
+/// Every file may unpack to this many bytes, however small it is.
+const EXPANSION_FREE_BYTES: u64 = 16 << 20;
+
+impl<R: Read> Read for Expansion<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.inner.read(buffer).map_err(cut_off)?;
+        self.bytes += length as u64;
+        let packed_bytes = self.packed_bytes.load(Ordering::Relaxed);
+        let bytes_max = packed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
+        if self.bytes > bytes_max {
+            let what =
+                format!("it decompresses to more than {} times its size", self.expansion_max);
+            return Err(input::exceeded(&what, "--max-expansion"));
+        }
+        Ok(length)
+    }
+}
+
+/// Says what to do with a packed file that lacks its end.
+fn cut_off(error: io::Error) -> io::Error {
+    // The decoder of zstd wraps the cause, and shows it only in its message.
+    let is_early =
+        error.kind() == io::ErrorKind::UnexpectedEof || error.to_string().contains("UnexpectedEof");
+    if !is_early {
+        return error;
+    }
+    let advice =
+        "the compressed file is truncated: recover the readable part with `gzip -dc` or `zstd -dc`";
+    io::Error::new(io::ErrorKind::UnexpectedEof, advice)
+}
+
+/// The size of the buffer for packed bytes.
+const BUFFER_BYTES: usize = 256 << 10;
+
+/// Reads the bytes that show the form.
+fn prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
+    let mut prefix = Vec::with_capacity(PREFIX_BYTES);
+    input.take(PREFIX_BYTES as u64).read_to_end(&mut prefix)?;
+    match foreign::advice(&prefix) {
+        None => Ok(prefix),
+        Some(advice) => Err(io::Error::new(io::ErrorKind::InvalidData, advice)),
+    }
+}
+
+/// Detects the compression from the magic numbers of RFC 1952 and RFC 8878.
+fn compression(prefix: &[u8]) -> Compression {
+    match prefix {
+        [0x1f, 0x8b, ..] => Compression::Gzip,
+        // pzstd begins with a frame that is skipped.
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Compression::Zstd,
+        _ => Compression::None,
+    }
+}
+
+/// Unpacks a sequence of zstd frames, as `zstd` and `pzstd` write them.
+struct Zstd<R> {
+    packed: R,
+    frame: FrameDecoder,
+    is_open: bool,
+}
+
+impl<R: BufRead> Zstd<R> {
+    fn new(packed: R) -> Self {
+        Self { packed, frame: FrameDecoder::new(), is_open: false }
+    }
+
+    /// Begins the next frame; false at the end of the file.
+    fn begin(&mut self) -> io::Result<bool> {
+        while !self.packed.fill_buf()?.is_empty() {
+            match self.frame.reset(&mut self.packed) {
+                Ok(()) => {
+                    self.is_open = true;
+                    return Ok(true);
+                }
+                Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
+                    length,
+                    ..
+                })) => {
+                    let mut skipped = (&mut self.packed).take(length.into());
+                    if io::copy(&mut skipped, &mut io::sink())? < length.into() {
+                        return Err(io::ErrorKind::UnexpectedEof.into());
+                    }
+                }
+                Err(error) => return Err(io::Error::other(error)),
+            }
+        }
+        Ok(false)
+    }
+
+    /// Compares the checksum at the end of a frame.
+    fn end(&mut self) -> io::Result<()> {
+        self.is_open = false;
+        let (stored, found) =
+            (self.frame.get_checksum_from_data(), self.frame.get_calculated_checksum());
+        match stored {
+            Some(stored) if Some(stored) != found => {
+                Err(io::Error::other("zstd: the checksum does not match"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl<R: BufRead> Read for Zstd<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if buffer.is_empty() {
+            return Ok(0);
+        }
+        loop {
+            if !self.is_open && !self.begin()? {
+                return Ok(0);
+            }
+            while self.frame.can_collect() == 0 && !self.frame.is_finished() {
+                let some = BlockDecodingStrategy::UptoBlocks(1);
+                self.frame.decode_blocks(&mut self.packed, some).map_err(io::Error::other)?;
+            }
+            let length = self.frame.read(buffer)?;
+            if length > 0 {
+                return Ok(length);
+            }
+            self.end()?;
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! The words and numbers with which people record how an operation ended.
+
+use serde_json::Value;
+
+use crate::history::{EventType, field_name};
+
+/// Reads an outcome: a word, a boolean, or a status of HTTP. Returns nothing for an unknown one.
+pub(crate) fn outcome(outcome: &Value) -> Option<EventType> {
+    let word = match outcome {
+        Value::String(word) => word.trim().to_string(),
+        other => other.to_string(),
+    };
+    let of_number = |number: f64| match number {
+        1.0 | 200.0..300.0 => Some(EventType::Ok),
+        0.0 | 100.0..600.0 => Some(EventType::Info),
+        _ => None,
+    };
+    of_word(&word).or_else(|| word.parse().ok().and_then(of_number))
+}
+
+/// Reads the word for an outcome. Only *fail* says that an operation certainly had no effect: any
+/// other failure may hide one.
+pub fn of_word(word: &str) -> Option<EventType> {
+    let is_one = |words: &[&str]| words.iter().any(|known| known.eq_ignore_ascii_case(word));
+    if is_one(&["ok", "success", "succeeded", "true", "done"]) {
+        Some(EventType::Ok)
+    } else if is_one(&["fail"]) {
+        Some(EventType::Fail)
+    } else {
+        let words = [
+            "info",
+            "unknown",
+            "open",
+            "timeout",
+            "timed out",
+            "error",
+            "failed",
+            "failure",
+            "false",
+        ];
+        is_one(&words).then_some(EventType::Info)
+    }
+}
+
+/// What an error or a status seems to say. It never decides how an operation is read, only whether
+/// the user is asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hint {
+    /// There was no response, or none about the object.
+    Unavailable,
+    /// The object has no value.
+    Absent,
+    /// A comparison failed.
+    Mismatch,
+}
+
+/// The beginnings of the words that leave an outcome unknown.
+const INDEFINITE: &str = "timeout timed time_out deadline econn unavailable unreachable eof broken \
+    crash cancel interrupt pending indeterm ambig uncertain maybe incomplete in_flight inflight \
+    no_response no_reply";
+const ABSENT: &str = "not_found notfound no_key nokey no_such not_exist missing absent enoent \
+    empty 404_";
+
+/// The beginnings of the words that give each hint.
+const HINTS: [(Hint, &str); 4] = [
+    (Hint::Unavailable, INDEFINITE),
+    (Hint::Unavailable, "connect network socket leader quorum"),
+    (Hint::Absent, ABSENT),
+    (Hint::Mismatch, "mismatch precondition condition compar cas_ expected not_match 409_ 412_"),
+];
+
+impl Hint {
+    pub fn of(text: &str) -> Option<Self> {
+        let words = delimited(text);
+        let is_unavailable =
+            words.split('_').any(|it| matches!(it.parse(), Ok(408 | 429 | 500..=504)))
+                || matches!(words.as_str(), "_info_" | "_unknown_" | "_open_");
+        let hint = HINTS.iter().find(|(_, stems)| has_stem(&words, stems)).map(|it| it.0);
+        hint.or_else(|| words.contains("mismatch").then_some(Self::Mismatch))
+            .or_else(|| is_unavailable.then_some(Self::Unavailable))
+    }
+}
+
+/// Whether a status says that the outcome is unknown. `quorum_acked` and `not_leader` do not.
+pub(crate) fn is_indefinite(status: &str) -> bool {
+    match outcome(&status.into()) {
+        Some(_) => Hint::of(status) == Some(Hint::Unavailable),
+        None => has_stem(&delimited(status), INDEFINITE),
+    }
+}
+
+/// Whether an error about an absence names the key or nothing, unlike `no such host`.
+pub fn is_about_key(error: &str) -> bool {
+    let words = field_name(error);
+    let is_neutral = |word: &str| {
+        matches!(word, "err" | "error" | "does" | "value" | "http")
+            || ABSENT.split([' ', '_']).any(|known| known == word)
+    };
+    words.split('_').any(|word| word == "key") || words.split('_').all(is_neutral)
+}
+
+/// The last words of flags whose `true` confirms an update. Any other may be a refusal.
+const CONFIRMATIONS: &str = "ok success successful succeeded done swapped applied matched updated \
+    written stored changed committed accepted acked acknowledged acquired granted renewed";
+
+/// Whether the name of a flag says that `true` is a success, as `swapped` does.
+pub fn is_confirmation(flag: &str) -> bool {
+    let name = field_name(flag);
+    CONFIRMATIONS.split(' ').any(|word| name.rsplit('_').next() == Some(word))
+        && !name.contains("not_")
+}
+
+/// Whether it says that `true` is a failure, as `timed_out` does.
+pub fn is_failure(flag: &str) -> bool {
+    let name = field_name(flag);
+    // `cas_applied` names the comparison, and `cas_failed` its failure.
+    let last_word = name.rsplit('_').next().unwrap_or_default();
+    is_error(&name) && (Hint::of(&name) != Some(Hint::Mismatch) || is_error(last_word))
+}
+
+/// Whether it says that there is a value, as `found` does.
+pub fn is_presence(flag: &str) -> bool {
+    Hint::of(&format!("not_{}", field_name(flag))) == Some(Hint::Absent) && !is_failure(flag)
+}
+
+/// Whether a name reads like a failure or an error.
+pub fn is_error(name: &str) -> bool {
+    let is_failure = of_word(name).is_some_and(|it| it != EventType::Ok);
+    is_failure || Hint::of(name).is_some() && !name.contains("leader")
+}
+
+fn delimited(text: &str) -> String {
+    format!("_{}_", field_name(text))
+}
+
+fn has_stem(words: &str, stems: &str) -> bool {
+    stems.split(' ').any(|stem| words.match_indices(stem).any(|(at, _)| words[..at].ends_with('_')))
+}

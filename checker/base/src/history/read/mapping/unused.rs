@@ -1,0 +1,98 @@
+//! The fields of a file that vary, and that its map does not use.
+
+use rustc_hash::FxHashSet;
+
+use super::coverage::reads_with_a_value;
+use super::notes::{self, UNUSED, USED_ELSEWHERE};
+use crate::history::read::interpretation::fields::Role;
+use crate::history::read::interpretation::wrapper::{is_empty, is_output};
+use crate::history::{History, Part, Parts, ValueId};
+
+pub fn has_unused_fields(history: &History) -> bool {
+    notes::entries(history, UNUSED).chain(notes::entries(history, USED_ELSEWHERE)).next().is_some()
+}
+
+/// Lists the unused fields that may bear on the verdict.
+pub fn unused_fields(history: &History) -> Vec<Part> {
+    let mut fields = varying(history, UNUSED);
+    // Without a map they would not be taken for a key or an outcome either.
+    fields.retain(|field| !matches!(Role::of(&field.name), Some(Role::Client | Role::Node)));
+    fields.iter_mut().for_each(|field| add_omitted(history, field));
+    let function = |place: usize| history.operations()[place].function;
+    for mut field in varying(history, USED_ELSEWHERE) {
+        // Go writes every field of a struct, so a put has the `swapped: false` of a cas.
+        let set = field.entries.iter().filter(|it| !is_empty(history.values(), it.1));
+        let users: FxHashSet<_> = set.map(|it| function(it.0)).collect();
+        field.entries.retain(|it| users.contains(&function(it.0)));
+        fields.extend((!field.entries.is_empty()).then_some(field));
+    }
+    fields
+}
+
+/// Finds a map that takes the wrong field for the results of reads, such as their status: they
+/// were never written, but the reads have written values in the field of a write's argument.
+pub fn unused_results(history: &History) -> Option<String> {
+    let mut fields = notes::entries(history, USED_ELSEWHERE).peekable();
+    fields.peek()?;
+    let written: FxHashSet<_> = history.recorded().iter().map(|it| it.argument).collect();
+    let is_written = |value| !is_empty(history.values(), value) && written.contains(&value);
+    let reads = reads_with_a_value(history);
+    let mut operations = history.operations().iter().zip(&reads);
+    // One such read shows that `result` is the right field, so the violation stands.
+    let has_written_result = operations.any(|(it, is_read)| *is_read && is_written(it.value));
+    if has_written_result {
+        return None;
+    }
+    let (_, field, _) = fields.find(|(place, _, value)| reads[*place] && is_written(*value))?;
+    let field = history.values().words(field);
+    Some(format!("no `result` of a read was ever written, but its unused `{field}` was"))
+}
+
+pub(super) fn warning(history: &History) -> Option<String> {
+    let names = Vec::from_iter(varying(history, UNUSED).into_iter().map(|it| it.name)).join(", ");
+    (!names.is_empty()).then(|| {
+        format!(
+            "the map leaves out fields that vary; if they do not matter, add `ignore: [{names}]`"
+        )
+    })
+}
+
+/// Lists the noted fields that differ between operations. A constant one cannot tell keys or
+/// outcomes apart.
+fn varying(history: &History, kind: &str) -> Vec<Part> {
+    let mut parts = Parts::default();
+    for (place, name, value) in notes::entries(history, kind) {
+        parts.add(history.values(), &[name], place, value);
+    }
+    // `ignore: [meta]` covers `meta.region`, but not `metadata`.
+    let is_ignored = |Part { name, .. }: &Part| {
+        history.origin.ignored.iter().any(|it| format!("{name}.").starts_with(&format!("{it}.")))
+    };
+    let varies = |Part { entries, .. }: &Part| {
+        let is_sometimes_absent = entries.len() < history.operations().len();
+        is_sometimes_absent || entries.iter().any(|it| it.1 != entries[0].1)
+    };
+    let fields =
+        parts.finish(history.values(), "").into_iter().filter(|it| varies(it) && !is_ignored(it));
+    fields.map(|field| Part { is_response: is_output(&field.name), ..field }).collect()
+}
+
+/// If every read that returned a value has `done: true`, a missing `done` is an omitted `false`.
+fn add_omitted(history: &History, field: &mut Part) {
+    // A recorder that omits `false` writes nothing but `true`.
+    let is_always_true = field.entries.iter().all(|it| it.1 == ValueId::TRUE);
+    if !is_always_true {
+        return;
+    }
+    let function = |place: &usize| history.operations()[*place].function;
+    let present: FxHashSet<_> = field.entries.iter().map(|it| it.0).collect();
+    let functions: FxHashSet<_> = present.iter().map(function).collect();
+    let reads = reads_with_a_value(history);
+    let absent = (0..reads.len()).filter(|place| !present.contains(place));
+    let marks_served_reads = reads.contains(&true) && !absent.clone().any(|place| reads[place]);
+    if marks_served_reads {
+        // A function that never has the flag does not report its outcome with it.
+        let omitted = absent.filter(|place| functions.contains(&function(place)));
+        field.entries.extend(omitted.map(|place| (place, ValueId::FALSE)));
+    }
+}

@@ -1,0 +1,89 @@
+//! Reads `1.0` as `1` where a file has one for the other, as tables with gaps do.
+
+use super::{History, Recorded, Shape, ValueId, Values};
+
+impl History {
+    /// Whether the numbers among the values are whole, and those that stand alone are all floats.
+    #[doc(hidden)]
+    pub fn has_whole_floats(&self) -> bool {
+        let all = self.recorded.iter().flat_map(|recorded| [recorded.argument, recorded.response]);
+        self.values.has_floats() && {
+            let numbers = Numbers::of(&self.values, all);
+            numbers.are_whole() && !numbers.has_integers
+        }
+    }
+
+    /// Takes `1.0` for `1` in all values.
+    #[doc(hidden)]
+    pub fn round_whole_floats(&mut self) {
+        for (operation, Recorded { argument, response }) in
+            self.operations.iter_mut().zip(&mut self.recorded)
+        {
+            let rounded = [operation.value, *argument, *response]
+                .map(|value| with_integers(&mut self.values, value));
+            let value = operation.value;
+            operation.value = match value {
+                _ if value == *argument => rounded[1],
+                _ if value == *response => rounded[2],
+                _ => rounded[0],
+            };
+            (*argument, *response) = (rounded[1], rounded[2]);
+        }
+    }
+}
+
+/// Which kinds of numbers some values have.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Numbers {
+    /// Whether one of the values is an integer itself.
+    has_integers: bool,
+    has_whole_floats: bool,
+    has_fractions: bool,
+}
+
+impl Numbers {
+    pub(super) fn of(values: &Values, all: impl Iterator<Item = ValueId>) -> Self {
+        let mut numbers = Self::default();
+        for value in all {
+            numbers.has_integers |= values.as_integer(value).is_some();
+            numbers.see(values, value);
+        }
+        numbers
+    }
+
+    /// Whether there are floats, and all are whole numbers.
+    pub(super) fn are_whole(self) -> bool {
+        self.has_whole_floats && !self.has_fractions
+    }
+
+    fn see(&mut self, values: &Values, value: ValueId) {
+        match values.shape(value) {
+            Shape::Number(number) if number.is_f64() && whole(values, value).is_some() => {
+                self.has_whole_floats = true
+            }
+            Shape::Number(number) => self.has_fractions |= number.is_f64(),
+            Shape::List(parts) | Shape::Map(parts) => {
+                parts.iter().for_each(|part| self.see(values, *part))
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns a value with integers in the place of whole floats.
+pub(super) fn with_integers(values: &mut Values, value: ValueId) -> ValueId {
+    let (parts, is_list) = match values.shape(value) {
+        Shape::List(parts) => (parts.to_vec(), true),
+        Shape::Map(parts) => (parts.to_vec(), false),
+        _ => return whole(values, value).map_or(value, |number| values.integer(number)),
+    };
+    let parts: Vec<_> = parts.into_iter().map(|part| with_integers(values, part)).collect();
+    if is_list { values.push_list(&parts) } else { values.push_map(&parts) }
+}
+
+/// Returns the integer that a float is. Beyond 2^53, it may stand for several.
+fn whole(values: &Values, value: ValueId) -> Option<i64> {
+    let Shape::Number(number) = values.shape(value) else { return None };
+    let number = number.as_f64()?;
+    (number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64).then_some(number as i64)
+}

@@ -1,0 +1,25 @@
+//! What all layers of Faultline's checker share: histories and their readers, models, options and
+//! reports.
+//!
+//! This crate has no stable API. Use the crate `faultline-checker`, which re-exports its released
+//! items.
+
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
+pub mod choice;
+pub mod escape;
+pub mod fixtures;
+pub mod history;
+pub mod input;
+pub mod models;
+pub mod nemesis;
+pub mod options;
+pub mod proof;
+pub mod quantiles;
+pub mod report;
+pub mod sort;
+pub mod specification;
+pub mod text;
+pub mod trace;
+pub mod verdict;

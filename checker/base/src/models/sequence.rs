@@ -1,0 +1,129 @@
+//! The specification of queues and stacks. Elements are added at the back, and removed from the
+//! front (queue) or from the back (stack). A remove or `peek` without a result found the collection
+//! empty.
+
+use std::collections::{HashSet, VecDeque};
+
+use rustc_hash::FxBuildHasher;
+
+use super::specification::{Recorded, SequentialSpecification, Unreadable, listed};
+use crate::history::{ValueId, Values};
+
+/// See [`super::Model::Queue`].
+pub type Queue = Sequence<false>;
+/// See [`super::Model::Stack`].
+pub type Stack = Sequence<true>;
+
+/// A queue or a stack.
+pub struct Sequence<const LAST_IN_FIRST_OUT: bool> {
+    /// The elements that were certainly removed or observed.
+    seen: HashSet<ValueId, FxBuildHasher>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Operation {
+    Insert(ValueId),
+    Take(ValueId),
+    /// Removes the next element, if there is one.
+    TakeAny,
+    Peek(ValueId),
+    /// Finds the collection empty.
+    Empty,
+}
+
+impl<const LAST_IN_FIRST_OUT: bool> SequentialSpecification for Sequence<LAST_IN_FIRST_OUT> {
+    /// The elements in the order in which they were added.
+    type State = VecDeque<ValueId>;
+    type Operation = Operation;
+
+    fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
+        let [insert, take] =
+            if LAST_IN_FIRST_OUT { ["push", "pop"] } else { ["enqueue", "dequeue"] };
+        let (f, value) = (recorded.function, recorded.value());
+        Ok(if f == insert && value == ValueId::NIL {
+            return Err(Unreadable("needs an element"));
+        } else if f == insert {
+            Some(Operation::Insert(value))
+        } else if f == take && !recorded.is_certain {
+            Some(Operation::TakeAny)
+        } else if (f == take || f == "peek") && recorded.is_certain && value == ValueId::NIL {
+            Some(Operation::Empty)
+        } else if f == take {
+            Some(Operation::Take(value))
+        } else if f == "peek" {
+            recorded.seen(|| Operation::Peek(value))
+        } else {
+            None
+        })
+    }
+
+    fn new(certain: &[&Operation], _possible: &[&Operation]) -> Self {
+        let seen = certain.iter().filter_map(|operation| match operation {
+            Operation::Take(value) | Operation::Peek(value) => Some(*value),
+            _ => None,
+        });
+        Self { seen: seen.collect() }
+    }
+
+    fn initial(&self) -> VecDeque<ValueId> {
+        VecDeque::new()
+    }
+
+    #[inline]
+    fn step(&self, state: &VecDeque<ValueId>, operation: &Operation) -> Option<VecDeque<ValueId>> {
+        let next = if LAST_IN_FIRST_OUT { state.back() } else { state.front() };
+        let legal = match operation {
+            Operation::Insert(_) => true,
+            Operation::Take(value) | Operation::Peek(value) => next == Some(value),
+            Operation::TakeAny => next.is_some(),
+            Operation::Empty => next.is_none(),
+        };
+        legal.then(|| {
+            let mut state = state.clone();
+            match operation {
+                Operation::Insert(value) => state.push_back(*value),
+                Operation::Take(_) | Operation::TakeAny => {
+                    let _ = if LAST_IN_FIRST_OUT { state.pop_back() } else { state.pop_front() };
+                }
+                Operation::Peek(_) | Operation::Empty => {}
+            }
+            state
+        })
+    }
+
+    fn describe(&self, state: &VecDeque<ValueId>, values: &Values) -> String {
+        if state.is_empty() {
+            return "empty".into();
+        }
+        match LAST_IN_FIRST_OUT {
+            true => format!("from the top {}", listed(values, state.iter().rev().copied())),
+            false => format!("from the front {}", listed(values, state.iter().copied())),
+        }
+    }
+
+    #[inline]
+    fn is_observer(operation: &Operation) -> bool {
+        matches!(operation, Operation::Peek(_) | Operation::Empty)
+    }
+
+    #[inline]
+    fn is_observable(&self, operation: &Operation) -> bool {
+        // All operations on an element that was never observed can be left out together.
+        Self::group(operation).is_none_or(|value| self.seen.contains(&value))
+    }
+
+    #[inline]
+    fn group(operation: &Operation) -> Option<ValueId> {
+        match operation {
+            Operation::Insert(value) | Operation::Take(value) | Operation::Peek(value) => {
+                Some(*value)
+            }
+            Operation::TakeAny | Operation::Empty => None,
+        }
+    }
+
+    #[inline]
+    fn bytes(state: &VecDeque<ValueId>) -> usize {
+        size_of::<VecDeque<ValueId>>() + size_of::<ValueId>() * state.capacity()
+    }
+}

@@ -1,0 +1,176 @@
+//! Fingerprints of violations: the same bug has the same one in runs of different seeds.
+//!
+//! A summary says what is wrong, and to which key, node, term and time it happened. The fingerprint
+//! says only the first: `stale read`, or `… lost entry … which it had committed`. Users list
+//! fingerprints in the file of `--allow-known`, so a released one never changes.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::check_of;
+
+/// What stands for a number or a name.
+const MASK: &str = "…";
+/// Longer fingerprints are cut.
+const LENGTH_MAX: usize = 160;
+/// Units after a number. Which one is used depends on the number.
+const UNITS: [&str; 5] = ["ns", "µs", "ms", "s", "min"];
+
+/// Separates the exit of a node from the signature of its crash.
+const BEFORE_EXIT_SIGNATURE: &str = " with ";
+/// The same for the pattern that a line of a log matches.
+pub const BEFORE_LOG_SIGNATURE: &str = " and reports ";
+
+/// States a [`Fingerprint`] with the arguments of `format!`. `{N}` stands for any number.
+#[macro_export]
+macro_rules! fingerprint {
+    ($($text:tt)*) => {{
+        const N: u8 = 0;
+        let _ = N;
+        $crate::report::Fingerprint::new(&format!($($text)*))
+    }};
+}
+
+/// What violations of one kind have in common.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Fingerprint(String);
+
+impl Fingerprint {
+    /// Masks what differs between seeds in the values of a phrase: words with a digit, such as
+    /// `n1`, text in parentheses, and everything from a time on.
+    pub fn new(phrase: &str) -> Self {
+        // Released builds did this to every phrase, also to the message of a user's assertion.
+        let phrase = before_time(phrase).replace(" served an ", " served a ");
+        let mut words: Vec<String> = Vec::new();
+        for word in without_parentheses(&phrase).split_whitespace() {
+            let ends_with_number = words.last().is_some_and(|last| last == MASK);
+            if ends_with_number && UNITS.contains(&word.trim_end_matches([',', ';', ':'])) {
+                continue;
+            }
+            if word.contains(|letter: char| letter.is_ascii_digit()) {
+                push_mask(&mut words);
+            } else if word.contains(char::is_alphabetic) {
+                words.push(word.into());
+            }
+        }
+        Self(words.join(" ").chars().take(LENGTH_MAX).collect())
+    }
+
+    /// States a kind of violation of one object. A key differs between seeds, so only an object
+    /// without one is named: `the queue: lost element`.
+    pub fn of_object(kind: &str, has_key: bool, object: &str) -> Self {
+        if has_key { Self::new(kind) } else { Self::new(&format!("{object}: {kind}")) }
+    }
+
+    /// Adds the signature of a crash. Its exit code stays, and the rest is masked already.
+    pub fn with_signature(self, signature: &str) -> Self {
+        Self(format!("{self}{BEFORE_EXIT_SIGNATURE}{signature}"))
+    }
+
+    /// Returns its text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// Returns a fingerprint without the signature of its crash. That covers every exit, or every match
+/// of a pattern. Other fingerprints are returned unchanged.
+pub fn without_signature(fingerprint: &str) -> &str {
+    match check_of(fingerprint) {
+        "node-logs" => before(fingerprint, BEFORE_LOG_SIGNATURE),
+        _ => as_released(fingerprint),
+    }
+}
+
+/// Returns a fingerprint as builds up to d54aa7dd wrote it: an exit had no signature.
+pub fn as_released(fingerprint: &str) -> &str {
+    match check_of(fingerprint) {
+        "nodes-alive" => before(fingerprint, BEFORE_EXIT_SIGNATURE),
+        _ => fingerprint,
+    }
+}
+
+fn before<'a>(text: &'a str, separator: &str) -> &'a str {
+    text.split_once(separator).map_or(text, |(first, _)| first)
+}
+
+/// Returns the part before ` at 2.891 s`. What follows says who saw it.
+fn before_time(summary: &str) -> &str {
+    let is_time = |rest: &str| {
+        let number =
+            rest.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '.');
+        number.len() < rest.len() && number.starts_with(" s")
+    };
+    let mut places = summary.match_indices(" at ");
+    let place = places.find(|(place, at)| is_time(&summary[place + at.len()..]));
+    place.map_or(summary, |(place, _)| &summary[..place])
+}
+
+/// Adds a mask. A list such as `n1, n2 and n3` gets one only, because its length varies.
+fn push_mask(words: &mut Vec<String>) {
+    let is_mask = |word: Option<&String>| word.is_some_and(|word| word == MASK);
+    if is_mask(words.last()) {
+        return;
+    }
+    if words.last().is_some_and(|word| word == "and") && is_mask(words.iter().rev().nth(1)) {
+        words.pop();
+        return;
+    }
+    words.push(MASK.into());
+}
+
+/// Removes text in parentheses, which adds details.
+fn without_parentheses(text: &str) -> String {
+    let mut depth = 0_usize;
+    let keep = |letter: &char| {
+        match letter {
+            '(' => depth += 1,
+            ')' => depth = depth.saturating_sub(1),
+            _ => return depth == 0,
+        }
+        false
+    };
+    text.chars().filter(keep).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_that_differ_between_seeds_are_masked() {
+        for [one, other, fingerprint] in [
+            [
+                "stale read at 2.891 s: process 10 on n2 got ok for read -> 53",
+                "stale read at 12.001 s: process 3 on n1 got ok for read -> null",
+                "stale read",
+            ],
+            [
+                "term 4 had 2 leaders: n2 (incarnation 1) and n3 (incarnation 2)",
+                "term 17 had 3 leaders: n1 (incarnation 1), n4 (incarnation 1) and n5",
+                "term … had … leaders: …",
+            ],
+            [
+                "after f1 (isolate leader n2 (term 4)) nothing succeeded; the limit is 2.000 s",
+                "after f7 (kill n1) nothing succeeded; the limit is 900.00 ms",
+                "after … nothing succeeded; the limit is …",
+            ],
+        ] {
+            assert_eq!(Fingerprint::new(one).as_str(), fingerprint);
+            assert_eq!(Fingerprint::new(other).as_str(), fingerprint);
+        }
+    }
+
+    #[test]
+    fn name_without_a_digit_stays() {
+        let lost = |node: &str| fingerprint!("{node} lost entry {N}").to_string();
+        assert_eq!([lost("n1"), lost("db")], ["… lost entry …", "db lost entry …"]);
+    }
+}

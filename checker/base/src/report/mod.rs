@@ -1,0 +1,173 @@
+//! What a check reports. The checks and the harness work on these types, which can grow.
+//!
+//! The released types of [`crate::verdict`] cannot. They are the form in which a report is stored,
+//! and in which the library returns it. `stored.rs` converts between the two.
+
+pub mod findings;
+mod fingerprint;
+mod groups;
+mod stored;
+mod warning;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+pub use self::fingerprint::{BEFORE_LOG_SIGNATURE, Fingerprint, as_released, without_signature};
+pub use self::groups::{STALE_READ, ViolationGroup};
+pub use self::stored::EXCUSED;
+pub use self::warning::{Warning, WarningKind};
+pub use crate::fingerprint;
+use crate::verdict::{CheckReport, DependencyReport, OperationReport, Verdict};
+
+/// The report of one check.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "CheckReport", into = "CheckReport")]
+pub struct Report {
+    /// The name of the check, as in a workload: `linearizable`, `election-safety`, …
+    pub name: String,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// What was checked, or why nothing could be, in one line.
+    pub detail: String,
+    /// The violations of an invalid verdict, the most important first.
+    pub violations: Vec<Violation>,
+    /// The violations by kind, if the check has counted more than it proves.
+    pub groups: Vec<ViolationGroup>,
+    /// Counts and measurements by name. A name ends with its unit (`docs/checks.md`).
+    pub figures: BTreeMap<String, Value>,
+    /// Whether the check saw a violation that it could not attribute to the system.
+    pub has_possible_violation: bool,
+    /// The nanoseconds that a slow host took from a deadline, if they excuse that it was missed.
+    pub excused_ns: Option<u64>,
+    /// Whether it is unknown although its situation arose. Only a new report says that.
+    pub has_undecided_case: bool,
+    /// Of the check `host`: the checks that a slow host made unknown. Older runs do not say.
+    pub affected: Option<Vec<String>>,
+    /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
+    pub skipped: Vec<Self>,
+    /// Of `nodes-alive`: the crashes that `node-logs` reports too.
+    pub logged_crashes: BTreeSet<LoggedCrash>,
+    /// Of `linearizable`: the fingerprints that releases up to 2852b448 wrote, by those that
+    /// replace them. Users have them in `--allow-known` and in reproducers.
+    pub former_fingerprints: BTreeMap<String, String>,
+    /// Of `commands`: the errors that the workload tolerated, each as `3 × Connection refused`.
+    pub allowed_errors: Vec<String>,
+    /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.
+    pub failed_hook: Option<String>,
+    /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.
+    pub damaged_files: BTreeMap<String, String>,
+}
+
+/// One crash with two fingerprints, because its message also matches a pattern of `logs`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LoggedCrash {
+    /// The fingerprint of the exit.
+    pub exit: String,
+    /// The fingerprint of the line.
+    pub line: String,
+    /// Whether that message has certainly ended the process. Otherwise the exit may have another
+    /// cause.
+    pub fatal: bool,
+}
+
+impl LoggedCrash {
+    /// Returns the other fingerprint, if a user who accepts that one has accepted this one too.
+    pub fn alias_of(&self, fingerprint: &str) -> Option<&str> {
+        if fingerprint == self.line {
+            return Some(&self.exit);
+        }
+        (fingerprint == self.exit && self.fatal).then_some(&self.line)
+    }
+}
+
+impl Report {
+    /// Creates a report without violations.
+    pub fn new(name: impl Into<String>, verdict: Verdict, detail: impl Into<String>) -> Self {
+        Self {
+            name: name.into(),
+            verdict,
+            detail: detail.into(),
+            violations: Vec::new(),
+            groups: Vec::new(),
+            figures: BTreeMap::new(),
+            has_possible_violation: false,
+            excused_ns: None,
+            has_undecided_case: false,
+            affected: None,
+            skipped: Vec::new(),
+            logged_crashes: BTreeSet::new(),
+            former_fingerprints: BTreeMap::new(),
+            allowed_errors: Vec::new(),
+            failed_hook: None,
+            damaged_files: BTreeMap::new(),
+        }
+    }
+
+    /// Creates a report with violations.
+    pub fn invalid(
+        name: impl Into<String>,
+        detail: impl Into<String>,
+        violations: Vec<Violation>,
+    ) -> Self {
+        Self { violations, ..Self::new(name, Verdict::Invalid, detail) }
+    }
+
+    /// Creates the report of a violation that may have another cause than the system.
+    pub fn possible_violation(name: &str, what: &str, other_cause: &str) -> Self {
+        let detail = format!("{what}, but {other_cause}");
+        Self { has_possible_violation: true, ..Self::new(name, Verdict::Unknown, detail) }
+    }
+
+    /// Returns the summary of the first violation, or else the detail.
+    pub fn summary(&self) -> &str {
+        self.violations.first().map_or(&self.detail, |violation| &violation.summary)
+    }
+
+    /// Whether a deadline was missed that a slow host has stretched.
+    pub fn is_excused(&self) -> bool {
+        self.excused_ns.is_some()
+    }
+
+    /// Returns the fingerprints of its violations in order, as `--allow-known` matches them.
+    pub fn fingerprints(&self) -> Vec<String> {
+        if self.verdict != Verdict::Invalid {
+            return Vec::new();
+        }
+        if self.violations.is_empty() {
+            return vec![self.name.clone()];
+        }
+        self.violations.iter().map(|violation| self.fingerprint(violation)).collect()
+    }
+
+    /// Returns the fingerprint of one of its violations: `linearizable: stale read`.
+    pub fn fingerprint(&self, violation: &Violation) -> String {
+        format!("{}: {}", self.name, violation.fingerprint)
+    }
+}
+
+/// Returns the check of a fingerprint, as users write it and campaigns store it.
+pub fn check_of(fingerprint: &str) -> &str {
+    fingerprint.split_once(':').map_or(fingerprint, |(check, _)| check)
+}
+
+/// A violation of a property, with its evidence.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Violation {
+    /// What it has in common with the same bug in other runs. It never changes.
+    pub fingerprint: Fingerprint,
+    /// What is wrong, in one sentence. It may be reworded: `verdict.json` then has the fingerprint
+    /// beside it, and the golden files show both.
+    pub summary: String,
+    /// When it became certain, in nanoseconds since the run began, if there is such a moment.
+    pub time: Option<u64>,
+    /// The key, in a history with keys.
+    pub key: Option<String>,
+    /// The steps of the proof, one sentence each.
+    pub explanation: Vec<String>,
+    /// The operations that prove it, in order of invocation.
+    pub operations: Vec<OperationReport>,
+    /// The cycle of dependencies between these operations, if they are transactions that form one.
+    pub cycle: Vec<DependencyReport>,
+}

@@ -1,0 +1,185 @@
+//! Converts reports to and from the released types, which are also their JSON.
+//!
+//! A [`CheckReport`] has no field for what was added later, so that travels in its `figures`. Only
+//! this file knows their names.
+
+use std::collections::BTreeMap;
+
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::{Fingerprint, Report, Violation};
+use crate::text::name;
+use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
+
+/// The figure of a check that a slow host made unknown: the lost time, in nanoseconds.
+pub const EXCUSED: &str = "slow_host_ns";
+const GROUPS: &str = "groups";
+const AFFECTED: &str = "affected";
+const SKIPPED: &str = "reports";
+const LOGGED_CRASHES: &str = "logged_crashes";
+const FORMER_FINGERPRINTS: &str = "former_fingerprints";
+const ALLOWED_ERRORS: &str = "allowed_errors";
+const FAILED_HOOK: &str = "failed_hook";
+const DAMAGED_FILES: &str = "damaged_files";
+/// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
+const FINGERPRINTS: &str = "fingerprints";
+
+impl From<Report> for CheckReport {
+    fn from(report: Report) -> Self {
+        let Report {
+            name,
+            verdict,
+            detail,
+            violations,
+            groups,
+            mut figures,
+            has_possible_violation,
+            excused_ns,
+            has_undecided_case: _,
+            affected,
+            skipped,
+            logged_crashes,
+            former_fingerprints,
+            allowed_errors,
+            failed_hook,
+            damaged_files,
+        } = report;
+        let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
+        let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
+        let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
+        for (figure, is_present, value) in [
+            (FINGERPRINTS, !is_implied, json!(stated)),
+            (GROUPS, !groups.is_empty(), json!(groups)),
+            (POSSIBLE_VIOLATION, has_possible_violation, json!(true)),
+            (EXCUSED, excused_ns.is_some(), json!(excused_ns)),
+            (AFFECTED, affected.is_some(), json!(affected)),
+            (SKIPPED, !skipped.is_empty(), json!(skipped)),
+            (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
+            (FORMER_FINGERPRINTS, !former_fingerprints.is_empty(), json!(former_fingerprints)),
+            (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
+            (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
+            (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
+        ] {
+            if is_present {
+                figures.insert(figure.into(), value);
+            }
+        }
+        Self { name, verdict, detail, violations, figures }
+    }
+}
+
+impl From<CheckReport> for Report {
+    fn from(CheckReport { name, verdict, detail, violations, mut figures }: CheckReport) -> Self {
+        let mut violations = Vec::from_iter(violations.into_iter().map(Violation::from));
+        let stated: Vec<Fingerprint> = take(&mut figures, FINGERPRINTS).unwrap_or_default();
+        for (violation, fingerprint) in violations.iter_mut().zip(stated) {
+            violation.fingerprint = fingerprint;
+        }
+        Self {
+            name,
+            verdict,
+            detail,
+            violations,
+            groups: take(&mut figures, GROUPS).unwrap_or_default(),
+            has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
+            excused_ns: take(&mut figures, EXCUSED),
+            has_undecided_case: false,
+            affected: take(&mut figures, AFFECTED),
+            skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
+            logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
+            former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
+            allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
+            failed_hook: take(&mut figures, FAILED_HOOK),
+            damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
+            figures,
+        }
+    }
+}
+
+impl From<Violation> for verdict::Violation {
+    fn from(violation: Violation) -> Self {
+        let Violation { fingerprint: _, summary, time, key, explanation, operations, cycle } =
+            violation;
+        Self { summary, time, key, explanation, operations, cycle }
+    }
+}
+
+impl From<verdict::Violation> for Violation {
+    fn from(stored: verdict::Violation) -> Self {
+        let fingerprint = implied_fingerprint(&stored);
+        let verdict::Violation { summary, time, key, explanation, operations, cycle } = stored;
+        Self { fingerprint, summary, time, key, explanation, operations, cycle }
+    }
+}
+
+/// Returns the fingerprint of a stored violation that states none: its summary, without the key.
+/// Released builds wrote no fingerprints, so this rule must not change.
+fn implied_fingerprint(violation: &verdict::Violation) -> Fingerprint {
+    let mut text = violation.summary.clone();
+    if let Some(key) = &violation.key {
+        text = text.replace(&format!("key {}", name(key)), "key");
+    }
+    Fingerprint::new(text.strip_prefix("key: ").unwrap_or(&text))
+}
+
+/// Removes a figure if it has the expected type.
+fn take<T: DeserializeOwned>(figures: &mut BTreeMap<String, Value>, figure: &str) -> Option<T> {
+    let value = T::deserialize(figures.get(figure)?).ok()?;
+    figures.remove(figure);
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stored(violation: Value, figures: Value) -> Value {
+        let mut report =
+            json!({ "name": "c", "verdict": "invalid", "detail": "", "violations": [violation] });
+        if !figures.is_null() {
+            report["figures"] = figures;
+        }
+        report
+    }
+
+    fn read(report: &Value) -> Report {
+        serde_json::from_value(report.clone()).unwrap()
+    }
+
+    #[test]
+    fn violation_of_a_released_build_gets_the_fingerprint_that_it_had() {
+        for (summary, fingerprint) in [
+            ("key k1: stale read at 2.891 s: process 10 on n2 got ok", "c: stale read"),
+            ("lost-update of key k1: both wrote it", "c: lost-update of key: both wrote it"),
+            ("the system never served a add again", "c: the system never served a add again"),
+            ("the system never served an add again", "c: the system never served a add again"),
+        ] {
+            let violation = json!({ "summary": summary, "key": "k1", "explanation": [] });
+            assert_eq!(read(&stored(violation, Value::Null)).fingerprints(), [fingerprint]);
+        }
+    }
+
+    #[test]
+    fn fingerprint_survives_a_new_wording_of_its_summary() {
+        let old = stored(json!({ "summary": "n1 lost entry 3", "explanation": [] }), Value::Null);
+        let mut report = read(&old);
+        assert_eq!(json!(report), old);
+        report.violations[0].summary = "entry 3 is gone from n1".into();
+        assert_eq!(read(&json!(report)).fingerprints(), ["c: … lost entry …"]);
+    }
+
+    #[test]
+    fn flags_are_fields_in_a_report_and_figures_in_its_json() {
+        let figures = json!({
+            "possible_violation": true, "slow_host_ns": 7, "affected": ["recovery"], "count": 1,
+            "reports": [{ "name": "bank", "verdict": "valid", "detail": "" }],
+        });
+        let old = stored(json!({ "summary": "lost", "explanation": [] }), figures);
+        let report = read(&old);
+        assert!(report.has_possible_violation && report.is_excused());
+        assert_eq!(report.skipped[0].name, "bank");
+        assert_eq!(Vec::from_iter(report.figures.keys()), ["count"]);
+        assert_eq!(json!(report), old);
+    }
+}

@@ -1,0 +1,135 @@
+//! Cumulative replies: with `multiple`, an `ack` or a `nack` also covers the earlier deliveries to
+//! its process that have no reply yet. Tags that are integers say which are earlier.
+
+use std::collections::BTreeSet;
+
+use checker_base::history::ValueId;
+use rustc_hash::FxHashMap;
+
+use super::replies::{Replies, Target};
+use super::traffic::{Reply, ReplyKind, Traffic};
+
+/// The deliveries of a channel without a cumulative reply, by rank and number.
+type Channel = BTreeSet<(i64, u32)>;
+
+/// Applies the cumulative replies to the deliveries that they cover.
+pub(super) fn apply(traffic: &Traffic<'_>, replies: &mut Replies) {
+    let mut cumulative = std::mem::take(&mut replies.cumulative);
+    if cumulative.is_empty() {
+        return;
+    }
+    cumulative.sort_by_key(|(reply, _)| reply.place);
+    let mut channels = Channels::new(traffic, &cumulative);
+    for (reply, target) in &cumulative {
+        channels.deliver_before(reply.place);
+        match target {
+            Target::Own(delivery) => channels.cover(reply, Some(*delivery), replies),
+            Target::All => channels.cover(reply, None, replies),
+            Target::Unknown => {}
+        }
+    }
+    channels.doubt(&cumulative, replies);
+}
+
+struct Channels<'a> {
+    traffic: &'a Traffic<'a>,
+    /// Whether a process has one channel for all queues, as in AMQP.
+    is_shared: bool,
+    /// Whether all tags are integers.
+    is_numbered: bool,
+    /// By process and queue.
+    open: FxHashMap<(u32, u32), Channel>,
+    delivered: u32,
+}
+
+impl<'a> Channels<'a> {
+    fn new(traffic: &'a Traffic<'a>, cumulative: &[(Reply, Target)]) -> Self {
+        let values = traffic.history.values();
+        let is_numbered = traffic.deliveries.iter().all(|it| values.as_integer(it.tag).is_some());
+        let is_keyless = |reply: &Reply| traffic.queues[reply.queue as usize].key == ValueId::NIL;
+        let is_shared = cumulative.iter().any(|(reply, _)| is_keyless(reply))
+            || (is_numbered && counts_across_queues(traffic));
+        Self { traffic, is_shared, is_numbered, open: FxHashMap::default(), delivered: 0 }
+    }
+
+    fn deliver_before(&mut self, place: u32) {
+        let traffic = self.traffic;
+        while let Some(next) =
+            traffic.deliveries.get(self.delivered as usize).filter(|it| it.place < place)
+        {
+            let (number, rank) = (self.delivered, self.rank(self.delivered));
+            let channel = self.channel(next.place, traffic.message(number).queue);
+            // The same tag for another message in a later response belongs to a new channel.
+            while let Some(&old) = channel.range((rank, 0)..(rank, number)).next_back()
+                && let other = traffic.deliveries[old.1 as usize]
+                && (other.place != next.place && other.message != next.message)
+            {
+                channel.remove(&old);
+            }
+            channel.insert((rank, number));
+            self.delivered += 1;
+        }
+    }
+
+    /// Applies a reply to the deliveries up to the `last`, or to all.
+    fn cover(&mut self, reply: &Reply, last: Option<u32>, replies: &mut Replies) {
+        let (traffic, limit) = (self.traffic, last.map_or(i64::MAX, |last| self.rank(last)));
+        let channel = self.channel(reply.place, reply.queue);
+        while let Some((_, delivery)) = channel.first().copied().filter(|(rank, _)| *rank <= limit)
+        {
+            channel.pop_first();
+            if replies.fates[delivery as usize].returned.is_some_and(|nack| nack < reply.place) {
+                continue;
+            }
+            // That the channel is shared is inferred, so this proves no violation.
+            let is_foreign = traffic.message(delivery).queue != reply.queue
+                && traffic.queues[reply.queue as usize].key != ValueId::NIL;
+            match is_foreign {
+                true => replies.settle(traffic, reply, delivery),
+                false => replies.apply(traffic, reply, delivery),
+            }
+        }
+    }
+
+    /// A reply that names no delivery to its own process may be for any channel, or for none.
+    fn doubt(&self, cumulative: &[(Reply, Target)], replies: &mut Replies) {
+        let values = self.traffic.history.values();
+        let settles = |(reply, target): &&(Reply, Target)| {
+            *target == Target::Unknown && reply.kind != ReplyKind::Requeue
+        };
+        let mut later = cumulative.iter().rev().filter(settles).map(|(reply, _)| reply).peekable();
+        let mut limit = None;
+        for (number, delivery) in self.traffic.deliveries.iter().enumerate().rev() {
+            while let Some(reply) = later.next_if(|reply| reply.place > delivery.place) {
+                let tag = values.as_integer(reply.name).filter(|_| self.is_numbered);
+                limit = limit.max(Some(tag.unwrap_or(i64::MAX)));
+            }
+            if limit.is_some_and(|limit| self.rank(number as u32) <= limit) {
+                replies.doubt(number as u32);
+            }
+        }
+    }
+
+    fn channel(&mut self, place: u32, queue: u32) -> &mut Channel {
+        let process = self.traffic.operation(place).process;
+        self.open.entry((process, if self.is_shared { 0 } else { queue })).or_default()
+    }
+
+    fn rank(&self, delivery: u32) -> i64 {
+        let tag = self
+            .traffic
+            .history
+            .values()
+            .as_integer(self.traffic.deliveries[delivery as usize].tag);
+        tag.filter(|_| self.is_numbered).unwrap_or_else(|| delivery.into())
+    }
+}
+
+/// Whether no process got the same tag from two queues.
+fn counts_across_queues(traffic: &Traffic<'_>) -> bool {
+    let mut queues = FxHashMap::default();
+    (0..).zip(&traffic.deliveries).all(|(number, delivery)| {
+        let (process, queue) = (traffic.receive(number).process, traffic.message(number).queue);
+        *queues.entry((process, delivery.tag)).or_insert(queue) == queue
+    })
+}

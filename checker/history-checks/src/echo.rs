@@ -1,0 +1,60 @@
+//! Echo: an answer is what was sent.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::{History, Outcome, Shape, ValueId, Values};
+use checker_base::report::findings::{Findings, violation};
+use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::text::{counted, describe_interval, describe_process, describe_value};
+use serde_json::json;
+
+/// Name of the check.
+pub const NAME: &str = "echo";
+
+/// Judges a history of `echo`.
+pub fn check(history: &History) -> Report {
+    let echo = history.function("echo");
+    let is_answered = |place: &usize| {
+        let operation = &history.operations()[*place];
+        Some(operation.function) == echo && operation.outcome == Outcome::Ok
+    };
+    let answered = (0..history.operations().len()).filter(is_answered).count();
+    let mut findings = Findings::default();
+    let value = |place: usize| history.operations()[place].value;
+    let silent = history.unanswered().map(|place| (place, value(place), ValueId::NIL));
+    let others = history.arguments().map(|(place, sent)| (place, sent, value(place)));
+    for (place, sent, got) in silent.chain(others).filter(|(place, ..)| is_answered(place)) {
+        if !is_echo(history.values(), sent, got) {
+            findings.add("wrong response", || wrong(history, place, sent, got));
+        }
+    }
+    let doubts = if answered == 0 { vec!["no request got a response".into()] } else { vec![] };
+    let wrong = findings.count("wrong response");
+    let figures = BTreeMap::from([
+        ("answered".to_string(), json!(answered)),
+        ("wrong".to_string(), json!(wrong)),
+    ]);
+    findings.report(NAME, counted(answered, "response"), &doubts, figures)
+}
+
+/// Whether an answer is what was sent. Maelstrom records the whole body, with the answer in `echo`.
+fn is_echo(values: &Values, sent: ValueId, got: ValueId) -> bool {
+    let sent = values.json(sent);
+    let is_in_body = || match values.shape(got) {
+        Shape::Map(entries) => entries
+            .chunks_exact(2)
+            .any(|entry| values.as_text(entry[0]) == Some("echo") && values.json(entry[1]) == sent),
+        _ => false,
+    };
+    values.json(got) == sent || is_in_body()
+}
+
+fn wrong(history: &History, place: usize, sent: ValueId, got: ValueId) -> Violation {
+    let view = history.view(place);
+    let [sent, got] = [sent, got].map(|value| describe_value(&history.values().json(value)));
+    let fingerprint = fingerprint!("{} sent {sent} and got {got}", describe_process(view));
+    let summary = format!("{} sent {sent} and got {got}", describe_process(view));
+    let step =
+        format!("The response must equal the request. The echo was {}.", describe_interval(view));
+    violation(view, fingerprint, &summary, vec![step], vec![])
+}

@@ -1,0 +1,167 @@
+//! Asks whether a correct server can have executed the requests to a lock in some order.
+
+use checker_base::history::{NEVER, ValueId};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::super::backtracking::{
+    Budget, Conclusion, Problem, Search, conclude, first_event_from, search,
+};
+use super::requests::{Effect, Lease, Request};
+use super::server::{Call, Server};
+
+/// The most work of a search that only chooses a message.
+const WORK_MAX: u64 = 100_000;
+
+/// Whether the requests to a lock have an order.
+pub(super) enum Order {
+    Exists,
+    /// These calls have none, but they would if their tokens were in another order.
+    ContradictsTokens(Vec<Call>),
+    /// These calls have none.
+    Impossible(Vec<Call>),
+    /// There is one only if the lock counts how often its holder acquired it.
+    NeedsReentrancy,
+    /// The search gave up at this event.
+    Unknown(u32),
+}
+
+/// Searches an order. `ranks` has the rank of the token of each request, or 0.
+pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64], budget: &Budget) -> Order {
+    let call = |(request, rank): (&Request, &u32)| {
+        let expires = first_event_from(times, request.invoked as usize, request.expiry);
+        Call { request: *request, rank: *rank, expires, is_required: true }
+    };
+    let mut calls: Vec<_> = lease.requests.iter().zip(ranks).map(call).collect();
+    let mut found = conclude(&Leases, &calls, budget);
+    if matches!(found, Conclusion::Contradiction(_)) && weaken_nested(&mut calls) {
+        found = conclude(&Leases, &calls, budget);
+        if matches!(found, Conclusion::Explained) {
+            return Order::NeedsReentrancy;
+        }
+    }
+    match found {
+        Conclusion::Explained => Order::Exists,
+        Conclusion::Unknown(event) => Order::Unknown(event),
+        Conclusion::Contradiction(part) if is_about_tokens(&part, budget) => {
+            Order::ContradictsTokens(part)
+        }
+        Conclusion::Contradiction(part) => Order::Impossible(part),
+    }
+}
+
+/// A history may begin while the lease is held. Lists the owners that renew it before any grant has
+/// completed, or else nobody.
+fn first_holders(calls: &[Call]) -> Vec<Option<u32>> {
+    let grants = calls.iter().map(|call| &call.request).filter(|it| it.effect.grants());
+    let first = grants.clone().map(|request| request.completed).min().unwrap_or(NEVER);
+    let early = grants.take_while(|request| request.invoked < first);
+    let renewals = early.filter(|it| it.effect == Effect::Renewed && it.token == ValueId::NIL);
+    let mut owners: Vec<_> = renewals.map(|request| Some(request.owner)).collect();
+    owners.sort_unstable();
+    owners.dedup();
+    if owners.is_empty() { vec![None] } else { owners }
+}
+
+fn is_about_tokens(calls: &[Call], budget: &Budget) -> bool {
+    let unranked: Vec<_> = calls.iter().map(|call| Call { rank: 0, ..*call }).collect();
+    Leases.search(&unranked, WORK_MAX, budget) == Search::Explained
+}
+
+/// Lets a release keep the lease if its holder had acquired it more than once. Returns whether
+/// there is such a release.
+fn weaken_nested(calls: &mut [Call]) -> bool {
+    let mut held: FxHashMap<u32, (u32, ValueId, u32)> = FxHashMap::default();
+    let mut is_weakened = false;
+    for Call { request, expires, .. } in calls {
+        let (depth, token, until) = held.entry(request.owner).or_default();
+        match request.effect {
+            Effect::Acquired if *token == request.token && request.invoked < *until => *depth += 1,
+            Effect::Acquired => (*depth, *token) = (1, request.token),
+            Effect::Released if *depth > 1 => {
+                (*depth, request.effect, is_weakened) = (*depth - 1, Effect::Abandoned, true);
+            }
+            Effect::Released | Effect::Refused => *depth = 0,
+            _ => {}
+        }
+        if request.effect.grants() {
+            *until = *expires;
+        }
+    }
+    is_weakened
+}
+
+struct Leases;
+
+impl Problem for Leases {
+    type Item = Call;
+
+    fn search(&self, calls: &[Call], work_max: u64, budget: &Budget) -> Search {
+        let mut furthest = 0;
+        for holder in first_holders(calls) {
+            match search(Server::new(calls, holder), work_max, budget) {
+                Search::Impossible(event) => furthest = event.max(furthest),
+                found => return found,
+            }
+        }
+        Search::Impossible(furthest)
+    }
+
+    fn witness(&self, call: &Call) -> Option<u32> {
+        (call.is_required && call.request.effect.grants()).then_some(call.request.completed)
+    }
+
+    /// Leaves out other owners and other renewals, which can only be in the way. The search ends
+    /// with the last witness.
+    fn closure(&self, calls: &[Call], witnesses: &[u32]) -> Option<Vec<Call>> {
+        let witnesses: Vec<_> = witnesses.iter().map(|at| &calls[*at as usize].request).collect();
+        let end = witnesses.iter().map(|request| request.completed).max()?;
+        let calls = &calls[..calls.partition_point(|call| call.request.invoked < end)];
+        let starts = starts(calls, &witnesses);
+        let places: FxHashSet<_> = witnesses.iter().map(|request| request.place).collect();
+        let is_kept = |Call { request, .. }: &&Call| match request.effect {
+            Effect::Renewed => places.contains(&request.place),
+            _ => starts.get(&request.owner).is_some_and(|start| start.keeps(request)),
+        };
+        let cut = |call: &Call| Call { is_required: call.request.completed <= end, ..*call };
+        Some(calls.iter().filter(is_kept).map(cut).collect())
+    }
+}
+
+/// From where on the requests of an owner matter.
+#[derive(Clone, Copy)]
+struct Start {
+    event: u32,
+    /// Its first renewal among the witnesses, until an acquisition for it has been found.
+    renewal: Option<Request>,
+}
+
+impl Start {
+    fn keeps(&self, request: &Request) -> bool {
+        self.renewal.is_some() || request.completed > self.event
+    }
+}
+
+/// Goes back from the first witness of each owner to an acquisition that overlaps no earlier one.
+fn starts(calls: &[Call], witnesses: &[&Request]) -> FxHashMap<u32, Start> {
+    let mut starts: FxHashMap<u32, Start> = FxHashMap::default();
+    for request in witnesses {
+        let start = starts.entry(request.owner).or_insert(Start { event: NEVER, renewal: None });
+        start.event = start.event.min(request.invoked);
+        let is_first = start.renewal.is_none_or(|other| request.invoked < other.invoked);
+        if request.effect == Effect::Renewed && is_first {
+            start.renewal = Some(**request);
+        }
+    }
+    let requests = calls.iter().rev().map(|call| &call.request);
+    for request in requests.filter(|request| request.effect == Effect::Acquired) {
+        let Some(start) = starts.get_mut(&request.owner).filter(|it| it.keeps(request)) else {
+            continue;
+        };
+        start.event = start.event.min(request.invoked);
+        start.renewal.take_if(|renewal| {
+            request.completed < renewal.invoked
+                && [ValueId::NIL, request.token].contains(&renewal.token)
+        });
+    }
+    starts
+}

@@ -1,0 +1,89 @@
+//! Identifiers and timestamps that grow: one that was asked for after another had been received is
+//! greater.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::{History, Operation, Outcome, ValueId};
+use checker_base::history::{Object, Objects};
+use checker_base::report::findings::{Findings, violation};
+use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::text::{counted, describe_interval, describe_process, describe_value};
+use serde_json::json;
+
+use super::growing::{COMPARABLE, Received, not_grown, precedes, ranked};
+
+/// Name of the check.
+pub const NAME: &str = "monotonic-ids";
+
+/// Judges a history of `generate`. With keys, identifiers must grow within each key.
+pub fn check(history: &History) -> Report {
+    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
+    let (mut acknowledged, mut is_ordered) = (0, false);
+    let generate = history.function("generate");
+    let objects = Objects::of(history);
+    for number in 0..objects.len() {
+        let object = objects.get(number);
+        let is_received = |(_, operation): &(u32, &Operation)| is_received(operation, generate);
+        let received: Vec<_> = object.iter().filter(is_received).collect();
+        acknowledged += received.len();
+        doubts.extend(without_identifier(history, &object, generate));
+        let Some(received) = ranked(history.values(), &received) else {
+            doubts.push(format!("the identifiers cannot be compared: {COMPARABLE}"));
+            continue;
+        };
+        is_ordered |= are_ordered(&received);
+        for (earlier, later) in not_grown(&received) {
+            findings.add("identifier that did not grow", || smaller(history, earlier, later));
+        }
+    }
+    if !is_ordered {
+        doubts.push("no identifier was requested after another had been received".into());
+    }
+    let figures = BTreeMap::from([
+        ("acknowledged".to_string(), json!(acknowledged)),
+        ("not_grown".to_string(), json!(findings.count("identifier that did not grow"))),
+    ]);
+    let scope = format!("{} generated", counted(acknowledged, "identifier"));
+    findings.report(NAME, scope, &doubts, figures)
+}
+
+fn is_received(operation: &Operation, generate: Option<u8>) -> bool {
+    Some(operation.function) == generate
+        && operation.outcome == Outcome::Ok
+        && operation.value != ValueId::NIL
+}
+
+fn without_identifier(
+    history: &History,
+    object: &Object<'_>,
+    generate: Option<u8>,
+) -> Option<String> {
+    let (place, _) = object.iter().find(|(_, it)| {
+        Some(it.function) == generate && it.outcome == Outcome::Ok && it.value == ValueId::NIL
+    })?;
+    let line = history.view(place as usize).line();
+    Some(format!("the operation in line {line} succeeded without an identifier"))
+}
+
+/// Whether real time orders any two of the identifiers.
+fn are_ordered(received: &[Received<'_>]) -> bool {
+    let first = received.iter().min_by_key(|id| id.operation.completed);
+    first.zip(received.last()).is_some_and(|(first, last)| precedes(first, last))
+}
+
+fn smaller(history: &History, earlier: Received<'_>, later: Received<'_>) -> Violation {
+    let [a, b] = [earlier, later].map(|id| history.view(id.place as usize));
+    let [before, id] = [a, b].map(|view| describe_value(&view.value()));
+    let steps = vec![
+        format!("{} got {before}, {}.", describe_process(a), describe_interval(a)),
+        format!(
+            "{} asked after that, and got {id}, {}.",
+            describe_process(b),
+            describe_interval(b)
+        ),
+    ];
+    let fingerprint =
+        fingerprint!("identifier {id} is not greater than {before}, which came before");
+    let summary = format!("identifier {id} is not greater than {before}, which came before");
+    violation(b, fingerprint, &summary, steps, vec![a, b])
+}

@@ -1,0 +1,386 @@
+//! Session guarantees (Terry et al., PDIS 1994): a process never observes that its own reads or
+//! writes were undone.
+//!
+//! A session is a process, which ends with an operation of unknown outcome. Each key is judged
+//! alone, in the order of its versions (`versions/` describes the assumed order):
+//!
+//! * *read your writes*: a read returns nothing older than what the process wrote before;
+//! * *monotonic reads*: a read returns nothing older than what the process read before;
+//! * *monotonic writes*: a write makes no version older than an earlier write of the process did;
+//! * *writes follow reads*: a write makes no version older than what the process read before.
+//!
+//! The last two hold by assumption if writes are ordered by real time. So they are judged only for
+//! lists and for growing integers. Writes that overlap in time must have one order for all
+//! sessions (`write_order.rs`). Guarantees across keys are causal consistency, which is not judged.
+
+mod write_order;
+
+use std::collections::{BTreeMap, HashMap};
+
+use checker_base::history::{History, Outcome, View};
+use checker_base::report::findings::{Findings, evidence};
+use checker_base::report::{Fingerprint, Report, Violation};
+use checker_base::text::{
+    counted, describe_interval, describe_operation, describe_process, seconds,
+};
+use rustc_hash::{FxHashMap, FxHashSet};
+use serde_json::json;
+
+use self::write_order::{Constraint, Link};
+use super::versions::{Access, Kind, Order, Version, Versions, unreadable_step};
+
+/// Name of the check.
+pub const NAME: &str = "session-guarantees";
+
+/// A session guarantee.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Guarantee {
+    ReadYourWrites,
+    MonotonicReads,
+    MonotonicWrites,
+    WritesFollowReads,
+}
+
+impl Guarantee {
+    const ALL: [Self; 4] = [
+        Self::ReadYourWrites,
+        Self::MonotonicReads,
+        Self::MonotonicWrites,
+        Self::WritesFollowReads,
+    ];
+
+    /// What a read must keep of the earlier reads and of the earlier writes of its process.
+    const OF_READS: [Self; 2] = [Self::MonotonicReads, Self::ReadYourWrites];
+    /// The same for a write.
+    const OF_WRITES: [Self; 2] = [Self::WritesFollowReads, Self::MonotonicWrites];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::ReadYourWrites => "read your writes",
+            Self::MonotonicReads => "monotonic reads",
+            Self::MonotonicWrites => "monotonic writes",
+            Self::WritesFollowReads => "writes follow reads",
+        }
+    }
+
+    /// The name of its violations in the report.
+    fn broken(self) -> &'static str {
+        match self {
+            Self::ReadYourWrites => "own writes not read",
+            Self::MonotonicReads => "reads of older values",
+            Self::MonotonicWrites => "writes ordered before earlier ones",
+            Self::WritesFollowReads => "writes ordered before earlier reads",
+        }
+    }
+}
+
+/// Judges all four guarantees.
+pub fn check(history: &History) -> Report {
+    judge(NAME, history, &Guarantee::ALL)
+}
+
+/// Judges some of the guarantees.
+pub(super) fn judge(name: &str, history: &History, guarantees: &[Guarantee]) -> Report {
+    let mut sessions = Sessions {
+        versions: Versions::of(history),
+        known: HashMap::default(),
+        expected: HashMap::default(),
+        constraints: Vec::new(),
+        violated: FxHashSet::default(),
+        guarantees,
+        findings: Findings::default(),
+        judged: [0; 4],
+        unknown: 0,
+        first_unknown: None,
+    };
+    for number in 0..sessions.versions.accesses().len() {
+        let access = sessions.versions.accesses()[number];
+        sessions.take(number as u32, &access);
+    }
+    sessions.order_writes();
+    sessions.report(name, Vec::from_iter(unreadable_step(history)))
+}
+
+/// The newest version that a process wrote or read, with the number of the access.
+#[derive(Clone, Copy)]
+struct Newest {
+    version: Version,
+    access: u32,
+}
+
+/// What a process knows of one key.
+#[derive(Clone, Copy, Default)]
+struct Known {
+    /// The newest versions that it read and wrote.
+    read: Option<Newest>,
+    written: Option<Newest>,
+    /// Those of its last read and its last write.
+    last_read: Option<Newest>,
+    last_written: Option<Newest>,
+}
+
+struct Sessions<'a> {
+    versions: Versions<'a>,
+    /// By process and key.
+    known: FxHashMap<u64, Known>,
+    /// For lists without an order, by process and key: the last read and the appends since.
+    expected: FxHashMap<u64, Vec<u32>>,
+    /// The orders that sessions need of writes that overlap.
+    constraints: Vec<Constraint>,
+    /// The keys with a violation.
+    violated: FxHashSet<u32>,
+    guarantees: &'a [Guarantee],
+    findings: Findings,
+    /// How many accesses were compared, by guarantee.
+    judged: [usize; 4],
+    /// The number of accesses without a known version.
+    unknown: usize,
+    first_unknown: Option<String>,
+}
+
+impl Sessions<'_> {
+    fn take(&mut self, number: u32, access: &Access) {
+        let operation = self.versions.operation(access);
+        let session = u64::from(operation.process) << 32 | u64::from(access.key);
+        let is_ok = operation.outcome == Outcome::Ok;
+        // A write of unknown outcome took effect if a read shows it. Integers do not name writers.
+        let is_seen = |version: Version| {
+            version.by != u64::MAX && self.versions.order(access.key) != Order::Growth
+        };
+        match self.versions.version(number as usize) {
+            Ok(version) if is_ok || is_seen(version) => {
+                self.take_version(session, Newest { version, access: number }, access);
+            }
+            Err(reason) if is_ok => self.note_unknown(access, reason),
+            _ => {}
+        }
+        if is_ok && self.versions.is_forked(access.key) {
+            self.take_elements(session, number, access);
+        }
+    }
+
+    fn take_version(&mut self, session: u64, now: Newest, access: &Access) {
+        let entry = self.known.entry(session).or_default();
+        let known = *entry;
+        let (newest, last, [of_read, of_written]) = match access.kind {
+            Kind::Read => (&mut entry.read, &mut entry.last_read, Guarantee::OF_READS),
+            _ => (&mut entry.written, &mut entry.last_written, Guarantee::OF_WRITES),
+        };
+        *last = Some(now);
+        if newest.is_none_or(|known| now.version.from >= known.version.from) {
+            *newest = Some(now);
+        }
+        let is_timed = self.versions.order(access.key) == Order::RealTime;
+        // With the order of real time a process's next write is newer by assumption.
+        if access.kind == Kind::Read || !is_timed {
+            self.compare(of_read, now, known.read);
+            self.compare(of_written, now, known.written);
+        }
+        if is_timed {
+            self.constrain(of_read, access.key, now, known.last_read);
+            self.constrain(of_written, access.key, now, known.last_written);
+        }
+    }
+
+    fn compare(&mut self, guarantee: Guarantee, now: Newest, known: Option<Newest>) {
+        let Some(known) = known.filter(|_| self.guarantees.contains(&guarantee)) else { return };
+        self.judged[guarantee as usize] += 1;
+        // A write must create a newer version; a read may return the same one again.
+        let undone = match guarantee {
+            Guarantee::MonotonicReads | Guarantee::ReadYourWrites => {
+                now.version.is_older_than(known.version)
+            }
+            Guarantee::MonotonicWrites | Guarantee::WritesFollowReads => {
+                now.version.is_not_newer_than(known.version)
+            }
+        };
+        if undone {
+            let (versions, now, known) =
+                (&self.versions, now.access as usize, known.access as usize);
+            self.violated.insert(versions.accesses()[now].key);
+            self.findings.add(guarantee.broken(), || {
+                broken(versions, guarantee, [known, now], versions.why_older(now, known))
+            });
+        }
+    }
+
+    /// Notes the order that a guarantee needs of two writes, unless real time gives it.
+    fn constrain(&mut self, guarantee: Guarantee, key: u32, now: Newest, last: Option<Newest>) {
+        let Some(last) = last.filter(|_| self.guarantees.contains(&guarantee)) else { return };
+        let values = [last, now].map(|of| (self.versions.identity(of.access as usize), of.version));
+        if values[0].0 != values[1].0 && !last.version.is_older_than(now.version) {
+            let accesses = [last.access, now.access];
+            self.constraints.push(Constraint { guarantee, key, accesses, values });
+        }
+    }
+
+    /// Checks that one order of the writes of each key fits all sessions.
+    fn order_writes(&mut self) {
+        self.constraints.retain(|constraint| !self.violated.contains(&constraint.key));
+        self.constraints.sort_by_key(|constraint| constraint.key);
+        let of_keys = self.constraints.chunk_by(|a, b| a.key == b.key);
+        for cycle in of_keys.filter_map(write_order::cycle) {
+            let constraints = cycle.iter().filter_map(|link| match link {
+                Link::Session(constraint) => Some(constraint),
+                Link::RealTime(_) => None,
+            });
+            let end = |of: &&Constraint| {
+                let access = &self.versions.accesses()[of.accesses[1] as usize];
+                self.versions.operation(access).completed
+            };
+            let Some(last) = constraints.max_by_key(end) else { continue };
+            self.findings.add(last.guarantee.broken(), || cyclic(&self.versions, last, &cycle));
+        }
+    }
+
+    /// Checks that a read of a list has what its process read and appended, in whatever order.
+    fn take_elements(&mut self, session: u64, number: u32, access: &Access) {
+        let expected = self.expected.entry(session).or_default();
+        if access.kind != Kind::Read {
+            return expected.push(number);
+        }
+        let (versions, now) = (&self.versions, number as usize);
+        for earlier in std::mem::replace(expected, vec![number]).into_iter().map(|at| at as usize) {
+            let is_read = versions.accesses()[earlier].kind == Kind::Read;
+            let guarantee = Guarantee::OF_READS[usize::from(!is_read)];
+            if self.guarantees.contains(&guarantee)
+                && let Some(element) = versions.missing_element(earlier, now)
+            {
+                let why = (format!("The read lacks {element}."), vec![]);
+                self.findings
+                    .add(guarantee.broken(), || broken(versions, guarantee, [earlier, now], why));
+            }
+        }
+    }
+
+    fn note_unknown(&mut self, access: &Access, reason: &str) {
+        self.unknown += 1;
+        if self.first_unknown.is_none() {
+            let operation = self.versions.view(access.place);
+            let line = operation.line();
+            self.first_unknown = Some(format!(
+                "{} in line {line}: its value {reason}",
+                describe_operation(operation)
+            ));
+        }
+    }
+
+    fn report(self, name: &str, mut doubts: Vec<String>) -> Report {
+        let count = |guarantee: &Guarantee| self.judged[*guarantee as usize];
+        let all: usize = self.guarantees.iter().map(count).sum();
+        let each: Vec<_> = self
+            .guarantees
+            .iter()
+            .map(|guarantee| match count(guarantee) {
+                0 => format!("{} not checked", guarantee.name()),
+                count => format!("{} {count} times", guarantee.name()),
+            })
+            .collect();
+        if let Some(first) = &self.first_unknown {
+            let accesses = counted(self.unknown, "access");
+            doubts.push(format!("{accesses} without a known version, first {first}"));
+        }
+        if all == 0 {
+            doubts.push("no process accessed a key twice, so nothing was compared".into());
+        }
+        let figure = |guarantee: &Guarantee| {
+            let (judged, broken) = (count(guarantee), self.findings.count(guarantee.broken()));
+            let name = guarantee.name().replace(' ', "_");
+            (name, json!({"compared": judged, "broken": broken}))
+        };
+        let mut figures: BTreeMap<_, _> = self.guarantees.iter().map(figure).collect();
+        figures.insert("without_version".into(), json!(self.unknown));
+        self.findings.report(name, format!("compared: {}", each.join(", ")), &doubts, figures)
+    }
+}
+
+/// Describes a cycle that its last constraint closes. Any of its sessions may be at fault.
+fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violation {
+    let (mut sentences, mut shown) = (Vec::new(), Vec::new());
+    for link in cycle {
+        match *link {
+            Link::RealTime([older, newer]) => {
+                let (sentence, operations) = versions.why_older(older as usize, newer as usize);
+                sentences.push(sentence);
+                shown.extend(operations);
+            }
+            Link::Session(Constraint { guarantee, accesses, .. }) => {
+                let [first, second] = accesses.map(|at| versions.shown(at as usize));
+                let [a, b] =
+                    accesses.map(|at| versions.view(versions.accesses()[at as usize].place));
+                let (name, process) = (guarantee.name(), describe_process(a));
+                sentences.push(format!("By {name} of {process}, {first} comes before {second}."));
+                shown.extend([a, b]);
+                shown.extend(accesses.iter().flat_map(|at| versions.writer(*at as usize)));
+            }
+        }
+    }
+    let now = versions.view(versions.accesses()[last.accesses[1] as usize].place);
+    let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
+    let (key, name) = (versions.key_words(last.key), last.guarantee.name());
+    Violation {
+        fingerprint: Fingerprint::of_object(
+            &format!("{name} broken"),
+            versions.key_name(last.key).is_some(),
+            &key,
+        ),
+        summary: format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
+        time: Some(end),
+        key: versions.key_name(last.key),
+        explanation: sentences,
+        operations: evidence(shown),
+        cycle: vec![],
+    }
+}
+
+/// Describes two accesses of a session that break a guarantee, given why.
+fn broken<'a>(
+    versions: &Versions<'a>,
+    guarantee: Guarantee,
+    [known, now]: [usize; 2],
+    (why, mut shown): (String, Vec<View<'a>>),
+) -> Violation {
+    let [access, earlier] = [now, known].map(|number| versions.accesses()[number]);
+    let (now, before) = (versions.view(access.place), versions.view(earlier.place));
+    let key = versions.key_words(access.key);
+    let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
+    let did = match guarantee {
+        Guarantee::ReadYourWrites => "did not read its own write",
+        Guarantee::MonotonicReads => "read an older value than before",
+        Guarantee::MonotonicWrites => "wrote a version older than its earlier write",
+        Guarantee::WritesFollowReads => "wrote a version older than it had read",
+    };
+    shown.extend([before, now]);
+    Violation {
+        fingerprint: Fingerprint::of_object(
+            &format!("{} broken", guarantee.name()),
+            versions.key_name(access.key).is_some(),
+            &key,
+        ),
+        summary: format!(
+            "{key}: {} broken at {}: {} {did}",
+            guarantee.name(),
+            seconds(end),
+            describe_process(now)
+        ),
+        time: Some(end),
+        key: versions.key_name(access.key),
+        explanation: vec![
+            format!(
+                "First {} did {}, {}.",
+                describe_process(before),
+                describe_operation(before),
+                describe_interval(before)
+            ),
+            format!(
+                "Then {} did {}, {}.",
+                describe_process(now),
+                describe_operation(now),
+                describe_interval(now)
+            ),
+            why,
+        ],
+        operations: evidence(shown),
+        cycle: vec![],
+    }
+}

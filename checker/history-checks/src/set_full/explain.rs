@@ -1,0 +1,140 @@
+//! Explains what is wrong with an element.
+
+use checker_base::history::View;
+use checker_base::report::findings::violation;
+use checker_base::report::{Violation, fingerprint};
+use checker_base::text::{describe_interval, describe_process, seconds};
+use checker_timeline::last_reads::reader_name;
+
+use super::{Element, NEVER, NONE, Set};
+
+impl<'a> Set<'a> {
+    pub(super) fn lost(&self, number: usize, element: &Element) -> Violation {
+        let words = self.numbers.words(number);
+        let (mut steps, mut shown) = self.describe_known(&words, element);
+        let is_everywhere = element.last_seen == NONE || element.last_seen < element.last_absent;
+        let is_on_one_node = self.eventual || !is_everywhere;
+        let lacking = if is_on_one_node { element.missing } else { element.last_absent };
+        let lacking = self.read_view(lacking).expect("a lost element is lacked");
+        match self.read_view(element.last_seen) {
+            Some(last) => steps.push(format!(
+                "The last read that returned it was by {}, {}.",
+                describe_process(last),
+                describe_interval(last)
+            )),
+            None => steps.push("No read ever returned it.".into()),
+        }
+        shown.extend(self.read_view(element.last_seen));
+        let (place, why) = match is_on_one_node {
+            true => {
+                let node = reader_name(lacking);
+                (
+                    format!(" on {node}"),
+                    format!("It was the last read of {node}. {}", self.why_late),
+                )
+            }
+            false => (String::new(), "No read that began later has it.".into()),
+        };
+        steps.push(format!(
+            "The read by {}, {}, began after that and lacks it. {why}",
+            describe_process(lacking),
+            describe_interval(lacking)
+        ));
+        let gap = self.describe_gap(element, lacking);
+        // Released fingerprints end in `: known`, here and below.
+        let fingerprint = fingerprint!("element {words} is lost{place}: known");
+        let summary = format!("element {words} is lost{place}: {gap}");
+        violation(lacking, fingerprint, &summary, steps, shown)
+    }
+
+    pub(super) fn stale(&self, number: usize, element: &Element) -> Violation {
+        let words = self.numbers.words(number);
+        let (mut steps, mut shown) = self.describe_known(&words, element);
+        let lacking = self.read_view(element.first_absent).expect("a stale element is lacked");
+        steps.push(format!(
+            "The read by {}, {}, began after that and lacks it. A read that may have come later \
+             has it.",
+            describe_process(lacking),
+            describe_interval(lacking)
+        ));
+        shown.extend(self.read_view(element.last_seen));
+        let gap = self.describe_gap(element, lacking);
+        let fingerprint = fingerprint!("a stale read lacks element {words}: known");
+        let summary = format!("a stale read lacks element {words}: {gap}");
+        violation(lacking, fingerprint, &summary, steps, shown)
+    }
+
+    /// `known at 1.200 s, missing in a read that began at 3.400 s`.
+    fn describe_gap(&self, element: &Element, lacking: View<'_>) -> String {
+        let known = seconds(self.history.time(self.known(element) as usize));
+        let absent = seconds(lacking.invoked_time());
+        format!("known at {known}, missing in a read that began at {absent}")
+    }
+
+    /// Explains why the element was known, with the operations that prove it.
+    fn describe_known(&self, words: &str, element: &Element) -> (Vec<String>, Vec<View<'a>>) {
+        let add = self.history.view(element.add as usize);
+        let first = self.read_view(element.first_seen);
+        let mut shown = vec![add];
+        let step = match first {
+            Some(first) if element.acknowledged == NEVER => {
+                shown.push(first);
+                let (adder, reader) = (describe_process(add), describe_process(first));
+                format!(
+                    "{adder} added {words}, {}. {reader} read it, {}.",
+                    describe_interval(add),
+                    describe_interval(first)
+                )
+            }
+            _ => format!(
+                "{} added {words} successfully, {}.",
+                describe_process(add),
+                describe_interval(add)
+            ),
+        };
+        (vec![step], shown)
+    }
+
+    pub(super) fn unexpected(&self, number: usize, element: &Element) -> Violation {
+        let words = self.numbers.words(number);
+        let read = self.read_view(element.first_seen).expect("an unexpected element was seen");
+        let add = (element.add != NONE).then(|| self.history.view(element.add as usize));
+        let step = match add {
+            None => format!("{words} was never added."),
+            Some(add) if element.begun == NEVER => format!(
+                "The only add of {words}, by {} ({}), failed and had no effect.",
+                describe_process(add),
+                describe_interval(add)
+            ),
+            Some(add) => format!(
+                "{words} was added only later, by {} ({}).",
+                describe_process(add),
+                describe_interval(add)
+            ),
+        };
+        let fingerprint =
+            fingerprint!("unexpected element {words} in the read by {}", describe_process(read));
+        let summary =
+            format!("unexpected element {words} in the read by {}", describe_process(read));
+        let steps = vec![
+            format!("{} read {words}, {}.", describe_process(read), describe_interval(read)),
+            step,
+        ];
+        violation(read, fingerprint, &summary, steps, add.into_iter().collect())
+    }
+
+    pub(super) fn duplicated(&self, read: u32, number: usize) -> Violation {
+        let words = self.numbers.words(number);
+        let read = self.read_view(read).expect("it was read");
+        let fingerprint =
+            fingerprint!("element {words} appears twice in the read by {}", describe_process(read));
+        let summary =
+            format!("element {words} appears twice in the read by {}", describe_process(read));
+        let step = format!(
+            "A set has every element once. The read was by {}, {}.",
+            describe_process(read),
+            describe_interval(read)
+        );
+        violation(read, fingerprint, &summary, vec![step], vec![])
+    }
+}

@@ -1,0 +1,78 @@
+//! Committed offsets: where a new consumer begins. One that is too high loses entries. A lower one
+//! is permitted, because consumers then only get entries again.
+
+use checker_base::history::{Operation, Outcome};
+use checker_base::report::findings::Findings;
+use checker_base::report::{Violation, fingerprint};
+use rustc_hash::FxHashMap;
+
+use super::analysis::Analysis;
+use super::entries::Entry;
+use super::offset::Offset;
+
+/// The kind of violation.
+pub(super) const KIND: &str = "committed offset too high";
+
+impl Analysis<'_> {
+    /// Finds committed offsets behind an entry that nobody had committed.
+    pub(super) fn check_commits(&self, findings: &mut Findings) {
+        let commits = self.highest_commits();
+        for (place, log, offset) in self.offsets_of("committed", |it| it == Outcome::Ok) {
+            let of_log = commits.get(&log).map_or(&[][..], Vec::as_slice);
+            let end = self.operation(place).completed;
+            let before = of_log.partition_point(|(it, _)| self.operation(*it).invoked < end);
+            let highest = of_log[..before].last().copied();
+            if let Some(skipped) = self.first_between(log, highest.map(|it| it.1), offset) {
+                let commit = highest.map(|(place, _)| place);
+                findings.add(KIND, || self.too_high(place, offset, skipped, commit));
+            }
+        }
+    }
+
+    /// By log: the commits of ever higher offsets.
+    fn highest_commits(&self) -> FxHashMap<u32, Vec<(u32, Offset)>> {
+        let mut commits: FxHashMap<u32, Vec<(u32, Offset)>> = FxHashMap::default();
+        for (place, log, offset) in self.offsets_of("commit", |it| it != Outcome::Fail) {
+            let highest = commits.entry(log).or_default();
+            if highest.last().is_none_or(|(_, last)| *last < offset) {
+                highest.push((place, offset));
+            }
+        }
+        commits
+    }
+
+    /// Lists the operations with a name whose value is an offset, with their logs.
+    fn offsets_of(&self, f: &str, counts: fn(Outcome) -> bool) -> Vec<(u32, u32, Offset)> {
+        let (function, values) = (self.history.function(f), self.history.values());
+        let operations = (0..).zip(self.history.operations());
+        let named =
+            operations.filter(|(_, it)| Some(it.function) == function && counts(it.outcome));
+        let read = |(place, operation): (u32, &Operation)| {
+            let log = self.logs.keys.get(values, operation.key)?;
+            Some((place, log, Offset::of(values, operation.value)?))
+        };
+        named.filter_map(read).collect()
+    }
+
+    /// Returns the first entry of a log between two offsets.
+    fn first_between(&self, log: u32, after: Option<Offset>, before: Offset) -> Option<u32> {
+        let entries = &self.logs.entries;
+        let beginning = entries.ranks_of(log).start;
+        let first = after.map_or(beginning, |after| entries.rank_from(log, after));
+        let between = entries.within(first..entries.rank_from(log, before).max(first));
+        between.into_iter().find(|it| Some(entries[*it].offset) > after && self.exists(*it))
+    }
+
+    fn too_high(&self, place: u32, offset: Offset, entry: u32, commit: Option<u32>) -> Violation {
+        let Entry { log, offset: skipped, .. } = self.logs.entries[entry];
+        let fingerprint =
+            fingerprint!("consumers begin at offset {N}, and nobody had committed {skipped}");
+        let summary =
+            format!("consumers begin at offset {offset}, and nobody had committed {skipped}");
+        let mut steps = vec![self.step(place, "got it")];
+        let mut shown = self.evidence(entry, &mut steps);
+        steps.extend(commit.map(|commit| self.step(commit, "committed the highest offset")));
+        shown.extend(commit);
+        self.violation(log, place, fingerprint, &summary, steps, &shown)
+    }
+}

@@ -1,0 +1,94 @@
+//! Checks the polls that found the end of a log before an entry that was there.
+
+use checker_base::report::findings::{Findings, at_key};
+use checker_base::report::{Violation, fingerprint};
+use checker_base::text::seconds;
+
+use super::analysis::Analysis;
+use super::consumers::Coverage;
+use super::positions::Batch;
+
+/// A replica that lags by less than this raises no doubt before the final polls, in nanoseconds.
+const ORDINARY_LAG: u64 = 5_000_000_000;
+
+impl Analysis<'_> {
+    /// Finds polls that got nothing although an entry had been acknowledged or polled.
+    pub(super) fn check_stale_polls(&self, coverage: &Coverage<'_>, findings: &mut Findings) {
+        let first_visible = self.first_visible();
+        for (start, batch) in &coverage.ends {
+            let rank = start.rank();
+            let has_more = self.logs.entries.ranks_of(batch.log).contains(&rank);
+            if has_more && self.was_visible(first_visible[rank as usize], batch) {
+                findings.add("stale poll", || self.stale(rank, batch));
+            }
+        }
+    }
+
+    /// Describes the logs that ended before an entry that had been polled long before, and that
+    /// nobody got again. Either a replica lags, or the log has lost its tail.
+    pub(super) fn describe_vanished(&self, coverage: &Coverage<'_>) -> Vec<String> {
+        let (last_seen, finals) = (self.last_seen(), self.history.field("final"));
+        let mut doubts = vec![None; self.logs.keys.names.len()];
+        for (start, batch) in &coverage.ends {
+            let rank = start.rank();
+            let has_more = self.logs.entries.ranks_of(batch.log).contains(&rank);
+            let Some(entry) = last_seen.get(rank as usize).copied().flatten() else { continue };
+            let Some([first, last]) = self.logs.entries[entry].polls else { continue };
+            if has_more && self.end(last) < self.operation(batch.place).invoked {
+                let seen = self.history.time(self.end(first) as usize);
+                let lag = self.view(batch.place).invoked_time().saturating_sub(seen);
+                if lag >= ORDINARY_LAG || finals.is_set(batch.place as usize) {
+                    doubts[batch.log as usize]
+                        .get_or_insert_with(|| self.vanished(entry, batch, lag));
+                }
+            }
+        }
+        doubts.into_iter().flatten().collect()
+    }
+
+    /// For each rank, the first polled entry from there on. A compacted log keeps only its last one
+    /// for certain.
+    fn last_seen(&self) -> Vec<Option<u32>> {
+        let entries = &self.logs.entries;
+        let mut seen = vec![None; entries.ranks() as usize];
+        let mut next: Option<u32> = None;
+        for entry in (0..entries.all.len() as u32).rev() {
+            next = next.filter(|next| entries[*next].log == entries[entry].log);
+            if entries[entry].is_polled() && !(self.options.compacted && next.is_some()) {
+                next = Some(entry);
+            }
+            seen[entries[entry].rank as usize] = next;
+        }
+        seen
+    }
+
+    fn was_visible(&self, entry: u32, batch: &Batch) -> bool {
+        self.visible(entry).0 < self.operation(batch.place).invoked
+    }
+
+    fn stale(&self, rank: u32, batch: &Batch) -> Violation {
+        let entries = &self.logs.entries;
+        let mut missed = entries.within(rank..entries.ranks_of(batch.log).end);
+        let entry = missed.rfind(|entry| self.was_visible(*entry, batch)).unwrap_or_default();
+        let fingerprint = fingerprint!("stale poll: nothing at offset {N}");
+        let (witness, summary) = (
+            self.visible(entry).1,
+            format!("stale poll: nothing at offset {}", entries[entry].offset),
+        );
+        let ended = self.step(batch.place, "found the end of the log before it");
+        let mut steps = vec![self.showed(witness, entry), ended];
+        steps.extend(self.position(batch));
+        let mut shown = self.with_cause(batch);
+        shown.extend([witness, self.witness(entry)]);
+        self.violation(batch.log, batch.place, fingerprint, &summary, steps, &shown)
+    }
+
+    fn vanished(&self, entry: u32, batch: &Batch, lag: u64) -> String {
+        let key = at_key(&self.logs.keys.names[batch.log as usize]);
+        let (line, entry, lag) = (self.view(batch.place).line(), self.entry(entry), seconds(lag));
+        format!(
+            "{key}the poll in line {line} found the end of the log before {entry}, which had been \
+             polled {lag} earlier and never was again: the log has lost it, or a replica lags"
+        )
+    }
+}

@@ -1,0 +1,115 @@
+//! Offsets: the positions of entries in their log.
+
+use std::fmt;
+
+use checker_base::history::{Shape, ValueId, Values};
+
+/// A whole number, or an ID of Redis Streams such as `1526919030474-55`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Offset {
+    is_natural: bool,
+    /// Two's complement for a negative number.
+    number: u64,
+    is_id: bool,
+    sequence: u64,
+}
+
+/// Up to this, a float holds every whole number.
+const EXACT_FLOAT_MAX: f64 = (1_u64 << 53) as f64;
+
+impl Offset {
+    /// Reads an offset: `187`, `187.0`, `"187"` or `"1700-0"`.
+    pub(super) fn of(values: &Values, id: ValueId) -> Option<Self> {
+        match values.shape(id) {
+            Shape::Integer(number) => Self::number(number.into()),
+            Shape::Number(number) => match number.as_u64() {
+                Some(number) => Self::number(number.into()),
+                None => Self::float(number.as_f64()?),
+            },
+            Shape::Text(text) => Self::parse(text),
+            _ => None,
+        }
+    }
+
+    /// Returns the id of a small number, which needs no table.
+    pub(super) fn small_id(self) -> Option<ValueId> {
+        ValueId::integer(self.number).filter(|_| self.is_natural && !self.is_id)
+    }
+
+    /// Whether this is an ID of Redis, which belongs to one entry only.
+    pub(super) fn is_id(self) -> bool {
+        self.is_id
+    }
+
+    pub(super) fn is_negative(self) -> bool {
+        !self.is_natural
+    }
+
+    /// Whether no entry can have a smaller offset.
+    pub(super) fn is_first(self) -> bool {
+        !self.is_natural || (self.number, self.sequence) == (0, 0)
+    }
+
+    /// Whether no offset lies between `previous` and this one.
+    pub(super) fn follows(self, previous: Self) -> bool {
+        match previous.is_id {
+            true => self <= Self { sequence: previous.sequence.saturating_add(1), ..previous },
+            false => self.number.wrapping_sub(previous.number) == 1,
+        }
+    }
+
+    fn number(number: i128) -> Option<Self> {
+        let fits = (i128::from(i64::MIN)..=i128::from(u64::MAX)).contains(&number);
+        let is_natural = number >= 0;
+        fits.then_some(Self { is_natural, number: number as u64, is_id: false, sequence: 0 })
+    }
+
+    fn float(number: f64) -> Option<Self> {
+        let is_whole = number.fract() == 0.0 && number.abs() <= EXACT_FLOAT_MAX;
+        Self::number(number as i128).filter(|_| is_whole)
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        if let Ok(number) = text.strip_suffix(".0").unwrap_or(text).parse() {
+            return Self::number(number);
+        }
+        let (milliseconds, sequence) = text.split_once('-')?;
+        let (number, sequence) = (milliseconds.parse().ok()?, sequence.parse().ok()?);
+        Some(Self { is_natural: true, number, is_id: true, sequence })
+    }
+}
+
+impl fmt::Display for Offset {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.is_id, self.is_natural) {
+            (true, _) => write!(f, "{}-{}", self.number, self.sequence),
+            (false, true) => write!(f, "{}", self.number),
+            (false, false) => write!(f, "{}", self.number as i64),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn offset(value: &Value) -> Option<Offset> {
+        let mut values = Values::default();
+        let id = values.of(value);
+        Offset::of(&values, id)
+    }
+
+    #[test]
+    fn offsets_are_whole_numbers_or_ids_of_redis() {
+        let written = json!(["-2", -1, 0.0, 7, "7-1", "7-10", "18", "18-0", "19.0", u64::MAX]);
+        let offsets: Vec<_> = written.as_array().unwrap().iter().filter_map(offset).collect();
+        assert!(offsets.is_sorted(), "{offsets:?}");
+        let shown: Vec<_> = offsets.iter().map(Offset::to_string).collect();
+        assert_eq!(shown.join(" "), "-2 -1 0 7 7-1 7-10 18 18-0 19 18446744073709551615");
+        for other in [json!(null), json!(1.5), json!(1e300), json!(""), json!("a-b"), json!([1])] {
+            assert_eq!(offset(&other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Checks the order of sends: what a producer sends later stands behind what it sent before.
+
+use checker_base::history::{Outcome, ValueId};
+use checker_base::report::findings::Findings;
+use checker_base::report::{Violation, fingerprint};
+use rustc_hash::FxHashMap;
+
+use super::analysis::Analysis;
+
+/// What the sends that must stay in order have in common.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Producer {
+    Process(u32),
+    /// Sends that were in flight together, and so have different processes.
+    Pipeline(ValueId),
+}
+
+impl Analysis<'_> {
+    /// Checks that the offsets of each producer grow, also within a transaction. In a linearizable
+    /// log, a send also stands behind all that was acknowledged or polled before it began.
+    pub(super) fn check_order_of_sends(&self, findings: &mut Findings) {
+        let entries = &self.logs.entries;
+        let first_visible = self.options.linearizable.then(|| self.first_visible());
+        let mut last: FxHashMap<(u32, Producer), (u32, u32)> = FxHashMap::default();
+        let pipelines = self.history.field("pipeline");
+        for (number, send) in (0..).zip(&self.logs.sends) {
+            let Some(entry) = self.senders.entry(number) else { continue };
+            // The entry of a duplicate was added by an earlier attempt.
+            if send.is_duplicate || self.view(send.place).is_initial() {
+                continue;
+            }
+            let own = (send.place, entry);
+            let producers = self.producers(send.place, pipelines.get(send.place as usize));
+            let before = producers.filter_map(|producer| last.insert((send.log, producer), own));
+            let before = before.max_by_key(|(_, before)| entries[*before].rank);
+            let before = before.filter(|(_, before)| entries[*before].rank > entries[entry].rank);
+            if let Some(before) = before.or_else(|| self.overtaken(own, first_visible.as_ref()?)) {
+                findings.add("nonmonotonic send", || self.nonmonotonic_send(before, own));
+            }
+        }
+    }
+
+    /// A pipeline orders only its acknowledged sends, because any other may take effect much later.
+    /// It orders none if sends are retried without idempotence, since the next may overtake one.
+    fn producers(&self, place: u32, pipeline: ValueId) -> impl Iterator<Item = Producer> + use<> {
+        let operation = self.operation(place);
+        let is_ordered = pipeline != ValueId::NIL
+            && operation.outcome == Outcome::Ok
+            && !self.options.at_least_once;
+        let pipeline = is_ordered.then_some(Producer::Pipeline(pipeline));
+        pipeline.into_iter().chain([Producer::Process(operation.process)])
+    }
+
+    /// Finds an entry with a greater offset that was visible before a send began, and the operation
+    /// that shows it.
+    fn overtaken(&self, (place, entry): (u32, u32), first_visible: &[u32]) -> Option<(u32, u32)> {
+        let (entries, own) = (&self.logs.entries, self.operation(place));
+        let next = entries[entry].rank + 1;
+        let has_next = entries.ranks_of(entries[entry].log).contains(&next);
+        let greater = *first_visible.get(next as usize).filter(|_| has_next)?;
+        let (event, witness) = self.visible(greater);
+        // The order of one producer is checked above.
+        let is_own = self.operation(witness).process == own.process
+            && entries[greater].first_poll() != Some(witness);
+        (event < own.invoked && !is_own).then_some((witness, greater))
+    }
+
+    /// Each argument is an operation and its entry.
+    fn nonmonotonic_send(&self, before: (u32, u32), after: (u32, u32)) -> Violation {
+        let entries = &self.logs.entries;
+        let [greater, less] = [before.1, after.1].map(|entry| entries[entry].offset);
+        let fingerprint = fingerprint!("nonmonotonic send: offset {N} after {N}");
+        let summary = format!("nonmonotonic send: offset {less} after {greater}");
+        let (mut steps, mut shown) = (Vec::new(), Vec::new());
+        for (place, entry) in [before, after] {
+            let poll = entries[entry].first_poll();
+            let has_offset = entries[entry].send.is_some_and(|it| self.send(it).place == place);
+            if has_offset || poll == Some(place) {
+                steps.push(self.showed(place, entry));
+                shown.extend(self.commit_evidence(place, &mut steps));
+            } else {
+                steps.push(self.step(place, &format!("sent {}", self.value(entry))));
+                steps.extend(poll.map(|poll| self.showed(poll, entry)));
+                shown.extend(poll);
+            }
+            shown.push(place);
+        }
+        let [first, second] = [before.0, after.0].map(|place| self.operation(place));
+        if before.0 != after.0 && first.outcome == Outcome::Ok && second.invoked < first.completed {
+            steps.push("One producer had both in flight, in this order.".into());
+        }
+        self.violation(
+            entries[after.1].log,
+            self.last(&shown),
+            fingerprint,
+            &summary,
+            steps,
+            &shown,
+        )
+    }
+}

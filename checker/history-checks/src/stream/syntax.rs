@@ -1,0 +1,145 @@
+//! How the lines of a history are read as operations of a stream.
+
+use checker_base::history::{Completion, History, Recorded, ValueId, Values};
+use checker_base::options::CheckOptions;
+use checker_base::text::describe_value;
+
+use super::offset::Offset;
+use super::receipt::Receipt;
+use super::steps::{Call, Hints, Role, Step, start};
+use super::unclear::{self, Objection};
+use crate::syntax::Syntax;
+
+/// What the model reads.
+pub const SYNTAX: Syntax = Syntax {
+    fields: &[
+        "seek_to_beginning",
+        "rebalance_log",
+        "final",
+        "offset",
+        "revision",
+        "duplicate",
+        "group",
+        "pipeline",
+    ],
+    options: &["linearizable", "delivery", "compacted"],
+    validate,
+    complete,
+};
+
+const OFFSETS: &str =
+    "an offset must be an integer (possibly in a string) or an ID such as \"1700-0\"";
+
+fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+    let objection = unreadable(history)
+        .or_else(|| unclear::several_logs(history))
+        .or_else(|| unclear::values_in_parts(history))
+        .or_else(|| {
+            first_hint(history).filter(|_| super::depends_on_hints(history, options.stream()))
+        });
+    let Some((place, reason)) = objection else { return Ok(()) };
+    Err(format!("line {}: {reason}", history.view(place as usize).line()))
+}
+
+fn unreadable(history: &History) -> Option<Objection> {
+    let values = history.values();
+    Call::all(history, Hints::Ignored).find_map(|call| {
+        let reason = unreadable_transaction(values, call)
+            .or_else(|| call.steps().find_map(|step| unreadable_step(values, call, step)))?;
+        Some((call.place, reason))
+    })
+}
+
+/// Finds the first value that may or may not be an offset.
+fn first_hint(history: &History) -> Option<Objection> {
+    let steps = |hints| {
+        let calls = Call::all(history, hints).filter(|call| !call.has_steps());
+        calls.flat_map(|call| call.steps().map(move |step| (call.place, step)))
+    };
+    steps(Hints::Ignored).zip(steps(Hints::Read)).find_map(|((place, plain), (_, hinted))| {
+        let reason = match (plain, hinted) {
+            (Step::Send { receipt: a, .. }, Step::Send { receipt: b, .. }) if a != b => {
+                "the ID that this send returned may be its offset, and the verdict depends on it; \
+                 name it `offset`, or leave it out"
+            }
+            (Step::Poll { from: a, .. }, Step::Poll { from: b, .. }) if a != b => {
+                "a field of this poll may be the offset where it begins, and the verdict depends \
+                 on it; record that offset as the input of the poll, or leave the field out"
+            }
+            _ => return None,
+        };
+        Some((place, reason.into()))
+    })
+}
+
+fn unreadable_transaction(values: &Values, call: Call<'_>) -> Option<String> {
+    let value = call.operation.value;
+    let is_empty = value == ValueId::NIL || values.list(value).is_some_and(<[_]>::is_empty);
+    (call.role == Role::Transaction && !is_empty && !call.has_steps()).then(|| {
+        let value = describe_value(&values.json(value));
+        format!(
+            "{value} is not a transaction on a stream; its steps are [\"send\", key, value] and \
+             [\"poll\"]"
+        )
+    })
+}
+
+fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String> {
+    let shown = |id| describe_value(&values.json(id));
+    match step {
+        Step::Send { receipt: Receipt { deleted: Some(count @ 2..), .. }, .. } => {
+            Some(format!("this operation deleted {count} keys; record a delete for each of them"))
+        }
+        Step::Send { receipt: Receipt { deleted: Some(0), .. }, .. } if call.is_ok() => {
+            Some("this delete found nothing; record it as failed".into())
+        }
+        Step::Send { receipt: Receipt { offset: ValueId::NIL, .. }, .. }
+        | Step::Poll { from: ValueId::NIL, .. } => None,
+        Step::Send { receipt: Receipt { offset, .. }, .. }
+            if Offset::of(values, offset).is_none() =>
+        {
+            Some(format!(
+                "this send got the offset {}; {OFFSETS}, or null if it is not known",
+                shown(offset)
+            ))
+        }
+        Step::Poll { from, .. } if start(values, from).is_none() => Some(format!(
+            "this poll begins at {}; {OFFSETS}, or null to continue after the last poll",
+            shown(from)
+        )),
+        _ => None,
+    }
+}
+
+/// The output of a send has its offset, with or without the value. Any other output of a change
+/// only says whether it succeeded.
+fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
+    if let Some(completion) = (f == "send").then(|| of_send(values, argument, response)).flatten() {
+        return completion;
+    }
+    match response {
+        _ if matches!(f, "poll" | "committed") || values.list(response).is_some() => {
+            Completion::Ok(response)
+        }
+        ValueId::FALSE if argument != ValueId::FALSE => Completion::Info,
+        _ if values.same(argument, response) => Completion::Ok(response),
+        _ => Completion::Ok(ValueId::NIL),
+    }
+}
+
+/// Reads an offset, or a map about the entry. A map that says more than the offset takes its place.
+fn of_send(values: &mut Values, argument: ValueId, response: ValueId) -> Option<Completion> {
+    let receipt = Receipt::of(values, response);
+    let says_more = receipt != Receipt { offset: receipt.offset, ..Receipt::default() };
+    if !response.is_scalar() && values.same(argument, response) {
+        return None;
+    }
+    if receipt.deleted == Some(0) {
+        return Some(Completion::Fail);
+    }
+    let offset = match says_more {
+        true => response,
+        false => Offset::of(values, receipt.offset).map(|_| receipt.offset)?,
+    };
+    Some(Completion::Ok(values.push_list(&[offset, argument])))
+}

@@ -1,0 +1,123 @@
+//! Finds histories whose sends and polls do not mean what the model would take them for.
+
+use checker_base::history::{History, Outcome, Shape, ValueId, Values};
+use checker_base::text::describe_value;
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::receipt::Receipt;
+use super::steps::{Call, Hints, Step};
+use crate::elements::Elements;
+
+/// An operation, and what is wrong with it.
+pub(super) type Objection = (u32, String);
+
+/// Finds a key that stands for several partitions or topics.
+pub(super) fn several_logs(history: &History) -> Option<Objection> {
+    let values = history.values();
+    let fields = ["partition", "topic"].map(|name| (name, history.field(name)));
+    let mut first = FxHashMap::default();
+    for call in Call::all(history, Hints::Ignored).filter(|call| call.is_ok() && !call.has_steps())
+    {
+        let Some(step) = call.steps().next() else { continue };
+        let Receipt { partition, topic, .. } = match step {
+            Step::Send { receipt, .. } => receipt,
+            _ => Receipt::default(),
+        };
+        for ((name, field), returned) in fields.iter().zip([partition, topic]) {
+            let log =
+                if returned == ValueId::NIL { field.get(call.place as usize) } else { returned };
+            if matches!(log, ValueId::NIL | ValueId::TRUE | ValueId::FALSE) {
+                continue;
+            }
+            let other = *first.entry((name, call.operation.key)).or_insert(log);
+            if values.words(other) != values.words(log) {
+                let [log, other] = [log, other].map(|id| describe_value(&values.json(id)));
+                let reason = format!(
+                    "this operation has the {name} {log}, and an earlier one with the same key has \
+                     {other}; each key is one log, so put the {name} in the key of every send and \
+                     poll (for a field: --field key={name})"
+                );
+                return Some((call.place, reason));
+            }
+        }
+    }
+    None
+}
+
+/// Finds a value that only sends have, or only polls, and of which the other side has a part: a
+/// batch, or an entry in an envelope.
+pub(super) fn values_in_parts(history: &History) -> Option<Objection> {
+    let values = history.values();
+    let mut has_structures = false;
+    for_each_value(history, |_, _, value| has_structures |= !value.is_scalar());
+    if !has_structures {
+        return None;
+    }
+    let mut elements = Elements::new(values, 0);
+    let mut sides = [FxHashSet::default(), FxHashSet::default()];
+    for_each_value(history, |_, side, value| _ = sides[side].insert(elements.number(value)));
+    let mut found = None;
+    for_each_value(history, |call, side, value| {
+        let (own, other) = (&sides[side], &sides[1 - side]);
+        if found.is_some() || other.contains(&elements.number(value)) {
+            return;
+        }
+        let mut is_unmatched = |part| {
+            let number = elements.number(part);
+            part != ValueId::NIL && other.contains(&number) && !own.contains(&number)
+        };
+        if call.operation.outcome != Outcome::Fail && has_part(values, value, &mut is_unmatched) {
+            found = Some((call.place, describe_parts(values, side, value)));
+        }
+    });
+    found
+}
+
+const SENT: usize = 0;
+const POLLED: usize = 1;
+
+fn describe_parts(values: &Values, side: usize, value: ValueId) -> String {
+    let value = describe_value(&values.json(value));
+    match side {
+        SENT => format!(
+            "no poll returned {value}, but one returned a part of it; record a batch as one send \
+             for each entry, and each value in the same format in sends and polls"
+        ),
+        _ => format!(
+            "no send has {value}, but one has a part of it; record each value in the same format \
+             in sends and polls"
+        ),
+    }
+}
+
+fn has_part(values: &Values, value: ValueId, is_it: &mut impl FnMut(ValueId) -> bool) -> bool {
+    let (parts, step) = match values.shape(value) {
+        Shape::List(parts) => (parts, 1),
+        Shape::Map([_, parts @ ..]) => (parts, 2),
+        _ => return false,
+    };
+    parts.iter().step_by(step).any(|part| is_it(*part) || has_part(values, *part, is_it))
+}
+
+/// Visits the values that were [`SENT`] or [`POLLED`].
+fn for_each_value(history: &History, mut visit: impl FnMut(Call<'_>, usize, ValueId)) {
+    let values = history.values();
+    for call in Call::all(history, Hints::Ignored) {
+        for step in call.steps() {
+            let lists = match &step {
+                Step::Send { value, .. } => {
+                    visit(call, SENT, *value);
+                    continue;
+                }
+                Step::Poll { entries, .. } => std::slice::from_ref(entries),
+                Step::PollAll { entries } => match values.shape(*entries) {
+                    Shape::Map([_, lists @ ..]) => lists,
+                    _ => &[],
+                },
+            };
+            let entries = lists.iter().step_by(2).filter_map(|list| values.list(*list)).flatten();
+            let pairs = entries.filter_map(|entry| values.pair(*entry));
+            pairs.for_each(|(_, value)| visit(call, POLLED, value));
+        }
+    }
+}

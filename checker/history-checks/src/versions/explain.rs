@@ -1,0 +1,75 @@
+//! Explains why one version is older than another.
+
+use checker_base::history::View;
+use checker_base::text::{describe_process, describe_value, seconds};
+
+use super::{Access, Kind, NONE, Order, Versions};
+
+impl<'a> Versions<'a> {
+    /// Why the version of one access is older than that of another, in a sentence, with the
+    /// operations that show it. Accesses are given by number.
+    pub(crate) fn why_older(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
+        let key = self.accesses[older].key;
+        match self.orders[key as usize] {
+            Order::Growth => (format!("The values of {} only grow.", self.key_words(key)), vec![]),
+            Order::RealTime => self.why_earlier(older, newer),
+            Order::List | Order::Mixed => {
+                let place = |access: usize| match self.version(access).map_or(0, |v| v.from) {
+                    0 => "is from before the first element".to_string(),
+                    place if place > self.longest[key as usize].len() as u64 => {
+                        "comes after everything that was read, or is lost".to_string()
+                    }
+                    place => format!("reaches to place {place}"),
+                };
+                let (first, later) = (self.shown(older), self.shown(newer));
+                // A read shows by itself which elements come first.
+                let are_appends =
+                    [older, newer].iter().all(|at| self.accesses[*at].kind != Kind::Read);
+                let (at, then) = (place(older), place(newer));
+                (
+                    format!("In the longest list that was read, {first} {at}, and {later} {then}."),
+                    Vec::from_iter(self.longest_read(key).filter(|_| are_appends)),
+                )
+            }
+        }
+    }
+
+    /// The operation whose read of a list gives the order of its elements.
+    fn longest_read(&self, key: u32) -> Option<View<'a>> {
+        let is_longest = |access: &&Access| {
+            let list = self.history.values().list(access.value);
+            (access.key, access.kind, list) == (key, Kind::Read, Some(self.longest[key as usize]))
+        };
+        self.accesses.iter().find(is_longest).map(|access| self.view(access.place))
+    }
+
+    /// The operation that wrote the value of an access of a register.
+    pub(crate) fn writer(&self, access: usize) -> Option<View<'a>> {
+        let writer = self.written[self.slots[access] as usize].writer;
+        (writer != NONE).then(|| self.view(writer))
+    }
+
+    /// The value of an access in words.
+    pub(crate) fn shown(&self, access: usize) -> String {
+        describe_value(&self.history.values().json(self.accesses[access].value))
+    }
+
+    fn why_earlier(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
+        let (a, b) = (self.shown(older), self.shown(newer));
+        let written = |access: usize| self.written[self.slots[access] as usize];
+        let (first, then) = (written(older), self.view(written(newer).writer));
+        let (writer, begun) = (describe_process(then), seconds(then.invoked_time()));
+        if first.writer == NONE {
+            let step =
+                format!("{a} is from before the first write; {writer} wrote {b} from {begun} on.");
+            return (step, vec![then]);
+        }
+        let (wrote, proof) = (self.view(first.writer), self.view(first.proof));
+        let end = seconds(proof.completed_time().unwrap_or_else(|| proof.invoked_time()));
+        let step = format!(
+            "{a}, written by {}, had taken effect by {end}; {writer} began to write {b} only after that, at {begun}.",
+            describe_process(wrote)
+        );
+        (step, vec![wrote, proof, then])
+    }
+}

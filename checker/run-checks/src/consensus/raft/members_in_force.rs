@@ -1,0 +1,245 @@
+//! Members in force: a node uses the latest configuration in its log, committed or not (Raft, 6).
+//!
+//! So it adopts the members of an entry when it appends that entry, and returns to the earlier ones
+//! when it removes the entry. A snapshot brings the members as of its last entry, and a restarted
+//! node finds them in its log.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::trace::{Event, Hash, Position, Trace};
+
+use super::{Place, conclude, counted, places, violation};
+
+/// Name of the check.
+pub const NAME: &str = "members-in-force";
+
+/// Judges the traces of a run.
+pub fn check(traces: &[Trace]) -> Report {
+    let changes = Changes::collect(traces);
+    let (mut judged, mut violations) = (0, Vec::new());
+    for trace in traces {
+        let mut node = Configurations::default();
+        for place in places(trace) {
+            let expected = node.follow(place, &changes);
+            // A killed node may not have written the next line.
+            let is_last = place.seq + 1 == trace.lines.len();
+            let Some((expected, why)) = expected.filter(|_| !is_last) else { continue };
+            judged += 1;
+            if place.reports().as_ref() != Some(&expected) {
+                violations.push(not_in_force(place, &expected, why));
+                break; // Later violations follow from it.
+            }
+        }
+    }
+    let good = format!("{} adopted or rolled back in time", counted(judged, "configuration"));
+    conclude(NAME, judged, "no node had to adopt a configuration", good, violations)
+}
+
+/// Voters, the old voters during a joint change, and learners.
+type Configuration<'a> = [BTreeSet<&'a str>; 3];
+
+/// The members that a line reports, if it names them.
+fn configuration(event: &Event) -> Option<Configuration<'_>> {
+    let members = match event {
+        Event::Started { voters } | Event::Restarted { voters, .. } => [&**voters, &[], &[]],
+        Event::Configured { voters, outgoing, learners } => [&**voters, outgoing, learners],
+        _ => return None,
+    };
+    let [voters, ..] = members;
+    (!voters.is_empty()).then(|| members.map(|ids| ids.iter().map(String::as_str).collect()))
+}
+
+impl<'a> Place<'a> {
+    /// The members that the node reports in this line or the next one.
+    fn reports(self) -> Option<Configuration<'a>> {
+        configuration(self.configures().unwrap_or_else(|| &self.line().event))
+    }
+}
+
+/// The entries that change the members, as the first node that appended each of them says.
+struct Changes<'a> {
+    by_entry: HashMap<(u64, Hash), (Configuration<'a>, Place<'a>)>,
+    /// Those that some node has applied, by index.
+    applied: BTreeMap<u64, Configuration<'a>>,
+    /// The applied ones among the last entries of restarted nodes.
+    applied_tails: HashSet<(u64, Hash)>,
+}
+
+impl<'a> Changes<'a> {
+    fn collect(traces: &'a [Trace]) -> Self {
+        let mut by_entry = HashMap::new();
+        for place in traces.iter().flat_map(places) {
+            let Event::Appended { at } = &place.line().event else { continue };
+            if let Some(new) = place.configures().and_then(configuration) {
+                by_entry.entry((at.index, at.hash)).or_insert((new, place));
+            }
+        }
+        let tails: HashSet<_> = traces.iter().flat_map(places).flat_map(last_entries).collect();
+        let (mut applied, mut applied_tails) = (BTreeMap::new(), HashSet::new());
+        for line in traces.iter().flat_map(|trace| &trace.lines) {
+            let Event::Applied { at, .. } = &line.event else { continue };
+            applied_tails.extend(tails.get(&(at.index, at.hash)));
+            let change = by_entry.get(&(at.index, at.hash));
+            applied.extend(change.map(|(configuration, _)| (at.index, configuration.clone())));
+        }
+        Self { by_entry, applied, applied_tails }
+    }
+
+    /// The members in force with the log of a node that restarts, if its last entries tell. One
+    /// that was applied somewhere proves the whole log before it, because hashes are chained.
+    fn at_restart(&self, place: Place<'a>) -> Option<Configuration<'a>> {
+        last_entries(place).find_map(|entry| match self.by_entry.get(&entry) {
+            Some((members, _)) => Some(members.clone()),
+            None if self.applied_tails.contains(&entry) => {
+                Some(self.applied.range(..=entry.0).next_back()?.1.clone())
+            }
+            None => None,
+        })
+    }
+
+    /// The change that another trace shows for an entry.
+    fn of(&self, at: Position, place: Place<'a>) -> Option<Configuration<'a>> {
+        let (configuration, first) = self.by_entry.get(&(at.index, at.hash))?;
+        (!std::ptr::eq(first.trace, place.trace)).then(|| configuration.clone())
+    }
+}
+
+/// The last entries that a restarted node reports, from the last one on.
+fn last_entries(place: Place<'_>) -> impl Iterator<Item = (u64, Hash)> {
+    let (last_index, hashes) = match &place.line().event {
+        Event::Restarted { last_index, last_hashes, .. } => (*last_index, &**last_hashes),
+        _ => (0, &[][..]),
+    };
+    (1..=last_index).rev().zip(hashes.iter().rev().copied())
+}
+
+/// The configurations in the log of one incarnation, by index. The first one was in force at its
+/// start or came with a snapshot.
+#[derive(Default)]
+struct Configurations<'a>(BTreeMap<u64, Configuration<'a>>);
+
+impl<'a> Configurations<'a> {
+    /// Follows a line. Returns the members that the next line must report, and why, if the traces
+    /// tell.
+    fn follow(
+        &mut self,
+        place: Place<'a>,
+        changes: &Changes<'a>,
+    ) -> Option<(Configuration<'a>, &'static str)> {
+        let event = &place.line().event;
+        let new = place.configures().and_then(configuration);
+        match event {
+            Event::Started { .. } | Event::Restarted { .. } => {
+                let from =
+                    if let Event::Restarted { last_index, .. } = event { *last_index } else { 0 };
+                let members = place.reports()?;
+                self.0 = BTreeMap::from([(from, members)]);
+                Some((changes.at_restart(place)?, "restarted with a log that has them"))
+            }
+            Event::Installed { at, log_ends } => {
+                self.0 = new.map(|new| (*log_ends, new)).into_iter().collect();
+                let latest = changes.applied.range(..=at.index).next_back();
+                let is_whole_log = *log_ends == at.index;
+                let (_, members) = latest.filter(|_| is_whole_log)?;
+                Some((members.clone(), "installed a snapshot with them"))
+            }
+            Event::Appended { at } => {
+                self.0.extend(new.map(|new| (at.index, new)));
+                Some((changes.of(*at, place)?, "appended their entry"))
+            }
+            Event::Truncated { from } => {
+                let removed = self.0.split_off(from);
+                let (_, before) = self.0.last_key_value().filter(|_| !removed.is_empty())?;
+                Some((before.clone(), "removed the entry that had replaced them"))
+            }
+            _ => None,
+        }
+    }
+}
+
+fn not_in_force(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Violation {
+    let list = |ids: &BTreeSet<&str>| ids.iter().copied().collect::<Vec<_>>().join(", ");
+    let [voters, outgoing, learners] = members.each_ref().map(list);
+    let mut told = voters;
+    for (what, ids) in [("from", outgoing), ("with learners", learners)] {
+        told += &(if ids.is_empty() { String::new() } else { format!(" {what} {ids}") });
+    }
+    violation(
+        fingerprint!("{} does not use the members {told}, though it {why}", place.who()),
+        format!("{} does not use the members {told}, though it {why}", place.who()),
+        place.line().time,
+        vec![
+            place.cite(why),
+            "Neither that line nor the next one reports these members.".into(),
+            "Nodes that use different members may elect two leaders.".into(),
+        ],
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{refuted, unknown, valid};
+    use super::*;
+
+    const LEADER: &str = "n1.1 0 start n1 n2 n3\nn1.1 1 append 1@1 a\nn1.1 1 append 2@1 b\n\
+                          n1.1 1 members n1,n2,n3,n4\nn1.1 1 commit 2@1 b\nn1.1 1 apply 2@1 b\n";
+    const FOLLOWER: &str = "n2.1 0 start n1 n2 n3\nn2.1 1 append 1@1 a\nn2.1 1 append 2@1 b\n";
+
+    #[test]
+    fn members_are_adopted_and_taken_back() {
+        let good = |count: &str| format!("{count} adopted or rolled back in time");
+        let adopted = LEADER.to_string() + FOLLOWER + "n2.1 1 members n1,n2,n3,n4\n";
+        valid(check, &adopted, &good("1 configuration"));
+        let back = adopted.clone() + "n2.1 2 truncate 2\nn2.1 2 members n1,n2,n3";
+        valid(check, &back, &good("2 configurations"));
+        let installed = LEADER.to_string() + "n4.1 1 install 2@1 b 2\nn4.1 1 members n1,n2,n3,n4";
+        valid(check, &installed, &good("1 configuration"));
+        // Killed before it wrote the next line.
+        unknown(check, &(LEADER.to_string() + FOLLOWER));
+    }
+
+    #[test]
+    fn members_that_are_not_adopted_are_named() {
+        let who = "n2.1 does not use the members n1, n2, n3, n4, though it appended their entry";
+        let late = LEADER.to_string() + FOLLOWER + "n2.1 1 commit 2@1 b";
+        refuted(check, &late, who, &["n2.1 appended their entry: line 3"]);
+        let installed = LEADER.to_string() + "n4.1 1 install 2@1 b 2\nn4.1 1 members n1,n2,n3";
+        let who = "n4.1 does not use the members n1, n2, n3, n4, though it installed a snapshot with them";
+        refuted(check, &installed, who, &[]);
+    }
+
+    #[test]
+    fn restarted_node_finds_the_members_in_its_log() {
+        let restart =
+            |rest: &str| LEADER.to_string() + "n1.1 1 apply 3@1 c\nn1.2 1 restart " + rest;
+        valid(
+            check,
+            &restart("2@1 a,b\nn1.2 1 members n1,n2,n3,n4"),
+            "1 configuration adopted or rolled back in time",
+        );
+        let who = "n1.2 does not use the members n1, n2, n3, n4, though it restarted with a log that has them";
+        refuted(check, &restart("2@1 a,b\nn1.2 1 members n1,n2,n3"), who, &["line 1 of its trace"]);
+        // Their entry is too old to be among the last ones.
+        refuted(check, &restart("3@1 c\nn1.2 1 members n1,n2,n3"), who, &[]);
+        // A tail that nobody applied proves nothing, and neither does a node that names nobody.
+        unknown(check, &restart("3@1 d\nn1.2 1 members n1,n2,n3"));
+        unknown(check, &restart("2@1 a,b\nn1.2 1 follower"));
+    }
+
+    #[test]
+    fn members_of_a_removed_entry_are_named() {
+        let kept = LEADER.to_string()
+            + FOLLOWER
+            + "n2.1 1 members n1,n2,n3,n4\nn2.1 2 truncate 2\nn2.1 2 append 2@2 c";
+        let who = "n2.1 does not use the members n1, n2, n3, though it removed the entry that had replaced them";
+        refuted(check, &kept, who, &["line 5 of its trace"]);
+    }
+
+    #[test]
+    fn without_a_second_log_nothing_is_proved() {
+        unknown(check, LEADER);
+        // Which members the removed entries had replaced was never in a trace.
+        unknown(check, "n1.2 2 restart 5@1 e\nn1.2 2 truncate 5\nn1.2 2 append 5@2 f");
+    }
+}

@@ -1,0 +1,134 @@
+//! What a run must show beside the absence of violations (`docs/verdicts.md`).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use checker_base::history::NOT_UNDERSTOOD;
+use checker_base::history::{Cause, History, Stage, View};
+use checker_base::nemesis::{FaultKind, FaultLine, Note};
+use checker_base::report::Report;
+use checker_base::text::{counted, last_error, name, printable};
+use checker_base::verdict::Verdict;
+use checker_timeline::answers::is_served;
+use checker_timeline::faults::by_fault;
+
+use super::recovery;
+
+/// Name of the check.
+pub const NAME: &str = "evidence";
+
+/// The error of the last read of a run, if its client may have turned a stored 0 into no value.
+pub const ZERO_AS_MISSING: &str = "the client read no value after a write of zero";
+
+/// How long clients wait after the heal if the workload sets no limit.
+const RECOVERY_WAIT: Duration = Duration::from_secs(10);
+
+/// Reports the evidence that a run lacks, if any. With a limit for it, `recovery` checks that the
+/// system serves at the end.
+pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
+    let not_serving = if has_recovery_limit { None } else { not_serving(history) };
+    let doubts = [not_serving, state_elsewhere(history), not_understood(history)];
+    let doubts: Vec<_> = doubts.into_iter().flatten().collect();
+    (!doubts.is_empty()).then(|| Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
+}
+
+/// Names the kinds of operations that were served before the heal, and only refused after it.
+fn not_serving(history: &History) -> Option<String> {
+    let (drive, heal) = (history.phase("drive")?.time, history.phase("heal")?.time);
+    let after = || history.views().filter(|operation| operation.invoked_time() >= heal);
+    let mut kinds: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
+    for operation in after().filter(is_served) {
+        kinds.remove(operation.kind());
+    }
+    let served = history.views().filter(|it| it.invoked_time() >= drive && is_served(it));
+    let lost: BTreeSet<_> = served.map(|it| it.kind()).filter(|f| kinds.contains(f)).collect();
+    if lost.is_empty() || !recovery::could_recover(history, heal, RECOVERY_WAIT) {
+        return None;
+    }
+    let last = after().rfind(|operation| lost.contains(operation.kind()))?;
+    let kinds: Vec<_> = lost.iter().map(|f| format!("no {}", name(f))).collect();
+    Some(format!("the system served {} after the heal{}", kinds.join(" and "), last_error(&last)))
+}
+
+/// Says so if the disks that faults act on do not hold the state of the system.
+fn state_elsewhere(history: &History) -> Option<String> {
+    let line = FaultLine::of(Note::StateElsewhere.lines(history).next()?);
+    let files = line.files().map(name).collect::<Vec<_>>().join(", ");
+    let sign = match line.acknowledged() {
+        Some(writes) => {
+            let writes = counted(writes as usize, "write");
+            let instead = if files.is_empty() { files } else { format!(" (they wrote {files})") };
+            format!(
+                "nodes acknowledged {writes} and wrote nothing to their data directories{instead}"
+            )
+        }
+        None => format!("after a restart, nodes read what they had written to {files}"),
+    };
+    let has_suite = history.nemesis().iter().any(|line| line.f == "suite");
+    let more = if has_suite { ", and the suite's own files in `FAULTLINE_SHARED`" } else { "" };
+    Some(format!("{sign}, so the power loss missed their state: keep it in `node.data`{more}"))
+}
+
+/// Counts the responses that no check could use. They may hold corrupt data.
+fn not_understood(history: &History) -> Option<String> {
+    let spans = damaging_spans(history);
+    let is_damaged = |operation: &View<'_>| {
+        let (began, ended) = (operation.invoked_time(), operation.completed_time());
+        spans.iter().any(|(from, to)| began <= *to && ended.is_none_or(|ended| *from <= ended))
+    };
+    let mut errors = history.views().filter_map(|operation| {
+        let error = operation.error()?.trim_start_matches(NOT_UNDERSTOOD);
+        (operation.cause() == Some(Cause::NotUnderstood) && !is_damaged(&operation))
+            .then(|| (operation.f(), error))
+    });
+    let (f, error) = errors.next()?;
+    Some(format!(
+        "{} could not be checked; the first, to {}: {}",
+        counted(1 + errors.count(), "response"),
+        name(f),
+        printable(error)
+    ))
+}
+
+/// Returns the times in which a fault can have truncated or corrupted a response on its way.
+fn damaging_spans(history: &History) -> Vec<(u64, u64)> {
+    let [done, ends] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
+    let faults = by_fault(history, Stage::Plan).into_iter().map(|(id, plan)| {
+        let lasts =
+            plan.f == FaultKind::Restart.start() || plan.value["packets"]["undetected"] == true;
+        let end = if lasts { ends.get(&id) } else { done.get(&id) };
+        (plan.time, end.map_or(plan.time, |end| end.time))
+    });
+    let deaths = Note::NodeDied.lines(history).map(|line| (line.time, line.time));
+    faults.chain(deaths).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::fixtures::history;
+
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    #[test]
+    fn kind_that_is_only_refused_after_the_heal_is_named_if_clients_waited() {
+        let check = |second: &str, end: u64| {
+            let history = history(&[
+                (0, r#"nemesis info phase {"phase":"drive"}"#),
+                (1, "0 invoke write 1"),
+                (2, "0 ok write 1"),
+                (3, r#"nemesis info phase {"phase":"heal"}"#),
+                (4, "0 invoke write 2"),
+                (5, second),
+                (end, r#"nemesis info phase {"phase":"final-reads"}"#),
+                (end, r#"nemesis info phase {"phase":"end"}"#),
+            ]);
+            check(&history, false).map(|report| report.detail)
+        };
+        let detail = check("0 fail write 2 read-only", 11 * SECOND).unwrap();
+        assert_eq!(detail, "the system served no write after the heal (the last error: read-only)");
+        assert_eq!(check("0 ok write 2", 11 * SECOND), None);
+        assert_eq!(check("0 fail write 2 read-only", SECOND), None, "as in early releases");
+    }
+}

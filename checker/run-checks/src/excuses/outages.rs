@@ -1,0 +1,88 @@
+//! Outages and lag that the test setup can have caused. They are unknown, never a pass.
+
+use checker_base::history::History;
+use checker_base::report::Report;
+use checker_base::text::last_error;
+use checker_base::verdict::Verdict;
+use checker_timeline::answers::is_served;
+use checker_timeline::demands::Demands;
+
+use super::{refusals, shared_disks};
+
+/// What a report that is not valid may only mean.
+#[derive(Clone, Copy, Debug)]
+pub enum Unavailability {
+    /// The system did not serve.
+    Outage {
+        /// Whether the user wrote the requests, which may then go to a wrong port.
+        may_be_misaddressed: bool,
+    },
+    /// A node has not caught up, or does not respond.
+    Lag,
+}
+
+/// Makes a report unknown if the test setup can have caused what it shows, and names that cause.
+pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, demands: &Demands) {
+    if report.has_possible_violation {
+        return; // It names another cause already.
+    }
+    // A slow host may have made the violation unknown already.
+    let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
+    let until = first_violation(report, history);
+    let Some(cause) = cause(shown, (saw_violation, until), history, demands) else { return };
+
+    report.detail = format!("{}, but {cause}", report.summary());
+    report.verdict = Verdict::Unknown;
+    report.violations.clear();
+    report.has_possible_violation = saw_violation;
+    // This cause is more specific than a slow host.
+    report.excused_ns = None;
+}
+
+/// Returns the time by which a report's first violation had happened. No later event has caused it.
+fn first_violation(report: &Report, history: &History) -> u64 {
+    let heal = history.phase("heal").map(|phase| phase.time);
+    let shutdown = history.phase("end").and_then(|end| end.value["shutdown_ns"].as_u64());
+    // An outage that is dated at the heal only began there, and lasted while the clients asked.
+    let end = |time| match Some(time) == heal {
+        true => history.phase("final-reads").map(|phase| phase.time).or(shutdown),
+        false => Some(time),
+    };
+    report.violations.iter().filter_map(|violation| end(violation.time?)).min().unwrap_or(u64::MAX)
+}
+
+fn cause(
+    shown: Unavailability,
+    (saw_violation, until): (bool, u64),
+    history: &History,
+    demands: &Demands,
+) -> Option<String> {
+    let refused = match shown {
+        Unavailability::Outage { .. } => refusals::cause_of_outage(history, demands, until),
+        Unavailability::Lag => refusals::open_at(history, u64::MAX, |it| it.time <= until),
+    };
+    if refused.is_some() {
+        return refused;
+    }
+    if let Some(shared_disk) = shared_disks::cause_of_outage(history, until) {
+        return Some(shared_disk);
+    }
+    match shown {
+        // Requests to a wrong port look like an outage that lasts the whole run.
+        Unavailability::Outage { may_be_misaddressed: true } if saw_violation => {
+            never_served(history)
+        }
+        _ => None,
+    }
+}
+
+/// Says so if nothing shows that the requests can succeed at all.
+fn never_served(history: &History) -> Option<String> {
+    if history.views().any(|operation| is_served(&operation)) {
+        return None;
+    }
+    Some(format!(
+        "it served nothing before either{}: check the addresses and requests of the clients",
+        last_error(&history.views().next_back()?)
+    ))
+}

@@ -1,0 +1,320 @@
+//! Every fault did something to the system, let nothing through and was healed, and every rule of
+//! the workload struck as often as it had to. A fault without effect proves nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker_base::history::{Event, History, Stage};
+use checker_base::nemesis::{FaultLine, Note};
+use checker_base::report::Report;
+use checker_base::text::counted;
+use checker_base::verdict::{FaultReport, Verdict};
+pub use checker_timeline::faults::faults;
+use checker_timeline::not_ready::NotReady;
+use checker_timeline::operator;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// Name of the check.
+pub const NAME: &str = "faults-effective";
+
+/// How often a rule of the fault schedule can strike in a run, and how often it must.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RuleExpectation {
+    /// Its place in the workload, from 1.
+    pub rule: usize,
+    /// When it strikes and with what, in words.
+    pub what: String,
+    /// How often it can strike; as often as its event comes, if that is not limited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub times: Option<u64>,
+    /// How often it must strike with effect for the run to prove anything. If it is 0, faults of
+    /// the rule may also be without effect.
+    pub at_least: u64,
+}
+
+/// Judges a history whose rules may strike as often as they like.
+pub fn check(history: &History) -> Report {
+    check_rules(history, &[])
+}
+
+/// Judges a history. `rules` says how often each rule of the fault schedule must have struck.
+pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
+    Report { damaged_files: damaged_files(history), ..confirm(history, rules) }
+}
+
+/// Returns the files that each power loss damaged, as `on n1, vote is missing`.
+fn damaged_files(history: &History) -> BTreeMap<String, String> {
+    let of_fault = |event: &Event| {
+        let nodes = FaultLine::of(event).nodes();
+        let nodes =
+            nodes.filter_map(|it| Some(format!("on {}, {}", it.node()?, it.damaged_files()?)));
+        let words = Vec::from_iter(nodes).join("; ");
+        event.fault.clone().filter(|_| !words.is_empty()).map(|id| (id, words))
+    };
+    history.nemesis().iter().filter_map(of_fault).collect()
+}
+
+fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
+    let faults = faults(history);
+    let may_miss = may_miss(history, rules);
+    let (missed, vacuous): (Vec<_>, Vec<_>) = faults
+        .iter()
+        .filter(|fault| !fault.effective)
+        .partition(|fault| may_miss.contains(&*fault.id));
+    let without_effect =
+        |fault: &&FaultReport| format!("{} ({}): {}", fault.id, fault.action, fault.effect);
+    let mut doubts: Vec<_> = vacuous.iter().map(without_effect).collect();
+    // A schedule is there to have an effect, but a test may assert that its fault has none.
+    let waived = waived(history);
+    if missed.len() == faults.len() && missed.iter().any(|fault| !waived.contains(&*fault.id)) {
+        doubts.push("no fault had an effect".into());
+    }
+    doubts.extend(unclean(history));
+    let strikes = Strikes::of(history, &faults);
+    let mut struck = Vec::new();
+    for rule in rules.iter().filter(|rule| !strikes.left_out.contains(&rule.rule)) {
+        let (count, words) = strikes.describe(rule);
+        // A suite may ask for quiet periods, but not for a run without any fault.
+        let is_excused = strikes.suspended.contains_key(&rule.rule) && !strikes.struck.is_empty();
+        if count < rule.at_least && !is_excused {
+            doubts.push(format!("{words}, expected at least {}", rule.at_least));
+        } else {
+            struck.push(words);
+        }
+    }
+    if !doubts.is_empty() {
+        doubts.extend(operator::remarks(history));
+        return not_confirmed(history, doubts);
+    }
+    let mut detail = match faults.len() {
+        0 => "no faults were planned".to_string(),
+        count => {
+            let count = count - missed.len();
+            format!("{} with effect, {}", counted(count, "fault"), healed(history, count))
+        }
+    };
+    if !missed.is_empty() {
+        let missed: Vec<_> = missed.iter().map(without_effect).collect();
+        detail += &format!("; without effect: {}", listed(missed, ", "));
+    }
+    for more in
+        [struck, remarks(history), warnings(history)].into_iter().filter(|more| !more.is_empty())
+    {
+        detail += &format!("; {}", listed(more, "; "));
+    }
+    Report::new(NAME, Verdict::Valid, detail)
+}
+
+/// Reports the doubts. A hook that failed comes first, because it is their likely cause.
+fn not_confirmed(history: &History, doubts: Vec<String>) -> Report {
+    let detail = format!("faults not confirmed: {}", listed(doubts, "; "));
+    // The caller that requested a rejected fault got its error.
+    let lines = history.nemesis().iter().map(FaultLine::of);
+    let hook = lines.filter(|it| it.rejected() != Some(true)).find_map(|it| it.failed_hook());
+    let Some(hook) = hook else { return Report::new(NAME, Verdict::Unknown, detail) };
+    let [what, node, error] =
+        [hook.what(), hook.node(), hook.error()].map(Option::unwrap_or_default);
+    let detail = format!("{what} failed for {node} ({error}); {detail}");
+    Report { failed_hook: Some(what.into()), ..Report::new(NAME, Verdict::Unknown, detail) }
+}
+
+/// The most items of a list that are named.
+const LISTED_MAX: usize = 20;
+
+/// Joins the items of a list. Of a long one it names the first, and counts the others.
+fn listed(mut items: Vec<String>, separator: &str) -> String {
+    let others = items.len().saturating_sub(LISTED_MAX);
+    items.truncate(LISTED_MAX);
+    items.extend((others > 0).then(|| format!("{others} more")));
+    items.join(separator)
+}
+
+/// The requested faults for which the request or the run accepts that they have no effect.
+fn waived(history: &History) -> BTreeSet<&str> {
+    let lines = history.nemesis().iter().filter(|it| FaultLine::of(it).optional() == Some(true));
+    lines.filter_map(|event| event.fault.as_deref()).collect()
+}
+
+/// The faults of rules that need not fire at all, and those that a command has healed early or
+/// waived.
+fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a str> {
+    let optional: BTreeSet<_> =
+        rules.iter().filter(|rule| rule.at_least == 0).map(|rule| rule.rule as u64).collect();
+    let of_rule =
+        |event: &&Event| FaultLine::of(event).rule().is_some_and(|rule| optional.contains(&rule));
+    let is_optional =
+        |event: &&Event| of_rule(event) || FaultLine::of(event).cut_short() == Some(true);
+    history
+        .nemesis()
+        .iter()
+        .filter(is_optional)
+        .filter_map(|event| event.fault.as_deref())
+        .chain(waived(history))
+        .collect()
+}
+
+/// Faults that were not healed, or let through what they should have stopped.
+fn unclean(history: &History) -> Vec<String> {
+    let mut doubts = Vec::new();
+    for end in history.nemesis().iter().filter(|event| event.stage == Some(Stage::End)) {
+        let id = end.fault.as_deref().unwrap_or("a fault");
+        if FaultLine::of(end).healed() == Some(false) {
+            doubts.push(format!("{id} was not healed"));
+        }
+        let leaked = leaked(end);
+        if leaked > 0 {
+            doubts.push(format!("{id} let {leaked} packets through that it should have stopped"));
+        }
+    }
+    doubts
+}
+
+/// `all healed`, unless some were to stay or a node did not come back.
+fn healed(history: &History, count: usize) -> String {
+    let missing: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
+    if !missing.is_empty() {
+        return format!("and {} did not serve in the end", Vec::from_iter(missing).join(", "));
+    }
+    let stay = |event: &&Event| {
+        event.stage == Some(Stage::Done) && FaultLine::of(event).forever() == Some(true)
+    };
+    match history.nemesis().iter().filter(stay).count() {
+        0 => "all healed".into(),
+        forever if forever == count => "active until the end of the run".into(),
+        forever => format!("{} healed, {forever} active until the end of the run", count - forever),
+    }
+}
+
+/// How often the rules of a fault schedule struck.
+struct Strikes {
+    /// The occurrences of each rule in which a fault had an effect.
+    struck: BTreeMap<usize, BTreeSet<u64>>,
+    /// Events on which a rule did not strike, because its own faults were still in force.
+    skipped: BTreeMap<usize, u64>,
+    /// Faults that the budget withheld, by rule.
+    withheld: BTreeMap<usize, u64>,
+    /// Those that fell into a quiet period of a command.
+    suspended: BTreeMap<usize, u64>,
+    /// Rules that a swarm left out.
+    left_out: BTreeSet<usize>,
+}
+
+impl Strikes {
+    fn of(history: &History, faults: &[FaultReport]) -> Self {
+        let effective: BTreeSet<_> =
+            faults.iter().filter(|fault| fault.effective).map(|fault| &fault.id).collect();
+        let mut strikes = Self {
+            struck: BTreeMap::new(),
+            skipped: BTreeMap::new(),
+            withheld: BTreeMap::new(),
+            suspended: BTreeMap::new(),
+            left_out: swarm(history).flat_map(rules_left_out).collect(),
+        };
+        for event in history.nemesis() {
+            let Some(rule) = FaultLine::of(event).rule().map(|rule| rule as usize) else {
+                continue;
+            };
+            match () {
+                () if Note::EventsSkipped.is(event) => {
+                    let events = FaultLine::of(event).events().unwrap_or_default();
+                    *strikes.skipped.entry(rule).or_default() += events;
+                }
+                () if FaultLine::of(event).suspended() == Some(true) => {
+                    *strikes.suspended.entry(rule).or_default() += 1;
+                }
+                () if Note::Withheld.is(event) => *strikes.withheld.entry(rule).or_default() += 1,
+                () if event.fault.as_ref().is_some_and(|id| effective.contains(id)) => {
+                    let occurrence = FaultLine::of(event).occurrence().unwrap_or_default();
+                    strikes.struck.entry(rule).or_default().insert(occurrence);
+                }
+                () => {}
+            }
+        }
+        strikes
+    }
+
+    /// How often a rule struck, also in words: `every 5s: kill struck 3 of 6 times`.
+    fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
+        let count = self.struck.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
+        let mut words = match rule.times {
+            Some(times) => format!("`{}` fired {count} of {times} times", rule.what),
+            None => format!("`{}` fired {count} times", rule.what),
+        };
+        for (counts, what) in [
+            (&self.skipped, "skipped while its own faults were active"),
+            (&self.withheld, "withheld by the fault budget"),
+            (&self.suspended, "withheld, because a command had stopped the faults"),
+        ] {
+            if let Some(count) = counts.get(&rule.rule) {
+                words += &format!(" ({count} {what})");
+            }
+        }
+        (count, words)
+    }
+}
+
+/// Returns the numbers of the rules that a swarm left out entirely.
+fn rules_left_out(swarm: FaultLine<&Value>) -> Vec<usize> {
+    if let Ok(rules) = Vec::deserialize(swarm.rules_left_out()) {
+        return rules;
+    }
+    // Older histories have only words: `rule 3`, or `kill of rule 3` for one of its alternatives.
+    swarm.left_out().filter_map(|words| words.strip_prefix("rule ")?.parse().ok()).collect()
+}
+
+/// What a pass must not hide: an operator's help, faults beyond the budget, late ones, and what a
+/// swarm left out.
+fn remarks(history: &History) -> Vec<String> {
+    let events = history.nemesis();
+    let mut remarks = Vec::from_iter(operator::remarks(history));
+    let beyond = events.iter().filter_map(|event| FaultLine::of(event).beyond_budget()).count();
+    if beyond > 0 {
+        let faults = counted(beyond, "fault");
+        remarks.push(format!("{faults} exceeded the fault budget: no majority was connected then"));
+    }
+    for event in events {
+        let Some(late) = FaultLine::of(event).late_ns() else { continue };
+        let verb = if event.stage == Some(Stage::End) { "ended" } else { "began" };
+        let id = event.fault.as_deref().unwrap_or("a fault");
+        remarks.push(format!("{id} {verb} {:.1} s late", late as f64 / 1e9));
+    }
+    for wait in Note::Waited.lines(history).map(FaultLine::of) {
+        let rule = wait.rule().unwrap_or_default();
+        remarks.extend(wait.missed().map(|missed| format!("rule {rule} {missed}")));
+    }
+    let adapted: Vec<_> = swarm(history).flat_map(|swarm| swarm.adapted()).collect();
+    if !adapted.is_empty() {
+        remarks.push(format!("the system has no leader, so {}", adapted.join(", and ")));
+    }
+    let left_out: Vec<_> = swarm(history).flat_map(|swarm| swarm.left_out()).collect();
+    if !left_out.is_empty() {
+        remarks.push(format!("the swarm left out {}", left_out.join(", ")));
+    }
+    remarks
+}
+
+/// The warnings of faults, each once.
+fn warnings(history: &History) -> Vec<String> {
+    let mut faults_of: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for event in history.nemesis() {
+        for warning in FaultLine::of(event).warnings() {
+            faults_of.entry(warning).or_default().extend(event.fault.clone());
+        }
+    }
+    let line = |(warning, faults)| format!("WARNING ({}): {warning}", listed(faults, ", "));
+    faults_of.into_iter().map(line).collect()
+}
+
+/// What a swarm has `left_out` of this run, or `adapted`: a pass says nothing of that.
+fn swarm(history: &History) -> impl Iterator<Item = FaultLine<&Value>> {
+    Note::Swarm.lines(history).take(1).map(FaultLine::of)
+}
+
+fn leaked(end: &Event) -> u64 {
+    let links = FaultLine::of(end).links().as_object().into_iter().flat_map(|links| links.values());
+    links.filter_map(|link| link["leaked"].as_u64()).sum()
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

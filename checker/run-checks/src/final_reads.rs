@@ -1,0 +1,151 @@
+//! Final reads: after the heal clients read every object again. An acknowledged write that is lost
+//! for good shows up there at the latest. The phase names the nodes if each must be read.
+
+use checker_base::history::{History, Outcome, View};
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use serde_json::Value;
+
+/// Name of the check.
+pub const NAME: &str = "final-reads";
+
+/// Checks that each of `keys` was read after the heal.
+pub fn check(history: &History, keys: &[String]) -> Report {
+    check_by(history, keys, reveals)
+}
+
+/// The same for custom objects. Only operations that reveal something are sent then.
+pub fn check_custom(history: &History, keys: &[String]) -> Report {
+    check_by(history, keys, |view, key| view.key().is_some_and(|name| name == key))
+}
+
+fn check_by(
+    history: &History,
+    keys: &[String],
+    reveals: impl Fn(View<'_>, &str) -> bool,
+) -> Report {
+    let Some(phase) = history.phase("final-reads") else {
+        return Report::new(NAME, Verdict::Unknown, "the run ended before its final reads");
+    };
+    let reads: Vec<_> = history
+        .views()
+        .filter(|view| view.outcome() == Outcome::Ok && view.invoked_time() >= phase.time)
+        .collect();
+    let read_back = |key: &str, node: Option<&str>| {
+        reads.iter().any(|view| (node.is_none() || view.node() == node) && reveals(*view, key))
+    };
+    // Eventually consistent objects are read on every node.
+    let nodes: Vec<_> =
+        phase.value["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    let missing = keys.iter().flat_map(|key| match nodes.is_empty() {
+        true => Vec::from_iter((!read_back(key, None)).then(|| key.clone())),
+        false => {
+            let unread = nodes.iter().filter(|node| !read_back(key, Some(node)));
+            unread.map(|node| format!("{key} on {node}")).collect()
+        }
+    });
+    let missing: Vec<_> = missing.collect();
+    if missing.is_empty() {
+        Report::new(
+            NAME,
+            Verdict::Valid,
+            match keys.len() {
+                1 => "the key was read after the heal".into(),
+                count => format!("all {count} keys were read after the heal"),
+            },
+        )
+    } else {
+        let detail = format!("not read after the heal: {}", missing.join(", "));
+        Report::new(NAME, Verdict::Unknown, detail)
+    }
+}
+
+/// Whether an operation reveals the state of an object. For a queue that is a dequeue that found it
+/// empty, for a stream a poll that found its end, for a lock that it was acquired.
+fn reveals(view: View<'_>, key: &str) -> bool {
+    match view.f() {
+        "txn" => view.value().as_array().is_some_and(|steps| {
+            steps
+                .iter()
+                .any(|step| matches!(step[0].as_str(), Some("r" | "read")) && step[1] == *key)
+        }),
+        f => {
+            view.key().is_some_and(|name| name == key)
+                && match f {
+                    "read" | "contains" | "acquire" | "generate" | "echo" => true,
+                    "dequeue" | "receive" => view.value() == Value::Null,
+                    "poll" => view.value().as_array().is_some_and(Vec::is_empty),
+                    _ => false,
+                }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Judges a history with one operation, in which the final reads of `k` begin at 5.
+    fn judge(begin: u64, key: Option<&str>, f: &str, outcome: &str, result: Value) -> Verdict {
+        let event = |index: u64, time: u64, process: Value, event_type: &str, f: &str| json!({ "index": index, "time": time, "process": process, "type": event_type, "f": f, "value": null });
+        let mut phase = event(1, 5, "nemesis".into(), "info", "phase");
+        phase["value"] = json!({ "phase": "final-reads" });
+        let mut events = vec![event(2 * begin / 5, begin, 0.into(), "invoke", f), phase];
+        events.push(event(3, 10, 0.into(), outcome, f));
+        events[2]["value"] = result;
+        for place in [0, 2] {
+            if let Some(key) = key {
+                events[place]["key"] = key.into();
+            }
+        }
+        events.sort_by_key(|event| event["index"].as_u64());
+        let events = events.into_iter().map(|event| serde_json::from_value(event).unwrap());
+        let history = History::pair(events.collect()).unwrap();
+        check(&history, &["k".to_string()]).verdict
+    }
+
+    #[test]
+    fn every_key_must_be_read_successfully_after_the_heal() {
+        let judge = |begin, key, outcome| judge(begin, Some(key), "read", outcome, json!(1));
+        assert_eq!(judge(5, "k", "ok"), Verdict::Valid);
+        assert_eq!(judge(0, "k", "ok"), Verdict::Unknown);
+        assert_eq!(judge(5, "k", "fail"), Verdict::Unknown);
+        assert_eq!(judge(5, "other", "ok"), Verdict::Unknown);
+        assert_eq!(check(&History::default(), &[]).verdict, Verdict::Unknown);
+    }
+
+    #[test]
+    fn each_node_that_the_phase_names_must_be_read() {
+        let judge = |nodes: Value| {
+            let phase = json!({ "phase": "final-reads", "nodes": nodes });
+            let event = |index: u64, process: Value, event_type: &str, f: &str, value: Value| json!({ "index": index, "time": index, "process": process, "type": event_type, "f": f, "value": value, "key": "k", "node": "n1" });
+            let events = [
+                event(0, "nemesis".into(), "info", "phase", phase),
+                event(1, 0.into(), "invoke", "read", Value::Null),
+                event(2, 0.into(), "ok", "read", json!(1)),
+            ];
+            let events = events.into_iter().map(|event| serde_json::from_value(event).unwrap());
+            check(&History::pair(events.collect()).unwrap(), &["k".to_string()])
+        };
+        assert_eq!(judge(json!(["n1"])).verdict, Verdict::Valid);
+        assert_eq!(judge(json!(["n1", "n2"])).detail, "not read after the heal: k on n2");
+    }
+
+    #[test]
+    fn each_kind_of_object_has_its_own_final_read() {
+        let judge = |key, f, result| judge(5, key, f, "ok", result);
+        let k = Some("k");
+        assert_eq!(judge(k, "contains", json!([1, true])), Verdict::Valid);
+        assert_eq!(judge(k, "acquire", json!(7)), Verdict::Valid);
+        assert_eq!(judge(k, "write", json!(7)), Verdict::Unknown);
+        assert_eq!(judge(k, "dequeue", json!(7)), Verdict::Unknown, "there may be more");
+        assert_eq!(judge(k, "dequeue", Value::Null), Verdict::Valid);
+        assert_eq!(judge(k, "poll", json!([[0, 7]])), Verdict::Unknown, "there may be more");
+        assert_eq!(judge(k, "poll", json!([])), Verdict::Valid);
+        assert_eq!(judge(None, "txn", json!([["r", "k", [1]]])), Verdict::Valid);
+        assert_eq!(judge(None, "txn", json!([["append", "k", 1]])), Verdict::Unknown);
+        assert_eq!(judge(None, "txn", json!([["r", "j", [1]]])), Verdict::Unknown);
+    }
+}

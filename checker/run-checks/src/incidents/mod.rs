@@ -1,0 +1,165 @@
+//! What faults did to the system, and when that was over.
+//!
+//! An *incident* lasts from the start of a fault until the fault has healed and the system serves
+//! as it did before (`end.rs`). A fault that starts in that time joins the incident. An outage or a
+//! series of elections that begins at another time is an incident without faults (`unprovoked.rs`).
+//!
+//! No excuse depends on an incident, so a longer one excuses nothing more.
+
+mod end;
+mod unprovoked;
+
+use std::collections::BTreeSet;
+
+use checker_base::history::{History, Outcome, Stage, View};
+use checker_base::sort::SharedSort;
+use checker_timeline::answers::is_served;
+use checker_timeline::demands::Demands;
+use checker_timeline::faults::{by_fault, faults};
+use checker_timeline::gaps::{self, Gap};
+use checker_timeline::leaders::Leaders;
+use checker_timeline::shard_leaders::ShardLeaders;
+use checker_timeline::suite::is_single_test;
+use checker_timeline::symptoms::Processes;
+use serde::{Deserialize, Serialize};
+
+use self::end::{End, Recovery};
+
+/// An entry of `incidents` in `verdict.json`. Times are nanoseconds since the run began.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Incident {
+    /// The ids of its faults, if it has any.
+    pub faults: Vec<String>,
+    /// When the injection of its first fault began.
+    pub began: u64,
+    /// When its last fault ended, unless the history ends before.
+    pub healed: Option<u64>,
+    /// When the system served as before, if it did.
+    pub recovered: Option<u64>,
+    /// For how long it served below its baseline before that, if that was two seconds or more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_ns: Option<u64>,
+    /// Whether the system served again, but never got back to its baseline.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub degraded: bool,
+    /// Whether one of its faults lasted until the nodes were stopped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub permanent: bool,
+    /// The last node that was seen to lead before it.
+    pub leader_before: Option<String>,
+    /// Those that were elected in between, in order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub leaders_between: Vec<String>,
+    /// The last one before the next incident, because polling may notice an election late.
+    pub leader_after: Option<String>,
+    /// The longest time without an acknowledged write, if the clients write.
+    pub write_gap_ns: Option<u64>,
+    /// The same for reads.
+    pub read_gap_ns: Option<u64>,
+    /// The nodes that exited without being killed by a fault.
+    pub exited: BTreeSet<String>,
+}
+
+impl Incident {
+    /// Returns its end, which is later than every event if the system never recovered.
+    pub fn end(&self) -> u64 {
+        self.recovered.unwrap_or(u64::MAX)
+    }
+}
+
+/// Derives the incidents of a history, in order.
+pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
+    let mut incidents = of_faults(history, demands);
+    incidents.extend(unprovoked::between(&incidents, history, demands));
+    if incidents.is_empty() {
+        return incidents;
+    }
+    incidents.shared_sort_by_key(|incident| incident.began);
+    add_leaders(&mut incidents, history);
+    add_gaps(&mut incidents, history, demands);
+    add_exits(&mut incidents, history);
+    incidents
+}
+
+/// Returns the incidents that faults began, with only their faults and times.
+fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
+    let plans = by_fault(history, Stage::Plan);
+    let planned = |id: &str| plans.get(&Some(id)).map_or(0, |plan| plan.time);
+    let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
+    let mut faults = injected.map(|fault| (planned(&fault.id), fault)).peekable();
+    let Some((first, _)) = faults.peek() else { return Vec::new() };
+    let recovery = Recovery::of(history, demands, *first);
+    let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
+    let mut incidents: Vec<Incident> = Vec::new();
+    while let Some((began, fault)) = faults.next() {
+        let mut incident = match incidents.pop_if(|last| began <= last.end()) {
+            Some(open) => open,
+            None => Incident { began, healed: Some(began), ..Incident::default() },
+        };
+        incident.faults.push(fault.id);
+        // Without an end, one of its faults lasts until the history ends.
+        incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
+        incident.permanent = incident.healed > Some(last_heal);
+        let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
+        let end = incident.healed.map_or_else(End::default, |healed| recovery.after(healed, next));
+        (incident.recovered, incident.slow_ns) = (end.recovered, end.slow_time());
+        incident.degraded = end.served.is_some() && end.recovered.is_none();
+        incidents.push(incident);
+    }
+    incidents
+}
+
+fn add_leaders(incidents: &mut [Incident], history: &History) {
+    let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+    let mut next = u64::MAX;
+    for incident in incidents.iter_mut().rev() {
+        let began = incident.began;
+        incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
+        incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
+        if let [between @ .., _] = leaders.between(began, next) {
+            incident.leaders_between = between.iter().map(|(_, node)| (*node).clone()).collect();
+        }
+        next = began;
+    }
+}
+
+fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
+    if is_single_test(history) {
+        return; // It has no clients.
+    }
+    let is_ok = |operation: &View<'_>| operation.outcome() == Outcome::Ok;
+    let of_writes = gaps::among_writes(history, |operation| demands.is_write(operation), is_ok);
+    let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
+    let of_all = gaps::among(history, |_| true, is_served);
+    let mut next = u64::MAX;
+    for incident in incidents.iter_mut().rev() {
+        // Clients that hang in reads attempt no write, and the other way round.
+        let total = longest_gap(incident, &of_all, next);
+        if !of_writes.is_empty() {
+            incident.write_gap_ns = longest_gap(incident, &of_writes, next).max(total);
+        }
+        if !of_reads.is_empty() {
+            incident.read_gap_ns = longest_gap(incident, &of_reads, next).max(total);
+        }
+        next = incident.began;
+    }
+}
+
+/// A gap that begins in an incident counts until the `next` one: reads may return after writes.
+fn longest_gap(incident: &Incident, gaps: &[Gap], next: u64) -> Option<u64> {
+    let length = |gap: &Gap| gap.to.min(next).saturating_sub(gap.from.max(incident.began));
+    gaps::overlapping(gaps, incident.began, incident.end()).map(length).max()
+}
+
+fn add_exits(incidents: &mut [Incident], history: &History) {
+    for exit in Processes::of(history).all_exits(history) {
+        let begun = incidents.partition_point(|incident| incident.began <= exit.time);
+        if let Some(incident) = incidents[..begun].last_mut()
+            && exit.time <= incident.end()
+        {
+            incident.exited.insert(exit.node.into());
+        }
+    }
+}

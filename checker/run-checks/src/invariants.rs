@@ -1,0 +1,225 @@
+//! The invariants that a system file declares over the values that nodes report.
+//!
+//! The harness evaluates their expressions. It records the first counterexample of each invariant
+//! and peer (`invariant-violated`), and at the end the totals (`invariants`).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker_base::history::History;
+use checker_base::nemesis::Note;
+use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::text::{counted, describe_value, escaped, name, printable, seconds};
+use checker_base::verdict::Verdict;
+use checker_timeline::disk_losses::disk_losses;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// Name of the check.
+pub const NAME: &str = "invariants";
+
+/// The samples that violate an invariant.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Counterexample {
+    /// The name of the invariant.
+    pub name: String,
+    /// The expression whose values the samples have.
+    pub expression: String,
+    /// The peer that they are about.
+    pub peer: Option<String>,
+    /// The sample that `sample` contradicts, unless that is a false condition.
+    pub earlier: Option<Sample>,
+    /// The sample that made the violation certain.
+    pub sample: Sample,
+    /// The beginning of its response.
+    pub response: String,
+}
+
+/// The value of an expression in one response.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Sample {
+    /// The node that responded.
+    pub node: String,
+    /// The number of its process.
+    pub incarnation: u64,
+    /// When the response arrived, in nanoseconds.
+    pub time: u64,
+    /// The value.
+    pub value: Value,
+    /// The value of `per`.
+    pub per: Option<Value>,
+}
+
+/// How often an invariant was evaluated in a run, and why not more often.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Totals {
+    /// The samples that could have violated it.
+    pub evaluations: u64,
+    /// The nodes that gave a usable response.
+    pub nodes: BTreeSet<String>,
+    /// The samples for which `when` was false.
+    pub excluded: u64,
+    /// The samples for which an expression failed.
+    pub errors: u64,
+    /// The last such failure.
+    pub error: Option<String>,
+    /// Why the request last failed.
+    pub unanswered: Option<String>,
+}
+
+/// Checks a history, if its system has invariants.
+pub fn check(history: &History) -> Option<Report> {
+    let totals = Note::Invariants.lines(history).next_back();
+    totals.or_else(|| Note::InvariantViolated.lines(history).next())?;
+    let totals = totals.map_or_else(|| Ok(BTreeMap::new()), |it| BTreeMap::deserialize(&it.value));
+    let found = Note::InvariantViolated.lines(history);
+    let found = found.map(|line| Counterexample::deserialize(&line.value)).collect();
+    Some(match (found, totals) {
+        (Ok(found), Ok(totals)) => report(history, found, &totals),
+        (Err(error), _) | (_, Err(error)) => {
+            let error = printable(&error.to_string());
+            Report::new(NAME, Verdict::Unknown, format!("a line is malformed: {error}"))
+        }
+    })
+}
+
+fn report(
+    history: &History,
+    found: Vec<Counterexample>,
+    totals: &BTreeMap<String, Totals>,
+) -> Report {
+    let (excused, found): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|it| it.is_excused(history));
+    let (mut names, mut violations) = (Vec::new(), Vec::new());
+    for counterexample in found {
+        if !names.contains(&name(&counterexample.name)) {
+            names.push(name(&counterexample.name));
+            violations.push(counterexample.violation());
+        }
+    }
+    let (verdict, first) = match totals.values().map(|it| it.evaluations as usize).min() {
+        _ if !names.is_empty() => (Verdict::Invalid, format!("violated: {}", names.join(", "))),
+        None | Some(0) => (Verdict::Unknown, "not all were evaluated".into()),
+        Some(least) => {
+            let (all, least) = (counted(totals.len(), "invariant"), counted(least, "sample"));
+            let nodes: BTreeSet<_> = totals.values().flat_map(|it| &it.nodes).collect();
+            let nodes = counted(nodes.len(), "node");
+            (Verdict::Valid, format!("{all} held on {nodes}, each in at least {least}"))
+        }
+    };
+    let gaps = totals.iter().filter_map(|(key, it)| Some(format!("{} {}", name(key), it.gap()?)));
+    let excused = excused.iter().map(|it| {
+        format!("{} was not checked{} after it lost its data", name(&it.name), it.for_peer())
+    });
+    let detail = Vec::from_iter([first].into_iter().chain(gaps).chain(excused)).join("; ");
+    let evaluations: BTreeMap<_, _> =
+        totals.iter().map(|(key, it)| (key, it.evaluations)).collect();
+    let figures = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
+    Report { violations, figures, ..Report::new(NAME, verdict, detail) }
+}
+
+impl Totals {
+    /// Says why the invariant was not evaluated for some samples, or for any.
+    fn gap(&self) -> Option<String> {
+        if let Some(error) = &self.error {
+            let samples = counted(self.errors as usize, "sample");
+            return Some(format!("could not be evaluated for {samples}: {}", printable(error)));
+        }
+        let cause = match &self.unanswered {
+            _ if self.evaluations > 0 => return None,
+            _ if self.excluded > 0 => "`when` excluded the samples".into(),
+            Some(error) => format!("the last failed request: {}", printable(error)),
+            None => "no samples could be compared".into(),
+        };
+        Some(format!("was never evaluated ({cause})"))
+    }
+}
+
+impl Counterexample {
+    /// What a node knows of a peer, such as its match index, may start over with that peer's data.
+    fn is_excused(&self, history: &History) -> bool {
+        disk_losses(history).iter().any(|(node, during)| {
+            self.peer.as_deref() == Some(node) && *during.start() <= self.sample.time
+        })
+    }
+
+    fn for_peer(&self) -> String {
+        self.peer.as_ref().map(|peer| format!(" for peer {}", name(peer))).unwrap_or_default()
+    }
+
+    fn violation(&self) -> Violation {
+        let (time, node) = (self.sample.time, name(&self.sample.node));
+        let samples = self.earlier.iter().chain([&self.sample]).map(|it| self.describe(it));
+        let response = format!("The response was: {}", escaped(&self.response));
+        Violation {
+            fingerprint: fingerprint!("{} was violated", name(&self.name)),
+            summary: format!("{} was violated at {} by {node}", name(&self.name), seconds(time)),
+            time: Some(time),
+            key: None,
+            explanation: samples.chain([response]).collect(),
+            operations: vec![],
+            cycle: vec![],
+        }
+    }
+
+    fn describe(&self, sample: &Sample) -> String {
+        let per = sample.per.as_ref().map(|per| format!(", with `per` {}", describe_value(per)));
+        format!(
+            "At {} on {} (incarnation {}), `{}` was {}{}{}.",
+            seconds(sample.time),
+            name(&sample.node),
+            sample.incarnation,
+            escaped(self.expression.trim()),
+            describe_value(&sample.value),
+            self.for_peer(),
+            per.unwrap_or_default()
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::fixtures::nemesis;
+    use checker_base::fixtures::of_nemesis;
+    use checker_base::history::Event;
+
+    use super::*;
+
+    fn violated(name: &str, peer: &str, time: u64) -> Event {
+        let sample = Sample { time, ..Sample::default() };
+        let (name, peer) = (name.into(), Some(peer.into()));
+        let found = Counterexample { name, peer, sample, ..Counterexample::default() };
+        nemesis("invariant-violated", &json!(found).to_string())
+    }
+
+    #[test]
+    fn each_invariant_is_reported_at_its_first_violation_that_no_wipe_excuses() {
+        let wipe = nemesis("wipe", r#"{"nodes":[{"node":"n2"}]}"#);
+        let mut lines = vec![violated("a", "n2", 1), violated("a", "n3", 2)];
+        lines.extend([violated("b", "n2", 6), violated("b", "n3", 7)]);
+        lines.push(Event { time: 5, fault: Some("f1".into()), ..wipe });
+        let report = check(&of_nemesis(lines)).unwrap();
+        assert!(report.detail.starts_with("violated: a, b; b was not checked for peer n2"));
+        assert_eq!(Vec::from_iter(report.violations.iter().map(|it| it.time)), [Some(1), Some(7)]);
+    }
+
+    #[test]
+    fn invariant_that_was_never_evaluated_is_unknown_with_the_cause() {
+        assert_eq!(check(&History::default()), None);
+        for (totals, cause) in [
+            (r#"{"errors":2,"error":"no field"}"#, "for 2 samples: no field"),
+            (r#"{"excluded":2,"unanswered":"refused"}"#, "`when`"),
+            (r#"{"unanswered":"refused"}"#, "refused"),
+            ("7", "malformed"),
+        ] {
+            let line =
+                nemesis("invariants", &format!(r#"{{"a":{{"evaluations":9}},"b":{totals}}}"#));
+            let report = check(&of_nemesis(vec![line])).unwrap();
+            assert_eq!(report.verdict, Verdict::Unknown);
+            assert!(report.detail.contains(cause), "{}", report.detail);
+        }
+    }
+}

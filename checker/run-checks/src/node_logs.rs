@@ -1,0 +1,115 @@
+//! No node printed a line that convicts it, such as `panic:` or `DATA RACE`. The system file names
+//! the patterns, and the harness records the lines that match (`log-match`). Lines that a broken
+//! disk explains are no proof.
+
+use checker_base::history::{Event, History};
+use checker_base::nemesis::{NodeLine, Note};
+use checker_base::report::{BEFORE_LOG_SIGNATURE, Report, Violation, fingerprint};
+use checker_base::text::counted;
+use checker_base::verdict::Verdict;
+use checker_timeline::demands::Demands;
+use checker_timeline::symptoms::Symptom;
+
+use super::excuses::crashes::{Blamed, Contract, Excuses};
+
+/// Name of the check.
+pub const NAME: &str = "node-logs";
+
+/// Checks a history. Returns nothing if no line matched, because then there may be no patterns.
+pub fn check(history: &History) -> Option<Report> {
+    check_on(history, &Demands::of(history))
+}
+
+/// The same for the history of a run.
+pub fn check_on(history: &History, demands: &Demands) -> Option<Report> {
+    Note::LogMatch.lines(history).next()?;
+    let excuses = Excuses::of(history, demands, Contract::AnyProgram);
+    let mut matches = Blamed::default();
+    for line in Note::LogMatch.lines(history) {
+        matches.add(violation(line, history), excuses.blame(&Symptom::of(line)));
+    }
+    if !matches.violations.is_empty() {
+        let lines = counted(matches.violations.len(), "line");
+        let detail = format!("nodes printed {lines} matching a failure pattern");
+        return Some(Report::invalid(NAME, detail, matches.violations));
+    }
+    if let Some(unknown) = matches.doubt(NAME) {
+        return Some(unknown);
+    }
+    let lines = counted(matches.excused, "line");
+    let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
+    Some(Report::new(NAME, Verdict::Valid, detail))
+}
+
+/// Returns the fingerprint that this check has for the crash message of an exit, if that message
+/// matched a pattern.
+pub(super) fn fingerprint_of_crash(exit: &Symptom<'_>, history: &History) -> Option<String> {
+    let of_node =
+        |note: Note| note.lines(history).filter(|it| it.node.as_deref() == Some(exit.node));
+    let message = Vec::from_iter(exit.crash_lines().map(str::trim)).join(" ");
+    let mut crashes = of_node(Note::CrashMessage).map(NodeLine::of);
+    let crash = crashes.rfind(|crash| crash.line().is_some_and(|line| message.contains(line)))?;
+    let matched = of_node(Note::LogMatch).find(|it| Some(it.time) == crash.matched_ns())?;
+    Some(format!("{NAME}: {}", violation(matched, history).fingerprint))
+}
+
+fn violation(event: &Event, history: &History) -> Violation {
+    let node = event.node.as_deref().unwrap_or("a node");
+    let line = NodeLine::of(event);
+    let pattern = line.pattern().unwrap_or_default();
+    let mut signature = String::new();
+    let first = line.line().unwrap_or_default();
+    let mut explanation = vec![first.to_string()];
+    let crashes = Note::CrashMessage.lines(history).filter(|crash| crash.node == event.node);
+    if let Some(crash) = crashes.map(NodeLine::of).find(|it| it.matched_ns() == Some(event.time)) {
+        signature.extend([BEFORE_LOG_SIGNATURE, crash.what().unwrap_or_default()]);
+        explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
+    }
+    Violation {
+        fingerprint: fingerprint!("{node} printed a line that matches `{pattern}`{signature}"),
+        summary: format!("{node} printed a line that matches `{pattern}`{signature}"),
+        time: Some(event.time),
+        key: None,
+        explanation,
+        operations: vec![],
+        cycle: vec![],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::fixtures::nemesis;
+    use checker_base::fixtures::of_nemesis;
+    use checker_base::history::Stage;
+
+    use super::*;
+
+    #[test]
+    fn line_that_matches_a_pattern_is_a_violation() {
+        assert_eq!(check(&History::default()), None);
+        let line = r#"{"pattern":"^panic:","line":"panic: index out of range"}"#;
+        let event = Event { node: Some("n2".into()), ..nemesis("log-match", line) };
+        let report = check(&of_nemesis(vec![event])).unwrap();
+        assert_eq!(report.verdict, Verdict::Invalid);
+        assert_eq!(report.violations[0].summary, "n2 printed a line that matches `^panic:`");
+        assert_eq!(report.violations[0].explanation, ["panic: index out of range"]);
+    }
+
+    #[test]
+    fn panic_of_a_node_with_a_damaged_disk_is_no_proof() {
+        let fault = r#"{"nodes":[{"node":"n2","pid":7,"damaged":[{"file":"1.wal","bytes":3}]}]}"#;
+        let (id, stage) = (Some("f1".into()), Some(Stage::Done));
+        let damage = Event { fault: id, stage, ..nemesis("damage-files", fault) };
+        let printed = |node: &str, line: &str| {
+            let line = format!(r#"{{"incarnation":2,"pattern":"x","line":"{line}"}}"#);
+            Event { node: Some(node.into()), ..nemesis("log-match", &line) }
+        };
+        let panic = |node: &str| printed(node, "panic: crc mismatch");
+        let judged = |events| check(&of_nemesis(events)).unwrap();
+        assert_eq!(judged(vec![damage.clone(), panic("n2")]).verdict, Verdict::Valid);
+        let race = printed("n2", "WARNING: DATA RACE");
+        assert_eq!(judged(vec![damage.clone(), race]).verdict, Verdict::Invalid);
+        let both = judged(vec![damage, panic("n2"), panic("n1")]);
+        assert_eq!((both.verdict, both.violations.len()), (Verdict::Invalid, 1));
+    }
+}

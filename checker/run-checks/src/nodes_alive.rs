@@ -1,0 +1,204 @@
+//! No node terminates unexpectedly, and every node starts again after a fault ended it. Nodes that
+//! the fault injector killed do not count as long as they are down, and neither do those that end
+//! because a fault broke their disk. A node that runs and does not serve leaves the check unknown.
+//!
+//! A restart policy allows a node to exit, but not to crash.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::History;
+use checker_base::nemesis::{FaultKind, Note, ProcessEnd};
+use checker_base::quantiles::duration;
+use checker_base::report::{LoggedCrash, Report, Violation, fingerprint};
+use checker_base::text::counted;
+use checker_base::verdict::Verdict;
+use checker_timeline::demands::Demands;
+use checker_timeline::host::Host;
+use checker_timeline::not_ready::NotReady;
+use checker_timeline::symptoms::{FailedStart, Symptom};
+
+use super::excuses::crashes::{Blame, Blamed, Contract, Excuses};
+use super::node_logs;
+
+/// Name of the check.
+pub const NAME: &str = "nodes-alive";
+
+/// What a node did. Both are parts of fingerprints, so they never change.
+const TERMINATED: &str = "terminated unexpectedly";
+const DID_NOT_START: &str = "did not start again on its own data";
+
+/// Checks a history of nodes that may end as they like when a fault damages their files. A slow
+/// host excuses nothing.
+pub fn check(history: &History) -> Report {
+    check_on(history, &Demands::of(history), &Host::of(history, None), Contract::AnyProgram)
+}
+
+/// Checks the history of a run.
+pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Contract) -> Report {
+    let excuses = Excuses::of(history, demands, contract);
+    let exits = exits(history, &excuses);
+    let (failed_starts, late_starts) = starts(history, &excuses);
+    if let Some(report) = failure(&exits, &failed_starts) {
+        let logged = excuses.processes.all_exits(history).flat_map(|it| logged(&it, history));
+        let fingerprints = report.fingerprints();
+        let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
+        return Report { logged_crashes, ..report };
+    }
+    if let Some(start) = late_starts.first() {
+        return late_start(start, host);
+    }
+    let (damaged, not_ready): (Vec<_>, Vec<_>) =
+        NotReady::all(history).partition(|node| excuses.refuses_damaged_files(&node.symptom()));
+    if let Some(first) = not_ready.first() {
+        let all = Vec::from_iter(not_ready.iter().map(NotReady::describe));
+        return never_ready(all.join("; "), first.wait(), host);
+    }
+    let mut detail = all_alive(exits.excused, &damaged);
+    detail.extend(supervised_exits(history, &excuses).map(|exits| format!("; {exits}")));
+    Report::new(NAME, Verdict::Valid, detail)
+}
+
+fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
+    let died = Note::NodeDied.lines(history).map(Symptom::of);
+    // The system file expects these exits, but it cannot mean a segmentation fault.
+    let expected = Note::NodeExited.lines(history).map(Symptom::of);
+    let crashed = expected.filter(Symptom::has_fatal_signal);
+    let mut exits = Blamed::default();
+    let gave_up = excuses.processes.gave_up(history).filter(|exit| !exit.is_supervised());
+    for exit in died.chain(gave_up).chain(crashed) {
+        exits.add(violation(&exit, TERMINATED), excuses.blame(&exit));
+    }
+    exits
+}
+
+/// Counts the exits that a restart policy allows, by node and status, because a pass must not hide
+/// them.
+fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
+        *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
+    }
+    let words =
+        |((node, status), count)| format!("{} of {node} ({status})", counted(count, "exit"));
+    let all = Vec::from_iter(counts.into_iter().map(words)).join(", ");
+    (!all.is_empty()).then(|| format!("`restart` allowed {all}"))
+}
+
+/// Returns the starts that failed, and those that were only late.
+fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Symptom<'a>>) {
+    let (mut failed, mut late) = (Blamed::default(), Vec::new());
+    for start in excuses.processes.failed_starts(history) {
+        let (symptom, blame) = (start.symptom, excuses.blame(&start.symptom));
+        if may_fail(&start) || blame == Blame::Fault {
+            continue;
+        }
+        // Nobody knows how long a program may take to read its data.
+        let is_still_running = symptom.evidence.waited_ns().is_some();
+        if is_still_running {
+            late.push(symptom);
+            continue;
+        }
+        failed.add(violation(&symptom, DID_NOT_START), blame);
+    }
+    (failed, late)
+}
+
+/// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it, or
+/// the next version may have changed it.
+fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
+    let has_other_data = end.f == FaultKind::Upgrade.stop()
+        || line.aside().is_some()
+        || line.refused_damaged_data().is_some();
+    has_other_data && !symptom.has_fatal_signal()
+}
+
+/// Reports the exits and failed starts that no fault excuses, if there are any.
+fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
+    let (mut details, mut violations) = (Vec::new(), Vec::new());
+    for (found, what) in [(exits, "terminated unexpectedly"), (starts, "did not start again")] {
+        if !found.violations.is_empty() {
+            details.push(format!("{} {what}", counted(found.violations.len(), "node")));
+            violations.extend_from_slice(&found.violations);
+        }
+    }
+    if violations.is_empty() {
+        return exits.doubt(NAME).or_else(|| starts.doubt(NAME));
+    }
+    Some(Report::invalid(NAME, details.join("; "), violations))
+}
+
+/// The report on nodes that the harness awaited in vain, and that may only be slow.
+fn never_ready(late: String, (from, to): (u64, u64), host: &Host) -> Report {
+    match host.excuse_outage(from, to, (to - from) / 2) {
+        None => Report::new(NAME, Verdict::Unknown, late),
+        Some(excuse) => excuse.report(NAME, &late),
+    }
+}
+
+fn all_alive(explained: usize, damaged: &[NotReady<'_>]) -> String {
+    let mut detail = "no node terminated unexpectedly".to_string();
+    if explained > 0 {
+        let count = counted(explained, "node");
+        detail += &format!("; {count} terminated after a fault had broken the disk");
+    }
+    for node in damaged {
+        detail += &format!("; on files that a fault had damaged, {}", node.describe());
+    }
+    detail
+}
+
+/// The report if a node that ran was not ready in time.
+fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
+    let waited = start.evidence.waited_ns().unwrap_or_default();
+    let late = format!("{} was not ready {} after its restart", start.node, duration(waited));
+    match host.mostly_slow(start.time.saturating_sub(waited), start.time) {
+        None => Report::new(NAME, Verdict::Unknown, late + ", and may need longer"),
+        Some(excuse) => excuse.report(NAME, &late),
+    }
+}
+
+/// The signature of a crash is its signal or exit code, and what its crash message says.
+fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
+    let Symptom { node, time, evidence, .. } = symptom;
+    let status = evidence.status().unwrap_or("for an unknown reason");
+    let (end, message) = (evidence.end(), evidence.crash().and_then(|crash| crash.what()));
+    let mut signature = Vec::from_iter(end.iter().map(ProcessEnd::name));
+    signature.extend(message.map(String::from));
+    // The status has the exit code already, but only the number of a signal.
+    let repeats_status = end.is_some_and(|end| end.signal().is_none());
+    let summary = match signature[usize::from(repeats_status)..].join(", ") {
+        headline if headline.is_empty() => format!("{node} {what} ({status})"),
+        headline => format!("{node} {what} ({status}): {headline}"),
+    };
+    let fingerprint = match signature.join(", ") {
+        signature if signature.is_empty() => fingerprint!("{node} {what}"),
+        signature => fingerprint!("{node} {what}").with_signature(&signature),
+    };
+    let (title, log) = match evidence.crash() {
+        Some(crash) => ("Its log, from the error on:", crash.log()),
+        None => ("Its log ends with:", evidence.log()),
+    };
+    Violation {
+        fingerprint,
+        summary,
+        // An exit during a fault may be recorded only when that ends.
+        time: Some(evidence.ended_ns().unwrap_or(*time)),
+        key: None,
+        explanation: std::iter::once(title).chain(log).map(String::from).collect(),
+        operations: vec![],
+        cycle: vec![],
+    }
+}
+
+/// Pairs the fingerprints that an exit can have with that of its message in `node-logs`, if any.
+fn logged(exit: &Symptom<'_>, history: &History) -> Vec<LoggedCrash> {
+    let Some(line) = node_logs::fingerprint_of_crash(exit, history) else { return Vec::new() };
+    let fatal = exit.evidence.crash().and_then(|crash| crash.fatal()) == Some(true);
+    let exits = [TERMINATED, DID_NOT_START].map(|what| violation(exit, what).fingerprint);
+    exits
+        .map(|exit| LoggedCrash { exit: format!("{NAME}: {exit}"), line: line.clone(), fatal })
+        .into()
+}
+
+#[cfg(test)]
+mod tests;

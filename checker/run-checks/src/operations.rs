@@ -1,0 +1,97 @@
+//! Enough operations succeeded for the run to prove something.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::History;
+use checker_base::report::Report;
+use checker_base::text::{counted, name};
+use checker_base::verdict::Verdict;
+
+use super::writes::Writes;
+
+/// Name of the check.
+pub const NAME: &str = "operations";
+
+/// Checks that each kind of operation succeeded at least as often as expected.
+pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> Report {
+    let counts = history.counts();
+    let ok = |f: &str| counts.get(f).map_or(0, |count| count.ok);
+    let missed: Vec<_> = expected
+        .iter()
+        .filter(|(f, least)| ok(f) < **least)
+        .map(|(f, least)| format!("{f}: {} ok, at least {least} expected", ok(f)))
+        .collect();
+    let all: u64 = counts.values().map(|count| count.ok).sum();
+    if !missed.is_empty() {
+        Report::new(
+            NAME,
+            Verdict::Unknown,
+            format!(
+                "too few operations succeeded for a verdict: {}{}",
+                missed.join("; "),
+                commonest_error(history)
+            ),
+        )
+    } else if all == 0 {
+        let error = commonest_error(history);
+        let detail = format!("no operation succeeded, so the result is unknown{error}");
+        Report::new(NAME, Verdict::Unknown, detail)
+    } else {
+        let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
+        Report::new(
+            NAME,
+            Verdict::Valid,
+            format!("{all} operations succeeded: {}", each.join(", ")),
+        )
+    }
+}
+
+/// Like [`check`], and at least one write must have succeeded if any was tried.
+pub fn check_with_writes(
+    history: &History,
+    expected: &BTreeMap<String, u64>,
+    writes: &Writes<'_>,
+) -> Report {
+    let report = check(history, expected);
+    let Some(count) = writes.all_in_vain().filter(|_| report.verdict == Verdict::Valid) else {
+        return report;
+    };
+    let (tried, error) = (counted(count, "write"), commonest_error(history));
+    let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
+    Report::new(NAME, Verdict::Unknown, detail)
+}
+
+/// Quotes the error that most operations ended with, which often tells what is wrong.
+fn commonest_error(history: &History) -> String {
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for operation in history.views().filter(|it| !it.failed_as_planned()) {
+        *counts.entry(operation.error().unwrap_or_default()).or_default() += 1;
+    }
+    counts.remove("");
+    match counts.into_iter().max_by_key(|(_, count)| *count) {
+        Some((error, count)) => format!("; the most common error, {count} times: {}", name(error)),
+        None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::fixtures::history as recorded;
+
+    use super::*;
+
+    fn history(ok: u64) -> History {
+        let each = |n: u64| [(2 * n, "0 invoke read null"), (2 * n + 1, "0 ok read 1")];
+        recorded(&(0..ok).flat_map(each).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn fewer_than_expected_proves_nothing() {
+        let expected = BTreeMap::from([("read".to_string(), 3)]);
+        assert_eq!(check(&history(3), &expected).verdict, Verdict::Valid);
+        let report = check(&history(2), &expected);
+        assert_eq!(report.verdict, Verdict::Unknown);
+        assert!(report.detail.contains("read: 2 ok, at least 3 expected"), "{}", report.detail);
+        assert_eq!(check(&history(0), &BTreeMap::new()).verdict, Verdict::Unknown);
+    }
+}

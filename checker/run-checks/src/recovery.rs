@@ -1,0 +1,338 @@
+//! Recovery: after the heal the system serves again within the time that the workload allows.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use checker_base::history::{Access, Cause, History, Stage, View};
+use checker_base::nemesis::FaultLine;
+use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
+use checker_base::verdict::Verdict;
+use checker_timeline::answers::is_served;
+use checker_timeline::conditions::conditions_at;
+use checker_timeline::faults::by_fault;
+use checker_timeline::host::Host;
+use checker_timeline::operator;
+use checker_timeline::pauses::writes_held;
+
+/// Name of the check.
+pub const NAME: &str = "recovery";
+const READ: &str = "read";
+
+/// Checks that every kind of operation that was served during the faults is served within the limit
+/// after them: a system that answers reads while writes hang has not recovered. The time counts
+/// from the first request of that kind after the heal; a slow host stretches the limit. Each key
+/// must be readable by then too, because the other keys would hide a destroyed one.
+///
+/// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
+/// the kinds that were not. Runs wait for every kind today, but their recordings outlive them.
+pub fn check(history: &History, within: Duration, host: &Host) -> Report {
+    let Some(heal) = history.phase("heal").map(|heal| heal.time) else {
+        return Report::new(NAME, Verdict::Unknown, "the run ended before the heal");
+    };
+    let Some(delay) = operator::delay(history, heal) else {
+        return check_since(history, heal, within, host);
+    };
+    let delay = Duration::from_millis(delay.as_millis() as u64);
+    let mut report = check_since(history, heal, within + delay, host);
+    report.detail += &format!(
+        "; it did not recover by itself, and the limit counts from an operator's bootstrap {:.3} s \
+         after the heal",
+        delay.as_secs_f64()
+    );
+    report
+}
+
+fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> Report {
+    let waits = Wait::of_each_kind(history, heal);
+    let is_served = waits.iter().any(|wait| wait.served.is_some());
+    let (waits, not_awaited): (Vec<_>, Vec<_>) = match is_served && stopped_early(history, within) {
+        true => waits.into_iter().partition(|wait| wait.served.is_some() || wait.asked.is_none()),
+        false => (waits, vec![]),
+    };
+    let judged: Vec<_> = waits.iter().map(|wait| wait.judge(history, within, host)).collect();
+    let worst = judged.into_iter().max_by_key(|report| report.verdict);
+    match worst {
+        Some(report) if report.verdict != Verdict::Valid => report,
+        _ => match Wait::of_unreadable_key(history, heal, within) {
+            Some(wait) => wait.judge(history, within, host),
+            None => recovered(&waits, &not_awaited),
+        },
+    }
+}
+
+/// Whether the system had a healthy majority after the heal, and clients asked it for so long.
+pub(super) fn could_recover(history: &History, heal: u64, within: Duration) -> bool {
+    !interrupted(history)
+        && !stopped_early(history, within)
+        && no_majority(history, heal).or_else(|| no_healthy_majority(history, heal)).is_none()
+}
+
+/// Whether a run that nobody interrupted stopped its clients before the limit.
+fn stopped_early(history: &History, within: Duration) -> bool {
+    let time = |phase| history.phase(phase).map(|event| event.time);
+    let clients = time("final-reads").zip(time("heal"));
+    let went_on = clients.map(|(stop, heal)| Duration::from_nanos(stop.saturating_sub(heal)));
+    !interrupted(history) && went_on.is_some_and(|length| length < within)
+}
+
+/// The report if every kind of operation was served in time, but those that the run did not await.
+fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> Report {
+    let asked = || waits.iter().filter(|wait| wait.served.is_some());
+    let length = asked().map(Wait::length).max().unwrap_or_default().as_secs_f64();
+    let mut detail = format!("served again {length:.3} s after the heal");
+    let kinds: Vec<_> = asked().filter_map(|wait| wait.kind).collect();
+    if kinds.len() > 1 {
+        detail += &format!(": {}", kinds.join(", "));
+    }
+    let not_asked: Vec<_> =
+        waits.iter().filter(|wait| wait.asked.is_none()).filter_map(|wait| wait.kind).collect();
+    if !not_asked.is_empty() {
+        detail += &format!("; no client attempted {}", not_asked.join(", "));
+    }
+    let not_awaited: Vec<_> = not_awaited.iter().filter_map(|wait| wait.kind).collect();
+    if !not_awaited.is_empty() {
+        detail += &format!("; the run did not wait for {}", not_awaited.join(", "));
+    }
+    Report::new(NAME, Verdict::Valid, detail)
+}
+
+/// The time that clients waited after the heal for one kind of operation.
+struct Wait<'a> {
+    /// The kind; absent if none was served before the heal, and any will do.
+    kind: Option<&'a str>,
+    /// The key, if only its reads have not been served.
+    key: Option<Cow<'a, str>>,
+    heal: u64,
+    /// The first request: at the heal if an operation was open then, else when the next one began.
+    /// Absent if nobody asked.
+    asked: Option<u64>,
+    /// When the first operation that began after the heal had been served.
+    served: Option<u64>,
+    /// The time at which the recording ends.
+    end: u64,
+}
+
+impl<'a> Wait<'a> {
+    /// The waits for each kind of operation that clients were served before the heal. If there was
+    /// none, the wait for any operation.
+    fn of_each_kind(history: &'a History, heal: u64) -> Vec<Self> {
+        let drive = history.phase("drive").map_or(0, |drive| drive.time);
+        let before = history.views().filter(|operation| {
+            operation.invoked_time() >= drive
+                && operation.completed_time().is_some_and(|end| end <= heal)
+                && is_served(operation)
+                // A consumer that has its keys may never ask for them again.
+                && !operation.changes_only_client()
+        });
+        let kinds: BTreeSet<_> = before.map(|operation| operation.kind()).collect();
+        match kinds.is_empty() {
+            true => vec![Self::of(history, heal, None)],
+            false => kinds.into_iter().map(|kind| Self::of(history, heal, Some(kind))).collect(),
+        }
+    }
+
+    /// The wait for a key whose reads have all failed since the heal, before the limit and again
+    /// and again after it. The final reads stay with such a key, so it is that of the last read.
+    fn of_unreadable_key(history: &'a History, heal: u64, within: Duration) -> Option<Self> {
+        let reads = || history.views().filter(|operation| operation.kind() == READ);
+        let key = reads().next_back()?.key()?;
+        let has_key = |operation: &View<'_>| operation.key().as_ref() == Some(&key);
+        let tries = Vec::from_iter(reads().filter(|it| it.invoked_time() >= heal && has_key(it)));
+        let limit = heal.saturating_add(within.as_nanos() as u64);
+        let late = tries.iter().filter(|it| it.invoked_time() >= limit).count();
+        let is_failure = |it: &View<'_>| !is_served(it) && it.cause() != Some(Cause::NotUnderstood);
+        let is_unreadable = (2..tries.len()).contains(&late) && tries.iter().all(is_failure);
+        // Otherwise the client may just be unable to read, or to read a key that does not exist.
+        let has_worked = || {
+            reads().any(|it| is_served(&it))
+                && history.views().any(|it| has_key(&it) && is_served(&it))
+        };
+        let (kind, end) = (Some(READ), end(history));
+        let is_destroyed = is_unreadable && has_worked();
+        is_destroyed.then_some(Self {
+            kind,
+            key: Some(key),
+            heal,
+            asked: Some(heal),
+            served: None,
+            end,
+        })
+    }
+
+    fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {
+        let of_kind = || {
+            let is_meant = |operation: &View<'_>| kind.is_none_or(|kind| operation.kind() == kind);
+            history.views().filter(is_meant)
+        };
+        let after = || of_kind().filter(|operation| operation.invoked_time() >= heal);
+        // An operation that is open at the heal is a request.
+        let waits = |operation: View<'_>| {
+            operation.invoked_time() < heal
+                && operation.completed_time().is_none_or(|end| end > heal)
+        };
+        // If the harness held back writes at the heal, their time begins with the next one.
+        let was_held = writes_held(history).contains(&heal)
+            && kind.is_some_and(|kind| Access::of(kind).may_write());
+        let asked = match !was_held && of_kind().any(waits) {
+            true => Some(heal),
+            false => after().map(|operation| operation.invoked_time()).min(),
+        };
+        // Nobody may have asked for this kind by chance, but somebody must ask for something.
+        let asked = asked.or_else(|| kind.is_none().then_some(heal));
+        let served = after().filter(is_served).filter_map(|operation| operation.completed_time());
+        Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
+    }
+
+    fn judge(&self, history: &History, within: Duration, host: &Host) -> Report {
+        if self.asked.is_none() || self.served.is_some() && self.length() <= within {
+            return Report::new(NAME, Verdict::Valid, "");
+        }
+        self.excused(history, within, host).unwrap_or_else(|| self.violation(history, within))
+    }
+
+    /// The time until the first success or the end of the recording.
+    fn length(&self) -> Duration {
+        Duration::from_nanos(self.served.unwrap_or(self.end).saturating_sub(self.since()))
+    }
+
+    fn since(&self) -> u64 {
+        self.asked.unwrap_or(self.heal)
+    }
+
+    /// Returns when the last request of this kind ended. Writes end before the final reads.
+    fn asked_until(&self, history: &History) -> u64 {
+        let last = history.views().rfind(|it| self.kind.is_none_or(|kind| it.kind() == kind));
+        let stopped = history.phase("final-reads").map_or(self.end, |phase| phase.time);
+        stopped.max(last.map_or(0, |it| it.completed_time().unwrap_or_else(|| it.invoked_time())))
+    }
+
+    fn fingerprint(&self) -> Fingerprint {
+        let of_key = if self.key.is_some() { " of one key" } else { "" };
+        let what = self.kind.map(|kind| format!("a {kind}{of_key}")).unwrap_or_default();
+        match self.served {
+            None => fingerprint!(
+                "after the heal the system never served {what} again; the limit is {N}"
+            ),
+            Some(_) => fingerprint!(
+                "after the heal the system served {what} again only after {N}; the limit is {N}"
+            ),
+        }
+    }
+
+    fn describe(&self) -> String {
+        let length = self.length().as_secs_f64();
+        let what = match self.kind {
+            Some(kind) if kind.starts_with(['a', 'e', 'i', 'o', 'u']) => format!(" an {kind}"),
+            Some(kind) => format!(" a {kind}{}", self.of_key()),
+            None => String::new(),
+        };
+        match self.served {
+            None => format!("never served{what} again"),
+            Some(_) => format!("served{what} again only after {length:.3} s"),
+        }
+    }
+
+    fn of_key(&self) -> String {
+        self.key.as_ref().map(|key| format!(" of {key}")).unwrap_or_default()
+    }
+
+    /// Returns an unknown verdict if the wait was too long, but not by a fault of the system.
+    fn excused(&self, history: &History, within: Duration, host: &Host) -> Option<Report> {
+        let unknown = |detail: &str| Some(Report::new(NAME, Verdict::Unknown, detail));
+        if self.served.is_none() && interrupted(history) {
+            return unknown("the run was interrupted before an operation succeeded");
+        }
+        if self.served.is_none() && self.length() <= within {
+            return unknown("the history ends too soon after the heal");
+        }
+        if operator::gave_up(history) {
+            return unknown("the cluster needed an operator, who gave up");
+        }
+        let no_majority = no_majority(history, self.heal);
+        if let Some(why) = no_majority.or_else(|| no_healthy_majority(history, self.heal)) {
+            return unknown(&why);
+        }
+        let to = self.served.unwrap_or_else(|| self.asked_until(history));
+        let excuse = host.excuse_outage(self.since(), to, within.as_nanos() as u64)?;
+        Some(excuse.report(NAME, &format!("after the heal the system {}", self.describe())))
+    }
+
+    fn violation(&self, history: &History, within: Duration) -> Report {
+        let limit = within.as_secs_f64();
+        let summary =
+            format!("after the heal the system {}; the limit is {limit} s", self.describe());
+        let healed = match not_healed(history, self.heal).as_slice() {
+            [] => "Every fault was healed by then.".to_string(),
+            faults => format!("Every fault was healed by then but {}.", faults.join(", ")),
+        };
+        let what = self.kind.map_or_else(|| "No operation".into(), |kind| format!("No {kind}"));
+        let violation = Violation {
+            fingerprint: self.fingerprint(),
+            summary: summary.clone(),
+            time: Some(self.heal),
+            key: None,
+            explanation: vec![healed, format!("{what}{} succeeded in time.", self.of_key())],
+            operations: vec![],
+            cycle: vec![],
+        };
+        Report::invalid(NAME, summary, vec![violation])
+    }
+}
+
+/// Says why no majority is left after the heal, if none is.
+pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
+    let conditions = conditions_at(history, heal);
+    // What exceeded the budget when it began may be all that is left of several faults.
+    if conditions.as_ref().is_some_and(|conditions| conditions.untouched_majority().is_some()) {
+        return None;
+    }
+    if let Some(fault) = beyond_budget(history, heal) {
+        return Some(format!("{fault} is still active and leaves no majority"));
+    }
+    // A membership change can do that, although no single fault exceeds the budget.
+    let is_none_left = conditions.is_some_and(|conditions| conditions.leaves_no_leader());
+    is_none_left.then(|| "no majority of the voters is running after the heal".to_string())
+}
+
+/// Says so if faults that stay in force touch every majority or a node that may lead. Whether a
+/// system serves over links that lose packets is then a matter of luck.
+fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
+    let faults = not_healed(history, heal);
+    let conditions = conditions_at(history, heal)?;
+    let what = match conditions.entry_points().is_empty() && !conditions.leaves_no_leader() {
+        true => "clients have no healthy path to the voters",
+        false => "no majority is healthy",
+    };
+    (conditions.leaves_no_healthy_majority() && !faults.is_empty())
+        .then(|| format!("{what} while {} is still active", faults.join(", ")))
+}
+
+/// The faults that stay in force after the heal.
+fn not_healed(history: &History, heal: u64) -> Vec<&str> {
+    let ended = by_fault(history, Stage::End);
+    let is_ended = |id: &str| ended.get(&Some(id)).is_some_and(|end| end.time <= heal);
+    let begun = history.nemesis().iter().filter(|event| event.stage == Some(Stage::Done));
+    begun.filter_map(|event| event.fault.as_deref()).filter(|id| !is_ended(id)).collect()
+}
+
+/// A fault that stays in force and exceeded the fault budget when it began.
+fn beyond_budget(history: &History, heal: u64) -> Option<&str> {
+    let beyond =
+        history.nemesis().iter().filter(|event| FaultLine::of(event).beyond_budget().is_some());
+    let beyond: BTreeSet<_> = beyond.filter_map(|event| event.fault.as_deref()).collect();
+    not_healed(history, heal).into_iter().find(|id| beyond.contains(id))
+}
+
+/// The time at which the recording ends.
+fn end(history: &History) -> u64 {
+    let last = || history.events().checked_sub(1).map_or(0, |last| history.time(last));
+    history.phase("end").map_or_else(last, |end| end.time)
+}
+
+fn interrupted(history: &History) -> bool {
+    history.phase("end").is_none() || history.is_interrupted()
+}
+
+#[cfg(test)]
+mod tests;

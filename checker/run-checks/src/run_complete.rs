@@ -1,0 +1,92 @@
+//! The run was recorded to its end. An incomplete recording can prove a violation, but no pass.
+
+use checker_base::history::{History, Outcome};
+use checker_base::nemesis::{FaultLine, Note};
+use checker_base::report::Report;
+use checker_base::text::counted;
+use checker_base::verdict::Verdict;
+
+/// Name of the check.
+pub const NAME: &str = "run-complete";
+
+/// Checks that the harness ended the recording, and noted no problem of its own.
+pub fn check(history: &History) -> Report {
+    check_files(history, Vec::new())
+}
+
+/// Like [`check`]. `missing` names what the run directory lacks.
+pub fn check_files(history: &History, missing: Vec<String>) -> Report {
+    let unfinished = |missing: &str| {
+        Report::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
+    };
+    if history.is_interrupted() && history.cut_off().is_none() {
+        let problem = Note::Problem.lines(history).find_map(|event| FaultLine::of(event).what());
+        let problem = problem.map(|what| format!(": {what}")).unwrap_or_default();
+        return Report::new(NAME, Verdict::Unknown, format!("the run was interrupted{problem}"));
+    }
+    if let Some(missing) = history.missing_end() {
+        return unfinished(&missing);
+    }
+    if history.phase("end").is_none() {
+        return unfinished("the harness did not finish it");
+    }
+    // Clients finish their operations, so the recorder lost the completion.
+    let open = history.views().filter(|operation| operation.outcome() == Outcome::Open).count();
+    let lost = (open > 0).then(|| format!("{} without completion", counted(open, "operation")));
+    let noted = Note::Problem.lines(history);
+    let noted = noted.filter_map(|event| FaultLine::of(event).what()).map(str::to_string);
+    let mut problems: Vec<_> = noted.chain(lost).chain(missing).collect();
+    if history.phase("drive").is_none() && problems.is_empty() {
+        problems.push("no leader was elected, so no client began".to_string());
+    }
+    if problems.is_empty() {
+        Report::new(NAME, Verdict::Valid, "the run went through every phase")
+    } else {
+        Report::new(NAME, Verdict::Unknown, problems.join("; "))
+    }
+}
+
+/// Whether the clients never began, and the harness knows of no other reason than the election.
+pub(crate) fn lacks_only_a_leader(history: &History) -> bool {
+    history.phase("drive").is_none() && Note::Problem.lines(history).next().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::fixtures::nemesis;
+    use checker_base::fixtures::{history as recorded, of_nemesis};
+
+    use super::*;
+
+    #[test]
+    fn interrupted_run_is_undecided() {
+        let phase = |value: &str| nemesis("phase", value);
+        let check = |nemesis| check(&of_nemesis(nemesis)).verdict;
+        let drive = phase(r#"{"phase":"drive"}"#);
+        let end = phase(r#"{"phase":"end","interrupted":false}"#);
+        assert_eq!(check(vec![drive.clone(), end.clone()]), Verdict::Valid);
+        assert_eq!(check(vec![drive.clone()]), Verdict::Unknown);
+        assert_eq!(check(vec![end.clone()]), Verdict::Unknown);
+        let interrupted = phase(r#"{"phase":"end","interrupted":true}"#);
+        assert_eq!(check(vec![drive.clone(), interrupted]), Verdict::Unknown);
+        let problem = nemesis("problem", r#"{"what":"the link n1->n2 stayed silent"}"#);
+        assert_eq!(check(vec![drive, problem, end]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn lost_completion_makes_a_run_incomplete() {
+        let judged = |completion: &str| {
+            let history = recorded(&[
+                (0, r#"nemesis info phase {"phase":"drive"}"#),
+                (1, "0 invoke read null"),
+                (2, completion),
+                (3, r#"nemesis info phase {"phase":"end","interrupted":false}"#),
+            ]);
+            check(&history)
+        };
+        assert_eq!(judged("0 info read null").verdict, Verdict::Valid);
+        let lost = judged("1 invoke read null");
+        assert_eq!(lost.verdict, Verdict::Unknown);
+        assert!(lost.detail.contains("2 operations without completion"), "{}", lost.detail);
+    }
+}

@@ -1,0 +1,4 @@
+//! Tests of several checks together.
+
+mod roles;
+mod slow_host;

@@ -1,0 +1,103 @@
+//! Warnings about faults that tested less than they seem to.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use checker_base::history::{History, NEVER};
+use checker_base::nemesis::FaultLine;
+use checker_base::text::{counted, escaped, name, seconds};
+use checker_timeline::leaders::Leaders;
+use checker_timeline::pauses::idle_clients;
+use checker_timeline::shard_leaders::ShardLeaders;
+use checker_timeline::suite::{Outline, is_single_test};
+
+use super::Run;
+
+/// A request this long before a fault still meets it: a short fault may fall between two requests
+/// of clients that are at work. In nanoseconds.
+const JUST_BEFORE: u64 = 1_000_000_000;
+
+pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
+    // A test that has seen its failover may end before the next probe of the leader.
+    if is_single_test(run.history) {
+        return Vec::new();
+    }
+    let Some(leader) = unreplaced_leader(run).or_else(|| unreplaced_shard_leader(run)) else {
+        return Vec::new();
+    };
+    let leader = name(&leader);
+    vec![format!("the leader {leader} was down or isolated, but no other node ever took over")]
+}
+
+/// Returns what faults have said of themselves, each text once.
+pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
+    let mut texts = BTreeSet::new();
+    for line in run.history.nemesis() {
+        texts.extend(FaultLine::of(line).warnings());
+    }
+    texts.into_iter().map(escaped).collect()
+}
+
+/// Names the first incident during which no client sent anything.
+pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
+    let silences = silences(run.history);
+    let mut unmet = (1..).zip(run.incidents).filter(|(_, incident)| {
+        let (from, healed) = (incident.began.saturating_sub(JUST_BEFORE), incident.healed);
+        let begun = &silences[..silences.partition_point(|silence| silence.start <= from)];
+        begun.last().zip(healed).is_some_and(|(silence, healed)| healed <= silence.end)
+    });
+    let Some((number, first)) = unmet.next() else { return Vec::new() };
+    let more = match unmet.count() {
+        0 => String::new(),
+        count => format!(", or during {}", counted(count, "later incident")),
+    };
+    vec![format!(
+        "no client sent anything during incident {number} at {}{more}",
+        seconds(first.began)
+    )]
+}
+
+/// Lists the times that ended with a request, and in which none was sent or open.
+fn silences(history: &History) -> Vec<Range<u64>> {
+    if Outline::of(history).is_some() {
+        return idle_clients(history).collect();
+    }
+    let (mut silences, mut busy_until) = (Vec::new(), 0);
+    for (operation, end) in history.views().zip(history.ends()) {
+        if busy_until < operation.invoked_time() {
+            silences.push(busy_until..operation.invoked_time());
+        }
+        busy_until =
+            busy_until.max(if end == NEVER { u64::MAX } else { history.time(end as usize) });
+    }
+    silences
+}
+
+/// Returns the first leader that a fault hit, unless another node took over later.
+fn unreplaced_leader(run: &Run<'_>) -> Option<String> {
+    let leaders = Leaders::of(run.history);
+    for period in &run.periods {
+        if let Some(leader) = leaders.at(period.from)
+            && period.conditions.call_for_failover(leader)
+        {
+            return (!leaders.was_replaced(leader, period.from)).then(|| leader.clone());
+        }
+    }
+    None
+}
+
+/// Returns a leader of a shard that a fault hit, unless any shard got a new leader.
+fn unreplaced_shard_leader(run: &Run<'_>) -> Option<String> {
+    let first_fault = run.history.nemesis().iter().find(|line| line.fault.is_some())?.time;
+    let leaders = ShardLeaders::of(run.history);
+    let before = leaders.at(first_fault);
+    for (time, nodes) in &leaders.0 {
+        let has_new_leader = *time >= first_fault && !nodes.is_subset(&before);
+        if has_new_leader {
+            return None;
+        }
+    }
+    let was_hit =
+        |node: &String| run.periods.iter().any(|it| it.conditions.call_for_failover(node));
+    before.into_iter().map(String::from).find(was_hit)
+}

@@ -1,0 +1,188 @@
+//! Finds the warnings of a run: a row of a table for each, and a function that returns its message.
+
+mod clients;
+mod faults;
+
+use checker_base::history::History;
+use checker_base::report::{Warning, WarningKind as Kind};
+use checker_timeline::answers::is_served;
+use checker_timeline::conditions::{Period, periods};
+use checker_timeline::demands::Demands;
+use checker_timeline::host::Host;
+use checker_timeline::suite::Outline;
+
+use super::commands::{Suite, warnings as suite};
+use super::incidents::Incident;
+
+/// A reason for a warning.
+struct Row {
+    kind: Kind,
+    find: Find,
+    advice: &'static str,
+}
+
+/// For which runs a warning is looked for, and the function that returns its messages.
+enum Find {
+    /// For every run.
+    Always(fn(&Run<'_>) -> Vec<String>),
+    /// For a run of generated operations, of which some were served. Without any, the verdict
+    /// names the cause, such as a wrong password.
+    WithClients(fn(&Run<'_>) -> Option<String>),
+    /// For a run of test commands. These may run for minutes, and do not say what they write.
+    WithSuite(fn(&Suite<'_>) -> Option<String>),
+}
+
+/// All warnings, in the order of a report.
+const WARNINGS: &[Row] = &[
+    Row {
+        kind: Kind::NoFailover,
+        find: Find::Always(faults::no_failover),
+        advice: Warning::FOR_FAILOVER,
+    },
+    Row {
+        kind: Kind::WeakFault,
+        find: Find::Always(faults::weak_faults),
+        advice: "the fault tested less than it could (docs/faults.md)",
+    },
+    Row {
+        kind: Kind::WeakFault,
+        find: Find::Always(faults::without_requests),
+        advice: "start the fault later or lengthen it, so that it meets requests",
+    },
+    Row {
+        kind: Kind::Degraded,
+        find: Find::Always(clients::degraded),
+        advice: "look for the cause with `faultline logs`; `expect: { recovers_to: 50% }` makes \
+                 this a failure",
+    },
+    Row {
+        kind: Kind::WriteOutage,
+        find: Find::WithClients(clients::outage_without_limit),
+        advice: "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
+    },
+    Row {
+        kind: Kind::WriteOutage,
+        find: Find::WithClients(clients::outage_that_progress_missed),
+        advice: "add clients or lower their `timeout`, because `progress` needs writes to every \
+                 node",
+    },
+    Row {
+        kind: Kind::WriteOutage,
+        find: Find::WithClients(clients::limit_during_held_writes),
+        advice: "raise that limit to the time in which the nodes converge",
+    },
+    Row {
+        kind: Kind::NoWriteBeforeFaults,
+        find: Find::WithClients(clients::no_write_before_faults),
+        advice: "start a fault later, so that there is data to lose",
+    },
+    Row {
+        kind: Kind::LowRate,
+        find: Find::WithClients(clients::low_rate),
+        advice: "raise `clients.count`, or lower `clients.timeout` or `clients.rate`",
+    },
+    Row {
+        kind: Kind::ZeroAsMissing,
+        find: Find::WithClients(clients::zero_as_missing),
+        advice: "set `workload.zero` to false if 0 means no value, and to true if this is a \
+                 violation",
+    },
+    Row {
+        kind: Kind::FailureOutsideIncident,
+        find: Find::WithSuite(suite::excused_outside_incidents),
+        advice: "no fault explains them, so look for their cause with `faultline logs`",
+    },
+    Row {
+        kind: Kind::NoControl,
+        find: Find::WithSuite(suite::untested_output),
+        advice: "make sure that it matches only if the driver works",
+    },
+    Row {
+        kind: Kind::ExitCodeOnly,
+        find: Find::WithSuite(suite::only_exit_code),
+        advice: "make sure that they fail on errors, or print a result and set `ok_output`",
+    },
+    Row {
+        kind: Kind::UntestedNode,
+        find: Find::WithSuite(suite::untested_nodes),
+        advice: "set `clients.count` to at least the number of nodes",
+    },
+    Row {
+        kind: Kind::RejectingNode,
+        find: Find::WithSuite(suite::rejecting_node),
+        advice: "if that node should serve them, let the driver fail on errors",
+    },
+    Row {
+        kind: Kind::ChangedStatus,
+        find: Find::WithSuite(suite::changed_status),
+        advice: "if they only set up the test, move them to `first`",
+    },
+    Row {
+        kind: Kind::NoControl,
+        find: Find::WithSuite(suite::only_requesters),
+        advice: "add a driver that only uses the system",
+    },
+];
+
+/// What the functions of warnings read.
+struct Run<'a> {
+    history: &'a History,
+    demands: &'a Demands,
+    host: &'a Host,
+    incidents: &'a [Incident],
+    periods: Vec<Period>,
+    /// The longest outage that needs no warning, in nanoseconds.
+    outage_limit: Option<u64>,
+    /// The shortest limit within which writes must return.
+    write_limit: Option<u64>,
+}
+
+/// Returns the warnings of a run, given the limits of its workload.
+pub fn warnings(
+    history: &History,
+    demands: &Demands,
+    host: &Host,
+    incidents: &[Incident],
+    [outage_limit, write_limit]: [Option<u64>; 2],
+) -> Vec<Warning> {
+    let run = Run {
+        history,
+        demands,
+        host,
+        incidents,
+        periods: periods(history),
+        outage_limit,
+        write_limit,
+    };
+    let has_commands = Outline::of(history).is_some();
+    let suite = if has_commands { Suite::read(history).ok() } else { None };
+    let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));
+
+    let mut warnings = Vec::new();
+    for Row { kind, find, advice } in WARNINGS {
+        let messages = match (find, &suite) {
+            (Find::Always(find), _) => find(&run),
+            (Find::WithClients(find), _) if has_served_clients => Vec::from_iter(find(&run)),
+            (Find::WithSuite(find), Some(suite)) => Vec::from_iter(find(suite)),
+            _ => continue,
+        };
+        for message in messages {
+            warnings.push(Warning { kind: *kind, message, advice: (*advice).into() });
+        }
+    }
+    warnings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_kind_of_warning_has_a_row() {
+        // Only a search gives a suspicion.
+        for kind in Kind::all().filter(|kind| *kind != Kind::Suspicion) {
+            let has_row = WARNINGS.iter().any(|row| row.kind == kind);
+            assert!(has_row, "{kind:?} needs a row in `WARNINGS` of {}", file!());
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Finds the times in which clients waited and nothing succeeded.
+//!
+//! A *gap* begins with the first invocation after a success, or with the success itself if other
+//! operations are still open. It ends with the next success or with the recording, or with the last
+//! of those open operations if no other began. So time in which no client asks for anything is not
+//! part of a gap. It is unknown when a client gave up an operation without a completion: such an
+//! operation keeps a gap open beyond the next success, and not beyond the one after.
+
+use std::ops::Range;
+
+use checker_base::history::{History, NEVER, View};
+
+use super::pauses::writes_held;
+
+/// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
+#[derive(Clone, Copy)]
+pub struct Gap {
+    pub from: u64,
+    pub to: u64,
+    pub before: Option<u32>,
+    pub attempt: u32,
+    /// Nothing, if the recording ends first, or no client waits any longer.
+    pub after: Option<u32>,
+}
+
+impl Gap {
+    pub fn length(&self) -> u64 {
+        self.to - self.from
+    }
+}
+
+/// Lists the gaps among some operations, in order. The last ends with the last of them.
+pub fn among(
+    history: &History,
+    is_included: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    track(history, GapTracker::new(Some(0)), is_included, is_success)
+}
+
+/// The same for writes, which the harness may have held back for a while.
+pub fn among_writes(
+    history: &History,
+    is_write: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    track(history, GapTracker::new(Some(0)).without(writes_held(history)), is_write, is_success)
+}
+
+fn track(
+    history: &History,
+    mut tracker: GapTracker,
+    is_included: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    let (ends, mut time) = (history.ends(), 0);
+    for (event, place) in steps(history, &ends) {
+        let operation = history.view(place as usize);
+        if !is_included(&operation) {
+            continue;
+        }
+        time = history.time(event as usize);
+        match operation.invoked() == event as usize {
+            true => tracker.begin(time, place, ends[place as usize]),
+            false => tracker.end(time, place, is_success(&operation)),
+        }
+    }
+    tracker.close(time, None);
+    tracker.too_long
+}
+
+/// Returns those of a list of gaps that overlap a time.
+pub fn overlapping(gaps: &[Gap], from: u64, to: u64) -> impl Iterator<Item = &Gap> {
+    gaps[gaps.partition_point(|gap| gap.to <= from)..].iter().take_while(move |gap| gap.from < to)
+}
+
+/// Finds the gaps among some operations.
+#[derive(Clone, Default)]
+pub struct GapTracker {
+    /// When the current gap began, and an operation that a client waits for.
+    since: Option<(u64, u32)>,
+    /// The open operation that completes last: the event of that, and its position.
+    open: Option<(u32, u32)>,
+    /// The last operation since the last success that never ended.
+    hanging: Option<u32>,
+    /// Whether the current gap lasts until a success: it has an attempt of its own.
+    has_attempt: bool,
+    /// A time that is part of no gap.
+    pause: Range<u64>,
+    pub last_success: Option<u32>,
+    pub longest: Option<Gap>,
+    pub limit: Option<u64>,
+    /// Every gap over the limit.
+    pub too_long: Vec<Gap>,
+}
+
+impl GapTracker {
+    pub fn new(limit: Option<u64>) -> Self {
+        Self { limit, ..Self::default() }
+    }
+
+    /// Leaves out a time in which no client was allowed to ask.
+    pub fn without(self, pause: Range<u64>) -> Self {
+        Self { pause, ..self }
+    }
+
+    pub fn begin(&mut self, time: u64, place: u32, end: u32) {
+        self.has_attempt = true;
+        if end == NEVER {
+            self.hanging = Some(place);
+        } else {
+            self.open = self.open.max(Some((end, place)));
+        }
+        self.since.get_or_insert((time, place));
+    }
+
+    pub fn end(&mut self, time: u64, place: u32, is_success: bool) {
+        self.open.take_if(|(_, last)| *last == place);
+        if !is_success {
+            if self.open.is_none() && !self.has_attempt {
+                self.close(time, None);
+            }
+            return;
+        }
+        self.close(time, Some(place));
+        self.has_attempt = self.hanging.is_some();
+        self.last_success = Some(place);
+        let waiting = self.hanging.take().or_else(|| self.open.map(|(_, place)| place));
+        self.since = waiting.map(|waiting| (time, waiting));
+    }
+
+    pub fn close(&mut self, to: u64, after: Option<u32>) {
+        let Some((from, attempt)) = self.since.take() else { return };
+        let from = from + to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
+        let gap = Gap { from, to, before: self.last_success, attempt, after };
+        if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
+            self.longest = Some(gap);
+        }
+        if self.limit.is_some_and(|limit| gap.length() > limit) {
+            self.too_long.push(gap);
+        }
+    }
+
+    pub fn length(&self) -> u64 {
+        self.longest.map_or(0, |gap| gap.length())
+    }
+}
+
+/// The event and the position of each invocation and completion, in order.
+pub fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
+    let mut steps = Vec::with_capacity(2 * history.operations().len());
+    for (place, operation) in history.operations().iter().enumerate() {
+        steps.push((operation.invoked, place as u32));
+        if ends[place] != NEVER {
+            steps.push((ends[place], place as u32));
+        }
+    }
+    steps.sort_unstable();
+    steps
+}

@@ -1,0 +1,245 @@
+//! A slow host stretches a deadline by the time that it took from the run. It excuses nothing
+//! else: a stale read is a violation on any host.
+//!
+//! For example, a limit of 4 s becomes one of 6 s while other programs take a third of the
+//! time. A system that misses only the plain deadline is unknown, and one that misses the
+//! stretched deadline fails. `noise.rs` computes the lost time, for the checks and the harness.
+//!
+//! Nodes that respond quickly were not held up, so their waits for a CPU excuse no outage
+//! (`responses.rs`).
+
+mod noise;
+mod responses;
+
+use std::collections::BTreeMap;
+
+use checker_base::history::{Cause, History, View};
+use checker_base::quantiles::duration;
+pub use checker_base::report::EXCUSED;
+use checker_base::report::Report;
+use checker_base::verdict::Verdict;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use self::noise::{Loss, Noise, Spread, losses, lost};
+use self::responses::Responses;
+use super::answers::is_served;
+
+/// Name of the check.
+pub const NAME: &str = "host";
+/// The figure of `host` with the time that the run lost, in nanoseconds.
+pub const LOST: &str = "lost_ns";
+
+/// How long before and after its invocation the host matters to an operation, in nanoseconds.
+const AROUND: u64 = 1_000_000_000;
+
+/// Returns the nanoseconds that a run lost in the interval of a `host-noise` line. `bound` is the
+/// option `slow_host`.
+pub fn lost_time(measurement: &Value, bound: u64) -> u64 {
+    Noise::deserialize(measurement)
+        .map_or(0, |noise| lost(&losses(&[noise], bound, |_| true), 0, u64::MAX))
+}
+
+/// The measured noise of the host during a run.
+#[derive(Default)]
+pub struct Host {
+    noise: Vec<Noise>,
+    bound: Option<u64>,
+    losses: Vec<Loss>,
+    /// The same without the waits of nodes that responded quickly.
+    outage_losses: Vec<Loss>,
+    responses: Responses,
+}
+
+impl Host {
+    /// Reads the measurements. `bound` is the limit in nanoseconds; without it no interval is slow.
+    pub fn of(history: &History, bound: Option<u64>) -> Self {
+        let lines = history.nemesis().iter().filter(|event| event.f == "host-noise");
+        let noise: Vec<_> = lines.filter_map(|it| Noise::deserialize(&it.value).ok()).collect();
+        let mut host = Self { noise, bound, ..Self::default() };
+        let Some(bound) = bound else { return host };
+        host.losses = losses(&host.noise, bound, |_| true);
+        if !host.losses.is_empty() {
+            host.responses = Responses::of(history, &host.noise, bound);
+            host.outage_losses =
+                losses(&host.noise, bound, |place| !host.responses.were_quick[place]);
+        }
+        host
+    }
+
+    /// The time that the run lost between two moments, in nanoseconds.
+    pub(super) fn slow(&self, from: u64, to: u64) -> u64 {
+        lost(&self.losses, from, to)
+    }
+
+    /// Returns an excuse if the host was slow for most of the time between two moments.
+    pub fn mostly_slow(&self, from: u64, to: u64) -> Option<Excuse> {
+        self.excuse(from, to, to.saturating_sub(from) / 2)
+    }
+
+    /// The same for the end of a run, in which the harness waits for nodes to catch up.
+    pub fn mostly_slow_end(&self, history: &History) -> Option<Excuse> {
+        self.mostly_slow(history.phase("final-reads")?.time, self.noise.last()?.to)
+    }
+
+    /// Returns an excuse if the host was slow at all during the final reads.
+    pub fn slow_final_reads(&self, history: &History) -> Option<Excuse> {
+        let last = history.time(history.operations().last()?.invoked as usize);
+        self.excuse(history.phase("final-reads")?.time, last, u64::MAX)
+    }
+
+    /// Returns an excuse if the host was slow at any time.
+    pub fn ever_slow(&self) -> Option<Excuse> {
+        self.excuse(0, u64::MAX, u64::MAX)
+    }
+
+    /// How many times more operations the clients may have completed without the slow time.
+    pub fn slowdown(&self) -> f64 {
+        let whole: f64 = self.noise.iter().map(Noise::length).sum();
+        (whole / (whole - self.slow(0, u64::MAX) as f64).max(1.0)).max(1.0)
+    }
+
+    /// Returns an excuse if a wait ended within its stretched limit.
+    pub fn excuse(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
+        Excuse::of(&self.losses, from, to, limit)
+    }
+
+    /// The same for a time in which the system did not serve. That is known only for as long as
+    /// clients asked.
+    pub fn excuse_outage(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
+        let asked_until = Some(self.responses.last).filter(|last| *last > from);
+        Excuse::of(&self.outage_losses, from, to.min(asked_until.unwrap_or(to)), limit)
+    }
+
+    /// Whether the host slowed the requests of a phase down. Too few successes are its doing only
+    /// then: a wrong password is refused at once.
+    pub fn has_slowed(&self, phase: &str) -> bool {
+        if self.responses.are_mostly_quick {
+            return false;
+        }
+        let mut intervals = self.noise.iter().filter(|noise| noise.phase == phase);
+        let Some(first) = intervals.next() else { return false };
+        self.mostly_slow(first.from, intervals.next_back().unwrap_or(first).to).is_some()
+    }
+
+    /// Whether a slow host may be why an operation did not succeed: it timed out near slow time, or
+    /// the slow time may have deposed a leader.
+    pub fn explains(&self, history: &History, operation: &View<'_>) -> bool {
+        let invoked = operation.invoked_time();
+        let is_timeout = operation.cause() == Some(Cause::Timeout);
+        let has_leaders =
+            || history.nemesis().iter().any(|it| matches!(&*it.f, "leader" | "leaders"));
+        self.slow(invoked.saturating_sub(AROUND), invoked.saturating_add(AROUND)) > 0
+            && (is_timeout || has_leaders() && !is_served(operation))
+    }
+
+    /// Builds the report. `excused` names the checks that the host has made unknown.
+    pub fn report(&self, excused: Vec<String>, is_violated: bool) -> Option<Report> {
+        let (first, last) = (self.noise.first()?, self.noise.last()?);
+        let slow = self.slow(first.from, last.to);
+        let of = duration(last.to.saturating_sub(first.from));
+        let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
+        let (verdict, detail) = if !excused.is_empty() {
+            let names = excused.join(" and ");
+            (Verdict::Unknown, format!("the host was too slow to check {names}: {words}"))
+        } else if slow == 0 {
+            (Verdict::Valid, words)
+        } else if is_violated {
+            (Verdict::Valid, format!("{words}, which explains no violation"))
+        } else {
+            (Verdict::Valid, format!("{words}, which decided no check"))
+        };
+        let mut figures = self.figures();
+        figures.insert(LOST.into(), json!(slow));
+        Some(Report { figures, affected: Some(excused), ..Report::new(NAME, verdict, detail) })
+    }
+
+    fn worst(&self) -> String {
+        let worst = |of: fn(&Noise) -> u64| duration(self.noise.iter().map(of).max().unwrap_or(0));
+        let (late, synced) =
+            (worst(|noise| noise.scheduling.max_ns), worst(|noise| noise.fsync.max_ns));
+        let waited = 100.0 * self.longest_waits();
+        format!(
+            "a thread woke at most {late} late, a sync took at most {synced}, threads waited for a \
+             CPU for at most {waited:.0} % of a second"
+        )
+    }
+
+    fn longest_waits(&self) -> f64 {
+        let wait = |noise: &Noise| noise.longest_wait().min(1.0);
+        self.noise.iter().map(wait).fold(0.0, f64::max)
+    }
+
+    /// The worst measurements of each phase.
+    fn figures(&self) -> BTreeMap<String, Value> {
+        let mut phases: BTreeMap<&str, (Spread, Spread)> = BTreeMap::new();
+        for noise in &self.noise {
+            let (scheduling, fsync) = phases.entry(&noise.phase).or_default();
+            *scheduling = scheduling.worst(noise.scheduling);
+            *fsync = fsync.worst(noise.fsync);
+        }
+        let each = |of: fn(&(Spread, Spread)) -> Spread| -> Value {
+            phases
+                .iter()
+                .map(|(phase, both)| (phase.to_string(), of(both).json()))
+                .collect::<serde_json::Map<_, _>>()
+                .into()
+        };
+        BTreeMap::from([
+            ("scheduling".to_string(), each(|both| both.0)),
+            ("fsync".to_string(), each(|both| both.1)),
+            ("processors_waited".to_string(), json!(self.longest_waits())),
+            ("slow_after_ns".to_string(), json!(self.bound)),
+        ])
+    }
+}
+
+/// Evidence that the host, and not the system, may have been slow.
+#[derive(Clone, Copy, Debug)]
+pub struct Excuse {
+    /// By how much the deadline is stretched, in nanoseconds.
+    pub slow: u64,
+}
+
+impl Excuse {
+    fn of(losses: &[Loss], from: u64, to: u64, limit: u64) -> Option<Self> {
+        let slow = lost(losses, from, to);
+        (slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow)).then_some(Self { slow })
+    }
+
+    /// Makes a violation unknown if the same check finds none with a relaxed deadline.
+    pub fn apply(
+        excuse: Option<Self>,
+        report: Report,
+        relaxed: impl FnOnce(Self) -> Report,
+    ) -> Report {
+        match excuse.filter(|_| report.verdict == Verdict::Invalid) {
+            Some(excuse) if relaxed(excuse).verdict != Verdict::Invalid => {
+                let unknown = excuse.report(&report.name, &report.detail);
+                Report { figures: report.figures, groups: report.groups, ..unknown }
+            }
+            _ => report,
+        }
+    }
+
+    /// Returns limits of quantiles with the slow time added, which may have delayed anything.
+    pub fn relax(self, limits: &BTreeMap<String, u64>) -> BTreeMap<String, u64> {
+        limits.iter().map(|(name, limit)| (name.clone(), limit.saturating_add(self.slow))).collect()
+    }
+
+    /// Says why a check is undecided.
+    pub fn doubt(self, what: &str) -> String {
+        format!("{what}, but the host was slow, which cost {}", duration(self.slow))
+    }
+
+    /// The report of a check that this leaves unknown.
+    pub fn report(self, name: &str, what: &str) -> Report {
+        Report {
+            excused_ns: Some(self.slow),
+            ..Report::new(name, Verdict::Unknown, self.doubt(what))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

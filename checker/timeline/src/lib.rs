@@ -1,0 +1,22 @@
+//! What the history of a run says about its faults, nodes and clients, and about its host.
+
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
+pub mod answers;
+pub mod baseline;
+pub mod conditions;
+pub mod demands;
+pub mod disk_losses;
+pub mod faults;
+pub mod gaps;
+pub mod host;
+pub mod last_reads;
+pub mod leaders;
+pub mod not_ready;
+pub mod operator;
+pub mod pauses;
+pub mod service;
+pub mod shard_leaders;
+pub mod suite;
+pub mod symptoms;

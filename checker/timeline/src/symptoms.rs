@@ -1,0 +1,184 @@
+//! The exits of processes, and the forbidden lines that they print.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::{Event, History, Stage};
+use checker_base::nemesis::Effect::DisturbsCalls;
+use checker_base::nemesis::{FaultLine, NodeLine, Note};
+use serde_json::Value;
+
+/// What precedes the name of a sanitizer in its report, and these names.
+const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
+const SANITIZERS: [&str; 6] =
+    ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
+/// The headers with which runtimes and glibc report a memory error or a data race.
+const MEMORY_ERRORS: [&str; 11] = [
+    // It follows reports that may have come long before the exit.
+    "ThreadSanitizer: reported ",
+    // Go and the JVM catch the signal, and print its name.
+    "SIGSEGV: segmentation violation",
+    "#  SIGSEGV (0xb)",
+    "WARNING: DATA RACE",
+    "fatal error: concurrent map ",
+    "double free or corruption (",
+    "free(): double free detected",
+    "malloc(): ",
+    "corrupted size vs. prev_size",
+    "*** stack smashing detected ***",
+    "*** buffer overflow detected ***",
+];
+/// Marks of a time-out, in lower case.
+const TIME_OUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
+
+/// A node and an incarnation of it.
+pub type Process<'a> = (&'a str, u64);
+
+/// The exit of a process, or a line that it printed.
+#[derive(Clone, Copy, Debug)]
+pub struct Symptom<'a> {
+    /// The node, or its sidecar, which is called `n1 (name)`.
+    pub node: &'a str,
+    pub time: u64,
+    incarnation: u64,
+    /// The `status` and the `log` of a process that ended, or the `line` that it printed.
+    pub evidence: NodeLine<&'a Value>,
+}
+
+impl<'a> Symptom<'a> {
+    pub fn of(event: &'a Event) -> Self {
+        Self {
+            node: event.node.as_deref().unwrap_or("a node"),
+            time: event.time,
+            incarnation: NodeLine::of(event).incarnation().unwrap_or_default(),
+            evidence: NodeLine::of(event),
+        }
+    }
+
+    pub fn process(&self) -> Process<'a> {
+        (self.node.split(" (").next().unwrap_or_default(), self.incarnation)
+    }
+
+    /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
+    pub fn is_never_deliberate(&self) -> bool {
+        let mut lines = self.lines().chain(self.crash_lines());
+        self.has_fatal_signal() || lines.any(reports_memory_error)
+    }
+
+    /// Whether the restart policy of the node allows this exit.
+    pub fn is_supervised(&self) -> bool {
+        self.evidence.supervised() == Some(true)
+    }
+
+    pub fn has_fatal_signal(&self) -> bool {
+        self.evidence.end().is_some_and(|end| end.is_never_deliberate())
+    }
+
+    /// Whether the last line of the process was about a timeout, and no signal ended it.
+    pub fn is_timeout(&self) -> bool {
+        let has_not_exited = self.evidence.end().is_some_and(|end| !end.is_exit());
+        let last = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+        let last = last.to_lowercase();
+        !has_not_exited
+            && !last.contains("assert")
+            && TIME_OUTS.iter().any(|mark| last.contains(mark))
+    }
+
+    /// Returns the log from its crash message on, if the harness has recognized one.
+    pub fn crash_lines(&self) -> impl Iterator<Item = &'a str> {
+        self.evidence.crash().into_iter().flat_map(|crash| crash.log())
+    }
+
+    /// What the process printed last.
+    fn lines(&self) -> impl DoubleEndedIterator<Item = &'a str> {
+        self.evidence.log().chain(self.evidence.line())
+    }
+}
+
+/// Headers are matched exactly as printed, because a healthy server may log the same words.
+fn reports_memory_error(line: &str) -> bool {
+    let sanitizer = |prefix| Some(line.split_once(prefix)?.1.split_once("Sanitizer: ")?.0);
+    let counts_races = line.contains("Found ") && line.ends_with(" data race(s)");
+    counts_races
+        || SANITIZER_PREFIXES.into_iter().filter_map(sanitizer).any(|it| SANITIZERS.contains(&it))
+        || MEMORY_ERRORS.iter().any(|header| line.contains(header))
+}
+
+/// A node that did not start at the end of a fault.
+pub struct FailedStart<'a> {
+    /// The last line of the fault, and its entry for the node.
+    pub end: &'a Event,
+    pub line: NodeLine<&'a Value>,
+    pub symptom: Symptom<'a>,
+}
+
+/// The processes that were started again.
+#[derive(Default)]
+pub struct Processes<'a> {
+    /// By node and pid, which the kernel may reuse.
+    incarnations: BTreeMap<(&'a str, u64), u64>,
+    starts: BTreeMap<Process<'a>, u64>,
+}
+
+impl<'a> Processes<'a> {
+    pub fn of(history: &'a History) -> Self {
+        let mut processes = Self::default();
+        for event in history.nemesis() {
+            for line in FaultLine::of(event).nodes() {
+                let rounds = std::iter::once(line).chain(line.rounds());
+                let started =
+                    |it: NodeLine<&Value>| Some((line.node()?, it.new_pid()?, it.incarnation()?));
+                for (node, pid, incarnation) in rounds.filter_map(started) {
+                    processes.incarnations.insert((node, pid), incarnation);
+                    processes.starts.insert((node, incarnation), event.time);
+                }
+            }
+        }
+        processes
+    }
+
+    /// Returns when a process was started, unless it is the first of its node or failed to start.
+    pub fn start(&self, process: Process<'a>) -> Option<u64> {
+        self.starts.get(&process).copied()
+    }
+
+    /// Returns the incarnation of the process that a fault hit.
+    pub fn incarnation(&self, line: NodeLine<&Value>) -> u64 {
+        // A fault that restarts a node names its processes in the order of their ends.
+        let last = line.rounds().next_back().unwrap_or(line);
+        let process = line.node().zip(last.pid());
+        process.and_then(|process| self.incarnations.get(&process)).copied().unwrap_or(1)
+    }
+
+    /// Lists every exit that the harness did not cause itself.
+    pub fn all_exits(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
+        let noted = Note::NodeDied.lines(history).chain(Note::NodeExited.lines(history));
+        let starts = self.failed_starts(history).map(|start| start.symptom);
+        let starts = starts.filter(|start| start.evidence.status().is_some());
+        noted.map(Symptom::of).chain(self.gave_up(history)).chain(starts)
+    }
+
+    /// Lists the processes that exited while a fault disturbed their files. The last line of the
+    /// fault records them.
+    pub fn gave_up(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
+        let lines = final_entries(history).filter(|(end, _)| DisturbsCalls.stops_with(&end.f));
+        lines.filter(|(_, line)| line.status().is_some()).filter_map(|(end, line)| {
+            let incarnation = self.incarnation(line);
+            Some(Symptom { node: line.node()?, time: end.time, incarnation, evidence: line })
+        })
+    }
+
+    pub fn failed_starts(&self, history: &'a History) -> impl Iterator<Item = FailedStart<'a>> {
+        final_entries(history).filter_map(|(end, line)| {
+            let evidence = line.did_not_start().or_else(|| line.refused_damaged_data())?;
+            let incarnation = self.incarnation(line).saturating_add(1);
+            let symptom = Symptom { node: line.node()?, time: end.time, incarnation, evidence };
+            Some(FailedStart { end, line, symptom })
+        })
+    }
+}
+
+/// Lists the last line of each fault, once with each of its nodes.
+fn final_entries(history: &History) -> impl Iterator<Item = (&Event, NodeLine<&Value>)> {
+    let ends = history.nemesis().iter().filter(|event| event.stage == Some(Stage::End));
+    ends.flat_map(|end| FaultLine::of(end).nodes().map(move |line| (end, line)))
+}

@@ -1,0 +1,227 @@
+//! Verifies a cycle of transactions. Each edge proves that one transaction precedes another in
+//! every serial order, so a cycle proves that there is none.
+//!
+//! Each edge is derived again from its two transactions. Both must certainly have happened, and
+//! each version must have one possible writer.
+//!
+//! **Lists.** Every later list begins with the longest list that was read of a key. So the elements
+//! were appended in its order.
+//!
+//! * ww: both transactions appended an element. That of the first comes earlier in the list, or is
+//!   the only one that was read.
+//! * wr: the second transaction read a list with an element of the first.
+//! * rw: the first transaction read a list without an element of the second.
+//!
+//! **Registers.** Three rules order the versions. The initial version comes first. A transaction
+//! that read a version and then wrote the key overwrote that version. If the isolation level
+//! promises it, a transaction that completed before another began precedes it.
+//!
+//! * wr: the second transaction read a version that the first wrote.
+//! * ww: both wrote the key, and the version of the first precedes that of the second.
+//! * rw: the first transaction read a version that precedes one that the second wrote. If the
+//!   second came before the first, it would already have overwritten that version.
+//!
+//! A read of null from a key that is deleted has no certain source, and proves no edge.
+//!
+//! **Time.** The first transaction completed before the second began. For process order, both have
+//! the same process.
+
+use std::collections::HashSet;
+
+use checker_base::history::ValueId;
+use checker_base::proof::{Dependency, Edge};
+
+use super::super::verifier::{Refusal, Verifier, refuse};
+use super::facts::{Facts, Step, Transaction, Version};
+use super::level::{TimeOrder, forbids_cycle, forbids_fractured_reads, is_known, parts};
+
+/// The most versions of a key that are followed to order two of them.
+const VERSIONS_MAX: usize = 100_000;
+
+impl Verifier<'_> {
+    /// Verifies that a cycle contradicts the isolation level.
+    pub(super) fn cycle(&mut self, facts: &Facts, edges: &[Edge]) -> Result<(), Refusal> {
+        let closes = edges.iter().zip(edges.iter().cycle().skip(1));
+        if edges.is_empty() || !closes.into_iter().all(|(edge, next)| edge.to == next.from) {
+            return refuse("the edges do not form a cycle".into());
+        }
+        for edge in edges {
+            for place in [edge.from, edge.to] {
+                if place as usize >= facts.transactions.len() {
+                    return refuse(format!("the history has no operation {place}"));
+                }
+                if !facts.has_happened(place) {
+                    return refuse(format!("{} may not have happened", self.describe(place)));
+                }
+            }
+            if !self.holds(facts, edge) {
+                let (from, to) = (self.describe(edge.from), self.describe(edge.to));
+                return refuse(format!(
+                    "nothing proves that {from} must come before {to} ({})",
+                    name(edge.kind)
+                ));
+            }
+        }
+        self.check_forbidden(facts, edges)
+    }
+
+    /// Checks that the isolation level forbids a cycle with these kinds of edges.
+    fn check_forbidden(&self, facts: &Facts, edges: &[Edge]) -> Result<(), Refusal> {
+        let (level, time) = parts(self.consistency);
+        if !is_known(level) {
+            return Err(Refusal::Undecided(format!(
+                "this verifier does not know the level {level}"
+            )));
+        }
+        let count = |kind| edges.iter().filter(|edge| edge.kind == kind).count();
+        let needed = match (count(Dependency::RealTime), count(Dependency::Process)) {
+            (0, 0) => TimeOrder::None,
+            (0, _) => TimeOrder::Process,
+            _ => TimeOrder::RealTime,
+        };
+        let is_anti = |edge: &Edge| edge.kind == Dependency::ReadWrite;
+        let pairs = edges.iter().zip(edges.iter().cycle().skip(1));
+        let adjacent = pairs.into_iter().any(|(edge, next)| is_anti(edge) && is_anti(next));
+        let writes_only = count(Dependency::WriteRead) == 0;
+        if is_fractured_read(facts, edges) && forbids_fractured_reads(level) {
+            return Ok(());
+        }
+        if needed > time
+            || !forbids_cycle(level, writes_only, count(Dependency::ReadWrite), adjacent)
+        {
+            return refuse(format!("{} allows a cycle of this kind", self.consistency));
+        }
+        Ok(())
+    }
+
+    fn holds(&self, facts: &Facts, edge: &Edge) -> bool {
+        let from = &facts.transactions[edge.from as usize];
+        let to = &facts.transactions[edge.to as usize];
+        let version = (edge.key, edge.value);
+        if edge.from == edge.to {
+            return false;
+        }
+        match edge.kind {
+            Dependency::RealTime => from.is_before(to),
+            Dependency::Process => from.is_before_in_process(to),
+            _ if facts.lists => lists(facts, edge, version),
+            Dependency::WriteRead => {
+                facts.writer(version) == Some(edge.from) && to.steps.contains(&Step::Read(version))
+            }
+            Dependency::WriteWrite => {
+                let mut overwrites = to.writes().filter(|written| written.0 == edge.key);
+                facts.writer(version) == Some(edge.from)
+                    && overwrites.any(|later| self.is_older(facts, version, later, to))
+            }
+            Dependency::ReadWrite => {
+                let read = from.external_read(edge.key);
+                // A version that was written twice may have been read after the second write. A
+                // version that was never written, or only by a failed transaction, is forbidden by
+                // every level that forbids cycles with anti-dependencies.
+                let once = |read| facts.writes((edge.key, read)) <= u32::from(read != ValueId::NIL);
+                // Where a key has an initial value, deletes write a null of their own.
+                let is_null = |value| self.history.values().json(value).is_null();
+                let is_it = |(key, value): &Version| {
+                    *key == edge.key
+                        && (*value == edge.value || edge.value == ValueId::NIL && is_null(*value))
+                };
+                to.writes().find(is_it).zip(read).is_some_and(|(version, read)| {
+                    once(read) && self.is_older(facts, (edge.key, read), version, to)
+                })
+            }
+        }
+    }
+
+    /// Whether one version of a register certainly precedes another, which `last` wrote.
+    fn is_older(&self, facts: &Facts, first: Version, second: Version, last: &Transaction) -> bool {
+        let is_delete = second.1 == ValueId::NIL;
+        if !is_delete && facts.writer(second).is_none() {
+            return false;
+        }
+        let mut met = HashSet::from([first]);
+        let mut pending = vec![first];
+        while let Some(version) = pending.pop() {
+            if (version != second || is_delete) && self.is_directly_older(facts, version, last) {
+                return true;
+            }
+            for next in overwriters(facts, version) {
+                if met.len() < VERSIONS_MAX && met.insert(next) {
+                    pending.push(next);
+                }
+            }
+        }
+        false
+    }
+
+    fn is_directly_older(&self, facts: &Facts, version: Version, last: &Transaction) -> bool {
+        let (key, value) = version;
+        if value == ValueId::NIL && facts.writes(version) == 0 {
+            return true;
+        }
+        if last.external_read(key) == Some(value) && facts.writes(version) <= 1 {
+            return true;
+        }
+        let Some(place) = facts.writer(version) else { return false };
+        let writer = &facts.transactions[place as usize];
+        match parts(self.consistency).1 {
+            TimeOrder::None => false,
+            TimeOrder::Process => writer.is_before_in_process(last),
+            TimeOrder::RealTime => writer.is_before(last),
+        }
+    }
+}
+
+/// Returns the versions that certainly overwrote a version.
+fn overwriters(facts: &Facts, (key, value): Version) -> Vec<Version> {
+    let read_it = |(place, transaction): &(usize, &Transaction)| {
+        transaction.external_read(key) == Some(value) && facts.has_happened(*place as u32)
+    };
+    let overwriters = facts.transactions.iter().enumerate().filter(read_it);
+    let versions = overwriters.flat_map(|(_, transaction)| transaction.writes());
+    versions.filter(|version| version.0 == key && facts.writer(*version).is_some()).collect()
+}
+
+/// Whether one transaction read a version that another wrote, and missed another of its writes.
+fn is_fractured_read(facts: &Facts, edges: &[Edge]) -> bool {
+    let is_kind = |kind| move |edge: &&Edge| edge.kind == kind;
+    let read = edges.iter().find(is_kind(Dependency::WriteRead));
+    let missed = edges.iter().any(|edge| edge.kind == Dependency::ReadWrite);
+    let (Some(read), true, 2) = (read, missed, edges.len()) else { return false };
+    let lists = facts.transactions[read.to as usize].external_lists();
+    let mut last = lists.iter().filter(|(key, _)| *key == read.key).map(|(_, list)| list.last());
+    !facts.lists || last.any(|last| last == Some(&read.value))
+}
+
+fn lists(facts: &Facts, edge: &Edge, version: Version) -> bool {
+    let from = &facts.transactions[edge.from as usize];
+    let to = &facts.transactions[edge.to as usize];
+    match edge.kind {
+        Dependency::WriteRead => {
+            let has = |list: &[ValueId]| list.contains(&edge.value);
+            facts.writer(version) == Some(edge.from) && to.lists(edge.key).any(has)
+        }
+        Dependency::WriteWrite => {
+            let Some(position) = facts.position(version) else { return false };
+            let mut appended = to.writes().filter(|written| written.0 == edge.key);
+            let is_later = |later: Version| facts.position(later).is_none_or(|at| at > position);
+            facts.writer(version) == Some(edge.from)
+                && appended.any(|later| facts.writer(later) == Some(edge.to) && is_later(later))
+        }
+        Dependency::ReadWrite => {
+            let lacks = |list: &[ValueId]| !list.contains(&edge.value);
+            facts.writer(version) == Some(edge.to) && from.lists(edge.key).any(lacks)
+        }
+        Dependency::Process | Dependency::RealTime => false,
+    }
+}
+
+/// Returns the name of a dependency in Adya and Elle.
+fn name(kind: Dependency) -> &'static str {
+    match kind {
+        Dependency::WriteWrite => "ww",
+        Dependency::WriteRead => "wr",
+        Dependency::ReadWrite => "rw",
+        Dependency::Process => "process",
+        Dependency::RealTime => "realtime",
+    }
+}

@@ -1,0 +1,18 @@
+//! The verdict that a run has stored.
+
+use std::path::Path;
+
+use anyhow::Context;
+use checker::judge::RunVerdict;
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+
+/// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
+pub fn read_verdict(directory: &Path) -> anyhow::Result<Option<RunVerdict>> {
+    let path = directory.join("verdict.json");
+    if !path.exists() {
+        return Ok(None);
+    }
+    let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
+    let verdict = text.and_then(|text| Ok(serde_json::from_str(&text)?));
+    verdict.map(Some).with_context(|| format!("{}", path.display()))
+}

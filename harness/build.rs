@@ -1,5 +1,5 @@
-//! Passes the commit to the binary, for `run.json`, and links it to start quickly. Only this crate
-//! is rebuilt after a commit.
+//! Tells the binary its commit, for `run.json`, and whether it is optimised. Links it to start
+//! quickly. Only this crate is rebuilt after a commit.
 
 use std::env::var;
 use std::process::Command;
@@ -10,6 +10,9 @@ fn main() {
     let is_static = var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|it| it.contains("crt-static"));
     if var("CARGO_CFG_TARGET_OS").is_ok_and(|it| it == "linux") && !is_static {
         println!("cargo:rustc-link-arg-bins=-no-pie");
+    }
+    if var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+        println!("cargo:rustc-env=FAULTLINE_UNOPTIMISED=1");
     }
     println!("cargo:rerun-if-changed=../.git/HEAD");
     println!("cargo:rerun-if-changed=../.git/logs/HEAD");

@@ -15,6 +15,7 @@ use faultline_spec::workload::{Fault, Workload};
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 
+use super::IS_OPTIMISED;
 use super::refused::Refused;
 use crate::doctor::{
     OTHER_USER, OTHER_USER_REMEDY, ProbeResult, ProbeSettings, excludes_other_users, missing_for,
@@ -69,6 +70,9 @@ const NO_SHORT_WRITES: (&str, &str) = (
     "allow that call, in Docker with --cap-add SYS_PTRACE",
 );
 
+const UNOPTIMISED: &str = "This is an unoptimised build. Its checks, clients and \
+    searches are several times\nslower. For an optimised one: cargo install --locked --path harness";
+
 pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
     let probes = arguments.assumed.probes(&arguments.out, arguments.nodes, None);
     let findings = Capability::ALL.map(|capability| probes.of(capability));
@@ -83,6 +87,9 @@ pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
                  and cannot\nrun from images. To enable the switch:\n{}",
                 Capability::Switch.remedy()
             );
+        }
+        if !IS_OPTIMISED {
+            out!("\n{UNOPTIMISED}");
         }
     }
     let all_work = Fault::requirements().all(|fault| missing_for(fault, &findings).is_empty());
@@ -215,6 +222,7 @@ fn json(findings: &[ProbeResult]) -> Value {
         })
     };
     json!({
+        "optimised": IS_OPTIMISED,
         "user": rustix::process::geteuid().as_raw(),
         "capabilities": findings.iter().map(capability).collect::<Vec<_>>(),
         "faults": Fault::requirements().map(fault).collect::<Vec<_>>(),

@@ -76,11 +76,18 @@ use faultline_systems::load::declare_named;
 
 /// The commit that this binary was built from, if that is known (`build.rs`).
 const COMMIT: Option<&str> = option_env!("FAULTLINE_COMMIT");
+/// Whether the compiler has optimised this binary (`build.rs`).
+const IS_OPTIMISED: bool = option_env!("FAULTLINE_UNOPTIMISED").is_none();
+const VERSION: &str = if IS_OPTIMISED {
+    env!("CARGO_PKG_VERSION")
+} else {
+    concat!(env!("CARGO_PKG_VERSION"), " (unoptimised build)")
+};
 
 /// Jepsen-style testing of replicated systems: run a workload against real processes, inject
 /// faults, and check the recorded history for consistency violations.
 #[derive(Debug, Parser)]
-#[command(name = "faultline", version, after_help = EXIT_CODES)]
+#[command(name = "faultline", version = VERSION, after_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

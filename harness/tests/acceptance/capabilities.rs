@@ -10,6 +10,17 @@ const PAUSE: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 2, rate
      workload: { kind: register, keys: 1 }\nduration: 1s\nfaults: [{ at: 100ms, for: 200ms, all_of: [pause: { node: any }] }]\n";
 
 #[test]
+fn version_and_doctor_say_if_the_build_is_unoptimised() {
+    let place = Place::new();
+    // Of Cargo's profiles, only `dev` has both.
+    let is_unoptimised = cfg!(debug_assertions);
+    for command in ["--version", "doctor"] {
+        let output = text(&place.output(&[command]));
+        assert_eq!(output.contains("unoptimised build"), is_unoptimised, "{output}");
+    }
+}
+
+#[test]
 fn the_doctor_says_of_each_fault_whether_it_works_here() {
     let place = Place::new();
     let doctor = place.output(&["doctor", "--json"]);

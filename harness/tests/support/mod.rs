@@ -22,6 +22,13 @@ pub(crate) static PATH: LazyLock<String> = LazyLock::new(|| {
     }
 });
 
+/// The hash of the binary as `sha256sum` prints it, so that runs need not compute it.
+static SHA256SUM: LazyLock<String> = LazyLock::new(|| {
+    let binary = env!("CARGO_BIN_EXE_faultline");
+    let hash = faultline_os::processes::fingerprint(Path::new(binary)).unwrap();
+    format!("{hash}  {binary}")
+});
+
 /// A folder of its own for each test, with everything that the test starts.
 pub(crate) struct Place {
     dir: tempfile::TempDir,
@@ -59,6 +66,7 @@ impl Place {
     pub(crate) fn faultline(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_faultline"));
         command.args(arguments).current_dir(self.path()).stdin(Stdio::null());
+        command.env("FAULTLINE_SHA256SUM", &*SHA256SUM);
         command.env("XDG_STATE_HOME", self.path().join("state"));
         command.env("FAULTLINE_CACHE", self.path().join("cache"));
         let path = format!("{}:{}", self.path().join("bin").display(), *PATH);

@@ -70,12 +70,24 @@ pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
     if let Some(hash) = OWN_FINGERPRINT.get().filter(|_| is_own) {
         return Ok(hash.clone());
     }
-    let hash =
-        sha256_of_file(binary).with_context(|| format!("cannot read {}", binary.display()))?;
+    let hash = match given_fingerprint().filter(|_| is_own) {
+        Some(hash) => hash,
+        None => {
+            sha256_of_file(binary).with_context(|| format!("cannot read {}", binary.display()))?
+        }
+    };
     if is_own {
         set_own_fingerprint(hash.clone());
     }
     Ok(hash)
+}
+
+/// Returns the hash in `FAULTLINE_SHA256SUM`, a line of `sha256sum`, if that names the running
+/// program. Faultline's tests set it, because hashing is a third of a short run in their build.
+fn given_fingerprint() -> Option<String> {
+    let line = std::env::var("FAULTLINE_SHA256SUM").ok()?;
+    let (hash, path) = line.split_once("  ")?;
+    is_own_file(Path::new(path)).then(|| hash.into())
 }
 
 /// Whether a path leads to the file of the running program, which cannot change while it runs.

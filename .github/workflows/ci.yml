@@ -4,6 +4,9 @@ on:
   pull_request:
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix: { job: [lint, units, clusters, systems] }
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # Debian 12 has the pinned versions of the systems. Privileged, for namespaces and FUSE.
@@ -12,13 +15,13 @@ jobs:
       options: --privileged --init
     env:
       PIP_BREAK_SYSTEM_PACKAGES: 1
-      SKIP_STEPS: kubernetes # it needs cgroup v1, and the runners have v2
     steps:
       - run: apt-get -qq update && apt-get -qq install -y python3-pip
       - uses: actions/checkout@v7
       - uses: Swatinem/rust-cache@v2
+        with: { key: "${{ matrix.job }}" }
       - uses: mamba-org/setup-micromamba@v2 # for programs that Debian does not have
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.job }}
   deny:
     runs-on: ubuntu-24.04
     steps:

@@ -26,12 +26,13 @@ jobs:
           sudo apt-get -qq install -y redis-server
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           sudo chmod 666 /dev/fuse
-          cargo test --release --locked --test acceptance
-      - run: bash .ci/run installed fuzzers
+          cargo test --locked --test acceptance
+      - run: .ci/release/packages
+      - run: .ci/release/fuzzers
       - run: cargo static
       - name: Smoke test
         # As root, for an empty root shows that the binary needs no other file.
-        run: sudo -E env "PATH=$PATH" "HOME=$HOME" bash .ci/run empty-root
+        run: sudo -E env "PATH=$PATH" "HOME=$HOME" .ci/systems/empty-root "$STATIC_BINARY"
       - name: Attach the binary and its SHA-256
         env:
           GH_TOKEN: ${{ github.token }}

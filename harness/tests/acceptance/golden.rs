@@ -7,7 +7,7 @@
 //! what you intended:
 //!
 //! ```console
-//! $ FAULTLINE_UPDATE=1 cargo test --release --test acceptance golden
+//! $ FAULTLINE_UPDATE=1 cargo test --test acceptance golden
 //! ```
 //!
 //! `FAULTLINE_BINARY` names another binary to run, such as a released one. Fingerprints and

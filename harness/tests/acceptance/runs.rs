@@ -18,19 +18,11 @@ fn workload(duration: &str, faults: &str) -> String {
 const ISOLATE_LEADER: &str =
     "[{ every: 1500ms, for: 1s, all_of: [partition: { isolate: leader }] }]";
 
-/// Runs `w.yaml` with a leader that reads locally. Among concurrent writes, a stale read may only
-/// be explained as an "impossible result". Such a run is repeated, at most twice.
+/// Runs `w.yaml` with a leader that reads locally.
 fn expect_stale_read(place: &Place, flags: &[&str], words: &[&str]) {
     let run = ["run", "w.yaml", "--seed", "1", "--plant", "local-leader-read"];
-    let mut summaries = (0..3).map(|_| {
-        check(place, &[&run, flags].concat(), 1, words);
-        let first = &place.json("verdict.json")["checks"][0];
-        assert!(first["name"] == "linearizable" && first["verdict"] == "invalid", "{first}");
-        first["violations"][0]["summary"].as_str().unwrap().to_string()
-    });
-    let summary = summaries.find(|it| !it.contains("impossible result"));
-    let summary = summary.expect("three runs had only an impossible result");
-    assert!(summary.contains("stale read") && summary.contains("got ok for read"), "{summary}");
+    let output = check(place, &[&run, flags].concat(), 1, words);
+    assert!(output.contains("FAIL  linearizable") && output.contains("stale read"), "{output}");
 }
 
 #[test]

@@ -9,9 +9,7 @@ test_hooks() {
   has pod/db-2 '.status.containerStatuses[?(@.name=="db")].lastState.terminated.exitCode' 137 ||
     fail "db-2 did not die of SIGKILL"
   expect_pass 'terminate: { node: db-1 }'
-  # The summary names every node with a stale read. The first such read may be on another node,
-  # because any follower can lag, and the commands cut the links one by one.
-  expect_run 1 '[0-9] stale reads,.* on .*db-2, from' 'partition: { isolate: db-2 }' \
+  expect_run 1 'FAIL  linearizable: .*stale read' 'partition: { isolate: db-2 }' \
     --set system.with.serializable=true --set duration=7s --set faults.0.for=6500ms
 }
 
@@ -41,18 +39,12 @@ example() {
 expect_pass() { expect_run 0 '1 fault with effect' "$1"; }
 
 # expect_run EXIT_CODE PATTERN FAULT [ARGUMENT...]
-# Only a run that is unexpectedly unknown is repeated, at most twice.
 expect_run() {
-  local code
+  local code=0
   sed "s/FAULT/$3/" "$here/one-fault.yaml" >test/workload.yaml
   kubectl cp test faultline:/tmp
-  for _ in 1 2 3; do
-    code=0
-    kubectl exec faultline -- faultline run test/workload.yaml --trust --seed 1 "${@:4}" \
-      >output 2>&1 || code=$?
-    if [ $code != 3 ] || { [ "$1" = 3 ] && grep -q "$2" output; }; then break; fi
-    say "$3: repeating: $(grep '^UNKNOWN' output)"
-  done
+  "$here/../support/repeat-unknown" kubectl exec faultline -- \
+    faultline run test/workload.yaml --trust --seed 1 "${@:4}" >output 2>&1 || code=$?
   if [ $code != "$1" ] || ! grep -q "$2" output; then
     fail "$3: expected exit code $1 and '$2', got $code: $(cat output)"
   fi

@@ -3,8 +3,8 @@
 #
 #   harness/tests/kubernetes/run.sh FAULTLINE [TEST...]
 #
-# The tests are `campaign` and `hooks`; the default is both. `.ci/run kubernetes` installs the
-# programs. The cluster has its own namespaces, no route to the outside, and its files in memory.
+# The tests are `campaign` and `hooks`; the default is both. .ci/systems/kubernetes installs
+# the programs. The cluster has its own namespaces, no route to the outside, and its files in memory.
 # Only its cgroups are visible on the host, and they are removed even if this script is killed.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")

@@ -38,6 +38,7 @@ from pathlib import Path
 import yaml
 
 ROOT = Path(__file__).resolve().parents[3]
+REPEAT_UNKNOWN = ROOT / "harness/tests/support/repeat-unknown"
 TESTED_ELSEWHERE = ["ci.md", "commands.md"]
 LEAVES_DIRECTORY = r"\b(sudo|docker|kubectl|ssh|cargo|install) |https://"
 EXIT_CODES = {"PASS": 0, "FAIL": 1, "UNKNOWN": 3}
@@ -153,20 +154,18 @@ class Reader:
                 raise WrongExample(f"no `{verdict}  {check}` from {command}\n{output}")
 
     def expect(self, command, expected):
-        """A busy machine can leave a run unknown, so only that is repeated, at most twice."""
-        for _ in range(3):
-            code, output = self.shell(command)
-            if code == expected:
-                return output
-            if code != EXIT_CODES["UNKNOWN"]:
-                break
+        may_repeat = expected != EXIT_CODES["UNKNOWN"]
+        code, output = self.shell(command, [REPEAT_UNKNOWN] if may_repeat else [])
+        if code == expected:
+            return output
         if code == EXIT_CODES["UNKNOWN"] and "the host was too slow" in output:
             raise SlowHost
         raise WrongExample(f"exit code {code} instead of {expected} from {command}\n{output}")
 
-    def shell(self, command):
+    def shell(self, command, wrapper=()):
         result = subprocess.run(
-            ["timeout", "300", "bash", "-c", command], cwd=self.directory, text=True, check=False,
+            [*wrapper, "timeout", "300", "bash", "-c", command],
+            cwd=self.directory, text=True, check=False,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             env=os.environ | {"XDG_STATE_HOME": str(self.directory / ".state")},
         )

@@ -1,12 +1,11 @@
 //! Rules of the workspace that Cargo does not enforce: no cycles between modules, lines that fit, a
 //! code map that is complete, and tests in their place.
 
+mod ci;
 mod documents;
 mod layers;
 mod line_width;
 mod links;
-mod profiles;
-mod size;
 mod tests_in_place;
 mod writers;
 
@@ -14,13 +13,18 @@ use std::path::{Path, PathBuf};
 
 /// The crates that wrap one interface of the kernel each. They are no layers of the harness.
 const KERNEL_CRATES: [&str; 4] = ["lossyfs", "netns", "seccomp", "vdso"];
+/// The packages outside the workspace.
+const OUTSIDE: [&str; 3] = ["checker/bench", "checker/fuzz", "node/fuzz"];
 
 /// The directories of the crates whose sources must obey the rules.
 fn crates() -> Vec<PathBuf> {
     let tops = ["checker", "harness", "node"].map(|name| workspace().join(name));
-    let layers = std::fs::read_dir(&tops[1]).unwrap().map(|entry| entry.unwrap().path());
-    let layers = layers.filter(|path| !KERNEL_CRATES.iter().any(|name| path.ends_with(name)));
-    layers.chain(tops).filter(|path| path.join("src").is_dir()).collect()
+    let entries = tops.iter().flat_map(|top| std::fs::read_dir(top).unwrap());
+    let mut crates: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    crates.extend(tops);
+    crates.retain(|path| path.join("src").is_dir());
+    crates.retain(|path| !KERNEL_CRATES.iter().chain(&OUTSIDE).any(|name| path.ends_with(name)));
+    crates
 }
 
 /// The top of the workspace.

@@ -1,0 +1,12 @@
+# Runs Faultline, and fails unless it gives the expected result.
+
+# expect CODE COMMAND...
+expect() {
+  local code=0
+  "${@:2}" || code=$?
+  [ $code = "$1" ] || fail "expected exit code $1, got $code: ${*:2}"
+}
+
+# expect_run CODE DIRECTORY COMMAND...
+# For `faultline run`, which gets the directory as `--out`.
+expect_run() { expect "$1" harness/tests/support/repeat-unknown "${@:3}" --out "$2"; }

@@ -67,7 +67,8 @@ impl Difference {
             .iter()
             .filter_map(|(input, after)| Some((*old_trials.get(input)?, *after)))
             .collect();
-        let [before, after] = [base, new].map(violations);
+        let before = violations(base, &BTreeMap::new());
+        let after = violations(new, &before);
         let missing_in = |all: &BTreeMap<String, usize>, other: &BTreeMap<String, usize>| {
             // An older Faultline wrote the exit of a node without its signature.
             let is_same = |a: &str, b: &str| a == b || as_released(a) == b || a == as_released(b);
@@ -109,11 +110,15 @@ fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
         .collect()
 }
 
-/// Counts the trials of each violation.
-fn violations(results: &Results) -> BTreeMap<String, usize> {
+/// Counts the trials of each violation. One that was renamed keeps the name that it had `before`.
+fn violations(results: &Results, before: &BTreeMap<String, usize>) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
-    for violation in results.trials().iter().flat_map(|record| &record.violations) {
-        *counts.entry(violation.clone()).or_default() += 1;
+    for record in results.trials() {
+        for violation in &record.violations {
+            let former = record.former_fingerprints.get(violation);
+            let name = former.filter(|it| before.contains_key(*it)).unwrap_or(violation);
+            *counts.entry(name.clone()).or_default() += 1;
+        }
     }
     counts
 }
@@ -171,6 +176,18 @@ mod tests {
             figures: BTreeMap::from([("longest_gap_ns".to_string(), *gap)]),
             ..record(seed, RunOutcome::Valid, &[])
         }))
+    }
+
+    #[test]
+    fn violation_is_not_new_because_it_was_renamed() {
+        let [stale, impossible] = ["linearizable: stale read", "linearizable: impossible result"];
+        let base = results([record(1, RunOutcome::Violation, &[impossible])]);
+        let new_ones = |run| Difference::between(&base, &results([run]), 0.25).new.len();
+
+        let mut run = record(1, RunOutcome::Violation, &[stale]);
+        assert_eq!(new_ones(run.clone()), 1);
+        run.former_fingerprints.insert(stale.into(), impossible.into());
+        assert_eq!(new_ones(run), 0);
     }
 
     #[test]

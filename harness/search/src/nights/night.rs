@@ -97,10 +97,11 @@ impl Night {
             runs.checked
                 .extend((has_passed || record.outcome == RunOutcome::Violation).then_some(id));
             for fingerprint in record.distinct_violations() {
+                let were_accepted = night.failures.get(fingerprint).is_none_or(|it| it.is_accepted);
                 let seen = night.failures.entry(fingerprint.into()).or_default();
                 seen.add([id], record.plan.command(), record.run_within(folder));
                 seen.by_workload.entry(workload.clone()).or_default().insert(id);
-                seen.is_accepted = known.accepts(record, fingerprint);
+                seen.is_accepted = were_accepted && known.accepts(record, fingerprint);
             }
         }
         night

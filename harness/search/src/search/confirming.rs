@@ -124,7 +124,7 @@ impl<'a> Budget<'a> {
 /// Whether more runs decide if a group counts as a new finding.
 fn may_become_finding(jobs: &Jobs<'_>, group: &Group) -> bool {
     // `--allow-known` accepts it only after certain faults, so it matters which ones it needs.
-    if jobs.known.mentions(of_checker(&group.fingerprint)) {
+    if group.is_mentioned(jobs.known) {
         return true;
     }
     // It is a finding already.

@@ -10,13 +10,19 @@ use std::ops::Range;
 use checker::history::{History, Outcome, View};
 use checker::verdict::FaultReport;
 
-pub(super) const STALE_READ: &str = "linearizable: stale read";
+pub(super) use crate::shrink::STALE_READ;
+
 /// What a search groups such a loss by. No fingerprint of the checker has parentheses.
 pub(super) const DATA_LOSS: &str = "linearizable: stale read (data loss)";
 
 /// Returns the fingerprint that runs and `--allow-known` have for that of a search.
 pub(super) fn of_checker(fingerprint: &str) -> &str {
     if fingerprint == DATA_LOSS { STALE_READ } else { fingerprint }
+}
+
+/// Whether a fingerprint is that of stale reads, or of the loss of data behind them.
+pub(super) fn is_stale_read(fingerprint: &str) -> bool {
+    of_checker(fingerprint) == STALE_READ
 }
 
 pub(super) struct Loss {

@@ -12,7 +12,7 @@ use checker::report::without_signature;
 use checker::sort::SharedSort;
 use serde_json::Value;
 
-use super::data_loss::{STALE_READ, of_checker};
+use super::data_loss::{is_stale_read, of_checker};
 use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
@@ -144,7 +144,7 @@ impl Findings {
                 Some(seen) => {
                     seen.count += count;
                     // The former name of some stale reads must not accept the others.
-                    if of_checker(&seen.fingerprint) == STALE_READ && sighting.alias.is_none() {
+                    if is_stale_read(&seen.fingerprint) && sighting.alias.is_none() {
                         seen.alias = None;
                     }
                     // That an earlier outage ended says nothing about this one.
@@ -208,6 +208,13 @@ impl Findings {
             }
         }
         groups.shared_sort_by(|a, b| a.first.total_cmp(&b.first));
+        // Any group of stale reads may have absorbed one that never had the former name.
+        let is_plain = |seen: &Seen| is_stale_read(&seen.fingerprint) && seen.alias.is_none();
+        if self.seen.iter().any(is_plain) {
+            for group in groups.iter_mut().filter(|it| is_stale_read(&it.fingerprint)) {
+                group.alias = None;
+            }
+        }
         groups
     }
 
@@ -355,11 +362,23 @@ impl Group {
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
         let fingerprint = of_checker(&self.fingerprint);
-        let spellings = [&self.fingerprint, fingerprint, without_signature(fingerprint)];
+        let mut spellings = vec![&self.fingerprint, fingerprint, without_signature(fingerprint)];
+        spellings.extend(self.former_fingerprint());
         spellings.iter().any(|it| known.contains(it))
             || self.alias.as_deref().is_some_and(|alias| known.names(alias))
             || self.is_shrunk
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
+    }
+
+    /// Whether a line has its fingerprint, alone or with the faults that it needs.
+    pub(super) fn is_mentioned(&self, known: &Known) -> bool {
+        known.mentions(of_checker(&self.fingerprint))
+            || self.former_fingerprint().is_some_and(|former| known.mentions(former))
+    }
+
+    /// Returns what releases up to 2852b448 called these stale reads, if that was something else.
+    fn former_fingerprint(&self) -> Option<&str> {
+        self.alias.as_deref().filter(|_| is_stale_read(&self.fingerprint))
     }
 
     /// Returns the next run that measures how often it reproduces, if one is needed.

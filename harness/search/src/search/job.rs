@@ -5,7 +5,6 @@ use std::time::Duration;
 use faultline_spec::workload::duration_words;
 use serde_json::Value;
 
-use super::data_loss::of_checker;
 use super::findings::Group;
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
@@ -74,8 +73,7 @@ impl Jobs<'_> {
     /// Whether the search fails, whatever else it finds. `--allow-known` may yet accept a violation
     /// whose faults are still being reduced.
     pub(super) fn has_finding(&self) -> bool {
-        let is_open =
-            |it: &Group| !it.is_shrunk && self.known.mentions(of_checker(&it.fingerprint));
+        let is_open = |it: &Group| !it.is_shrunk && it.is_mentioned(self.known);
         let mut groups = self.state.findings.groups().iter();
         groups.any(|it| !is_suspicion(it) && !it.is_known(self.known) && !is_open(it))
     }

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::archive::Archive;
-use super::data_loss::of_checker;
+use super::data_loss::{is_stale_read, of_checker};
 use super::findings::{Group, with_needs};
 use super::record::{FORMAT, Purpose};
 use super::scenario::Family;
@@ -21,7 +21,7 @@ use super::state::{State, Tally};
 use super::{causes, verdict};
 use crate::campaign::{Assertions, Known, Origin};
 use crate::runner::exit_code_number;
-use crate::shrink::Rate;
+use crate::shrink::{FORMER_STALE_READ, Rate};
 
 /// The most scenarios that are listed as not reached.
 const MISSED_MAX: usize = 10;
@@ -198,8 +198,14 @@ impl Summary {
     /// Returns every line of `--allow-known` that would accept one of the findings.
     pub fn known_lines(&self) -> BTreeSet<String> {
         let lines = |finding: &Finding| {
-            let all = finding.also.iter().chain([&finding.fingerprint, &finding.title]);
-            Vec::from_iter(all.flat_map(|it| [it.clone(), with_needs(it, &finding.needs)]))
+            let mut all = vec![finding.fingerprint.as_str(), finding.title.as_str()];
+            all.extend(finding.also.iter().map(String::as_str));
+            if finding.known && is_stale_read(&finding.fingerprint) {
+                all.push(FORMER_STALE_READ);
+            }
+            Vec::from_iter(
+                all.iter().flat_map(|it| [it.to_string(), with_needs(it, &finding.needs)]),
+            )
         };
         self.findings.iter().flat_map(lines).collect()
     }

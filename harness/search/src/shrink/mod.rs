@@ -28,6 +28,7 @@ pub(crate) use faults::{FAULT_KEYS, fewer_faults, list, with_waits};
 pub use journal::Journal;
 pub use rate::Rate;
 pub use recorded::as_rules;
+pub(crate) use reproduction::{FORMER_STALE_READ, STALE_READ};
 pub use reproduction::{Reproduction, unchecked_outage};
 pub use runs::Found;
 pub use shortcuts::Timeline;

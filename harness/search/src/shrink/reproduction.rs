@@ -12,6 +12,10 @@ use serde::Serialize;
 const OUTAGE: &str = "outage";
 const DEGRADATION: &str = "degradation";
 
+pub(crate) const STALE_READ: &str = "linearizable: stale read";
+/// What releases up to 2852b448 called a stale read among concurrent writes.
+pub(crate) const FORMER_STALE_READ: &str = "linearizable: impossible result";
+
 /// What a run found that was meant to reproduce a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "violation", content = "fingerprint", rename_all = "snake_case")]
@@ -25,7 +29,6 @@ pub enum Reproduction {
 impl Reproduction {
     pub fn of<'a>(wanted: impl IntoIterator<Item = &'a String>, verdict: &RunVerdict) -> Self {
         let mut found = verdict.fingerprints();
-        found.extend(verdict.former_fingerprints().into_values());
         found.extend(outages(verdict).map(String::from));
         let same =
             wanted.into_iter().find_map(|wanted| found.iter().find(|it| is_same(wanted, it)));
@@ -78,5 +81,6 @@ fn deadlines(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
 /// Whether a violation is the wanted one. The name of a check stands for all of its violations.
 pub(super) fn is_same(wanted: &str, found: &str) -> bool {
     without_signature(found) == wanted
+        || wanted == FORMER_STALE_READ && found == STALE_READ
         || found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
 }

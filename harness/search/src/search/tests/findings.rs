@@ -76,6 +76,22 @@ fn easy_data_loss_does_not_hide_a_hard_one() {
 }
 
 #[test]
+fn released_line_accepts_renamed_stale_reads_until_a_plain_one_joins_them() {
+    let mut state = State::default();
+    let mut renamed = record(EXPLORE, &workload(&[&["pause"]]), &[STALE_READ]);
+    renamed.violations[0].alias = Some(IMPOSSIBLE.into());
+    state.add(&Line::Run(Box::new(renamed)));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, IMPOSSIBLE).unwrap();
+    let known = Known::read(file.path()).unwrap();
+    assert!(state.findings.groups()[0].is_known(&known));
+
+    let plain = record(EXPLORE, &workload(&[&["pause", "kill"]]), &[STALE_READ]);
+    state.add(&Line::Run(Box::new(plain)));
+    assert!(!state.findings.groups().iter().any(|group| group.is_known(&known)));
+}
+
+#[test]
 fn known_violation_can_be_accepted_for_certain_faults_only() {
     let (state, easy) = (easy_and_hard_loss(), format!("{LOST}; needs: power_loss of all nodes"));
     assert_eq!(exit_code(&state, &easy), ExitCode::Violation);

@@ -111,6 +111,18 @@ fn value_that_the_register_never_had_is_no_stale_read() {
     let text = "0 invoke write 1\n0 ok write 1\n0 invoke cas [7,2]\n0 info cas [7,2]\n\
                 1 invoke read null\n1 ok read 2";
     check_invalid(text, "impossible result", "No order of the operations");
+
+    let cycle = "0 invoke cas [1,2]\n1 invoke cas [2,1]\n0 ok cas [1,2]\n1 ok cas [2,1]\n";
+    check_invalid(cycle, "impossible result", "No order of the operations");
+    let with_later_write = format!("{cycle}0 invoke write 1\n0 ok write 1");
+    check_invalid(&with_later_write, "impossible result", "No order of the operations");
+}
+
+#[test]
+fn stale_cas_is_a_stale_read_also_if_it_timed_out() {
+    let text = "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n\
+                1 invoke cas [1,3]\n1 info cas [1,3]\n2 invoke read null\n2 ok read 3";
+    check_invalid(text, "stale read", "one of them saw a value that had been replaced");
 }
 
 #[test]

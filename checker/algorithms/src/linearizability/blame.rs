@@ -146,7 +146,7 @@ impl<'a> Blame<'a> {
         let places: Vec<_> = counted.map(|(place, _)| place).collect();
         let excerpt = self.history.excerpt(&places, until, others);
         let objects = Objects::of(&excerpt);
-        if objects.len() == 0 { Some(true) } else { (self.test)(&excerpt, &objects.get(0)) }
+        if objects.is_empty() { Some(true) } else { (self.test)(&excerpt, &objects.get(0)) }
     }
 
     /// Builds the argument against another operation than the one that an algorithm accused.

@@ -5,12 +5,12 @@
 //! gives a plain stale read, and users match bugs by name, so both get that name: a violation is a
 //! stale read if it would be none had its reads happened earlier.
 
-use checker_base::history::{History, Object};
+use checker_base::history::{History, NEVER, Object};
 use checker_base::report::STALE_READ;
 
 use super::super::argument::{Argument, IMPOSSIBLE};
 use super::super::budget::Budget;
-use super::calls::{self, Call, Register, Step};
+use super::calls::{self, Call, INITIAL, Register, Step, UNOBSERVED};
 use super::search::{SearchResult, search};
 
 /// Calls an impossible result a stale read if earlier reads explain its `core`. Returns whether it
@@ -25,6 +25,9 @@ pub(in super::super) fn name_stale_read(
         return false;
     }
     let mut register = Register::prepare(history, &calls::functions(history), core);
+    if !has_source_for_each_read(&register) {
+        return false;
+    }
     register.calls = with_early_reads(&register.calls);
     if !matches!(search(&register, budget, false), Ok(SearchResult::Linearizable(_))) {
         return false;
@@ -37,18 +40,47 @@ pub(in super::super) fn name_stale_read(
     true
 }
 
-/// Lets every read begin before all other operations. A successful cas is a read and a write.
+/// Whether the register can have held each observed value before it was observed. Two cas that each
+/// expect what the other writes have taken their values out of thin air, and neither is stale.
+fn has_source_for_each_read(register: &Register) -> bool {
+    // The earliest event from which each value can be in the register.
+    let mut since = vec![NEVER; register.values()];
+    since[INITIAL as usize] = 0;
+    let mut has_changed = true;
+    while has_changed {
+        has_changed = false;
+        for call in &register.calls {
+            let (value, earliest) = match call.step {
+                Step::Write(new) => (new, call.invoked),
+                Step::Cas(old, new) => (new, call.invoked.max(since[old as usize])),
+                Step::Is(_) | Step::IsNot(_) => continue,
+            };
+            if value != UNOBSERVED && earliest < since[value as usize] {
+                since[value as usize] = earliest;
+                has_changed = true;
+            }
+        }
+    }
+    register.calls.iter().filter(|call| call.is_certain()).all(|call| match call.step {
+        Step::Is(value) | Step::Cas(value, _) => since[value as usize] < call.completed,
+        Step::IsNot(_) | Step::Write(_) => true,
+    })
+}
+
+/// Lets every read begin before all other operations. A cas is a read and a write.
 fn with_early_reads(calls: &[Call]) -> Vec<Call> {
     let mut reads = Vec::new();
     let mut others = Vec::new();
     for call in calls {
         match call.step {
             Step::Is(_) => reads.push(*call),
-            Step::Cas(old, new) if call.is_certain() => {
-                reads.push(Call { step: Step::Is(old), ..*call });
+            Step::Cas(old, new) => {
+                if call.is_certain() {
+                    reads.push(Call { step: Step::Is(old), ..*call });
+                }
                 others.push(Call { step: Step::Write(new), ..*call });
             }
-            Step::Cas(..) | Step::IsNot(_) | Step::Write(_) => others.push(*call),
+            Step::IsNot(_) | Step::Write(_) => others.push(*call),
         }
     }
     renumber(&reads, &others)

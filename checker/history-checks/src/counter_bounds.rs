@@ -46,7 +46,7 @@ pub fn check(history: &History) -> Report {
             }
         }
     }
-    if objects.len() == 0 {
+    if objects.is_empty() {
         doubts.push("no counter was used".into());
     }
     let errors = findings.count("below the lower bound") + findings.count("above the upper bound");

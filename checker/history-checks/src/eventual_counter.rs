@@ -40,7 +40,7 @@ pub fn check_with(history: &History, options: &Options) -> Report {
         counter.judge(&mut findings);
         doubts.extend(counter.doubt.map(|doubt| at_key(&counter.key) + &doubt));
     }
-    if objects.len() == 0 {
+    if objects.is_empty() {
         doubts.push("no counter was used".into());
     }
     let figures = BTreeMap::from([

@@ -43,7 +43,7 @@ fn report(history: &History, end: bool) -> Report {
     for number in 0..objects.len() {
         Queue::of(history, &objects.get(number)).judge(end, &mut totals);
     }
-    if objects.len() == 0 {
+    if objects.is_empty() {
         totals.doubts.push("no queue was used".into());
     }
     totals.report(objects.len())

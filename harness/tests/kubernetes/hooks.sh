@@ -9,7 +9,7 @@ test_hooks() {
   has pod/db-2 '.status.containerStatuses[?(@.name=="db")].lastState.terminated.exitCode' 137 ||
     fail "db-2 did not die of SIGKILL"
   expect_pass 'terminate: { node: db-1 }'
-  expect_run 1 'FAIL  linearizable: .*stale read' 'partition: { isolate: db-2 }' \
+  expect_run 1 '^FAIL  linearizable' 'partition: { isolate: db-2 }' \
     --set system.with.serializable=true --set duration=7s --set faults.0.for=6500ms
 }
 

@@ -92,7 +92,7 @@ fn judge(history: &History, reads: &Reads, certain: bool) -> Totals {
     for number in 0..objects.len() {
         Set::read(history, &objects.get(number), reads).judge(certain, &mut totals);
     }
-    if objects.len() == 0 {
+    if objects.is_empty() {
         totals.doubts.push("no set was used".into());
     }
     totals

@@ -9,4 +9,7 @@ expect() {
 
 # expect_run CODE DIRECTORY COMMAND...
 # For `faultline run`, which gets the directory as `--out`.
-expect_run() { expect "$1" harness/tests/support/repeat-unknown "${@:3}" --out "$2"; }
+expect_run() {
+  mkdir -p "$2"
+  expect "$1" harness/tests/support/repeat-unknown "${@:3}" --out "$2"
+}

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use checker_base::history::History;
 use checker_base::nemesis::{FaultKind, Note, ProcessEnd};
 use checker_base::quantiles::duration;
-use checker_base::report::{LoggedCrash, Report, Violation, fingerprint};
+use checker_base::report::{BEFORE_DETAIL, LoggedCrash, Report, Violation, fingerprint};
 use checker_base::text::counted;
 use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
@@ -78,8 +78,9 @@ fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<S
     for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
         *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
     }
-    let words =
-        |((node, status), count)| format!("{} of {node} ({status})", counted(count, "exit"));
+    let words = |((node, status), count)| {
+        format!("{} of {node} ({status}){detail}", counted(count, "exit"))
+    };
     let all = Vec::from_iter(counts.into_iter().map(words)).join(", ");
     (!all.is_empty()).then(|| format!("`restart` allowed {all}"))
 }
@@ -157,22 +158,24 @@ fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
     }
 }
 
-/// The signature of a crash is its signal or exit code, and what its crash message says.
+/// The signature of a crash is its signal or exit code, what its crash message says, and a detail.
 fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     let Symptom { node, time, evidence, .. } = symptom;
     let status = evidence.status().unwrap_or("for an unknown reason");
     let (end, message) = (evidence.end(), evidence.crash().and_then(|crash| crash.what()));
     let mut signature = Vec::from_iter(end.iter().map(ProcessEnd::name));
     signature.extend(message.map(String::from));
+    let detail = evidence.crash_detail().map(|detail| format!("{BEFORE_DETAIL}{detail}"));
+    let detail = detail.unwrap_or_default();
     // The status has the exit code already, but only the number of a signal.
     let repeats_status = end.is_some_and(|end| end.signal().is_none());
     let summary = match signature[usize::from(repeats_status)..].join(", ") {
         headline if headline.is_empty() => format!("{node} {what} ({status})"),
-        headline => format!("{node} {what} ({status}): {headline}"),
+        headline => format!("{node} {what} ({status}): {headline}{detail}"),
     };
     let fingerprint = match signature.join(", ") {
         signature if signature.is_empty() => fingerprint!("{node} {what}"),
-        signature => fingerprint!("{node} {what}").with_signature(&signature),
+        signature => fingerprint!("{node} {what}").with_signature(&(signature + &detail)),
     };
     let (title, log) = match evidence.crash() {
         Some(crash) => ("Its log, from the error on:", crash.log()),

@@ -9,6 +9,7 @@ public class Crash {
   }
 
   public static void main(String[] arguments) throws Exception {
+    assert !arguments[0].equals("assert") : "no leader";
     long pid = ProcessHandle.current().pid();
     switch (arguments[0]) {
       case "uncaught" -> append(pid);

@@ -10,4 +10,11 @@ class Log {
 
 if (process.argv[2] === "throw") setTimeout(() => new Log().append(process.pid));
 else if (process.argv[2] === "reject") new Log().get();
-else for (const log = []; ; ) log.push(new Array(1000).fill(0));
+else if (process.argv[2] === "assert") require("assert").ok(process.pid === 0, "no leader");
+else if (process.argv[2] === "lower-case") {
+  // As node-postgres names its errors.
+  class DatabaseError extends Error {
+    name = "error";
+  }
+  throw new DatabaseError("terminating connection");
+} else for (const log = []; ; ) log.push(new Array(1000).fill(0));

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Records what real runtimes print when they crash, for the tests of crash signatures. Needs gcc,
-# g++, rustc, go, a JDK, python3, node, erl and redis-server.
+# g++ with glog, rustc, go, a JDK, python3, node, erl and redis-server.
 set -eu
 here=$(dirname "$(realpath "$0")")
 samples=$here/../../run/src/cluster/crash_report/samples
@@ -27,6 +27,8 @@ record tsan env TSAN_OPTIONS=halt_on_error=1 setarch -R ./thread race
 record ubsan ./undefined overflow
 g++ crash.cpp -o cpp
 for bug in append throw; do record cpp-$bug ./cpp $bug; done
+g++ crash.glog.cpp -o glog -lglog
+for bug in append vote segv; do record glog-$bug ./glog $bug; done
 rustc --edition 2021 -A warnings -g crash.rs -o rust
 for bug in thread recursion; do record rust-$bug env RUST_BACKTRACE=0 ./rust $bug; done
 record rust-unwrap env RUST_BACKTRACE=1 ./rust unwrap
@@ -35,8 +37,10 @@ for bug in index nil panic map; do record go-$bug ./go $bug; done
 record go-signal timeout -s ABRT 1 ./go wait
 javac -nowarn Crash.java 2>/dev/null
 for bug in uncaught cause recursion segv; do record java-$bug java Crash $bug; done
+record java-assert java -ea Crash assert
 for bug in assert raise segv key group; do record python-$bug /usr/bin/python3 crash.py $bug; done
 for bug in throw reject heap; do record node-$bug node --max-old-space-size=16 crash.js $bug; done
+for bug in assert lower-case; do record node-$bug node crash.js $bug; done
 erlc crash.erl
 for bug in server process boot; do record erlang-$bug erl -noshell -run crash main $bug; done
 record erlang-script escript crash.beam script

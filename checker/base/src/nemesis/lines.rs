@@ -149,6 +149,7 @@ lines! {
         status: text,
         log: texts,
         crash: node,
+        crash_detail: text,
         fatal: flag,
         supervised: flag,
         error: text,

@@ -21,6 +21,8 @@ const UNITS: [&str; 5] = ["ns", "µs", "ms", "s", "min"];
 const BEFORE_EXIT_SIGNATURE: &str = " with ";
 /// The same for the pattern that a line of a log matches.
 pub const BEFORE_LOG_SIGNATURE: &str = " and reports ";
+/// Separates a signature from its detail, such as the last line of the process.
+pub const BEFORE_DETAIL: &str = " -- ";
 
 /// States a [`Fingerprint`] with the arguments of `format!`. `{N}` stands for any number.
 #[macro_export]
@@ -95,6 +97,28 @@ pub fn as_released(fingerprint: &str) -> &str {
         "nodes-alive" => before(fingerprint, BEFORE_EXIT_SIGNATURE),
         _ => fingerprint,
     }
+}
+
+/// Returns a fingerprint as 2852b448 wrote it: the signature of a crash had no detail.
+pub fn without_detail(fingerprint: &str) -> &str {
+    match fingerprint.rsplit_once(BEFORE_DETAIL) {
+        Some((signature, _)) if is_crash(fingerprint) => signature,
+        _ => fingerprint,
+    }
+}
+
+/// Returns the fingerprint of a crash with only its signal or exit code.
+pub fn status_only(fingerprint: &str) -> Option<&str> {
+    is_crash(fingerprint).then(|| before(without_detail(fingerprint), ", "))
+}
+
+/// Whether `name` is this fingerprint, as this release or an earlier one writes it.
+pub fn is_named_by(fingerprint: &str, name: &str) -> bool {
+    [fingerprint, without_detail(fingerprint), as_released(fingerprint)].contains(&name)
+}
+
+fn is_crash(fingerprint: &str) -> bool {
+    as_released(fingerprint) != fingerprint
 }
 
 fn before<'a>(text: &'a str, separator: &str) -> &'a str {

@@ -14,7 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use self::fingerprint::{BEFORE_LOG_SIGNATURE, Fingerprint, as_released, without_signature};
+pub use self::fingerprint::{
+    BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, Fingerprint, as_released, is_named_by, status_only,
+    without_detail, without_signature,
+};
 pub use self::groups::{STALE_READ, ViolationGroup};
 pub use self::stored::EXCUSED;
 pub use self::warning::{Warning, WarningKind};

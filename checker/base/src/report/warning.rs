@@ -68,6 +68,9 @@ pub enum WarningKind {
     /// A kind of request that test commands sent only at their start got another status after the
     /// heal. That is harmless if it creates something, such as a table.
     ChangedStatus,
+    /// A line of `--allow-known` has accepted a crash, and would accept other crashes too: it has
+    /// only a signal or an exit code, or lacks the end of the signature.
+    BroadKnownLine,
     /// A search saw something in this run for which no check fails, such as a panic in a log.
     Suspicion,
     /// A warning of a later version of Faultline.

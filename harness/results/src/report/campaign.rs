@@ -158,8 +158,9 @@ fn why_incomplete(summary: &Summary) -> Option<String> {
 
 fn test_case(record: &Record, known: &Known, denies_warnings: bool) -> TestCase {
     let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
-    let warnings: Vec<_> =
-        record.warnings.iter().map(|it| format!("warning: {}", line(it))).collect();
+    let broad_lines = record.violations.iter().filter_map(|it| known.broad_line(it));
+    let warnings = record.warnings.iter().cloned().chain(broad_lines);
+    let warnings = Vec::from_iter(warnings.map(|it| format!("warning: {}", line(&it))));
     if !warnings.is_empty() {
         case.set_system_err(warnings.join("\n"));
         if denies_warnings && matches!(case.status, TestCaseStatus::Success { .. }) {

@@ -13,7 +13,7 @@ use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 
-use super::crash_report::CrashReport;
+use super::crash_report::{Crash, CrashReport};
 use super::starter::Starter;
 
 /// The size limit of a log. Of the rest of the output, only the end is kept.
@@ -32,7 +32,7 @@ const LAST_LINE_CHARS_MAX: usize = 400;
 pub(crate) struct LastOutput {
     pub(super) log: PathBuf,
     pub(crate) lines: Vec<String>,
-    pub(super) crash: Option<CrashReport>,
+    pub(super) crash: Crash,
     /// When the process ended, on the clock of the run.
     pub(super) ended: Option<Duration>,
 }
@@ -47,7 +47,7 @@ impl LastOutput {
         let (now, times) = (monotonic().saturating_sub(epoch), LineTimes::read(log));
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
-        let crash = logs::read(log).ok().and_then(|text| CrashReport::find(&text, end, &age));
+        let crash = Crash::find(&logs::read(log).unwrap_or_default(), end, &age);
         Self { crash, ended: Some(Duration::from_nanos(now)), ..Self::read(log) }
     }
 
@@ -57,7 +57,10 @@ impl LastOutput {
         if let Some(ended) = self.ended {
             line = line.ended_ns(ended);
         }
-        let Some(CrashReport { what, lines, is_fatal, .. }) = &self.crash else { return line };
+        if let Some(detail) = &self.crash.detail {
+            line = line.crash_detail(detail);
+        }
+        let Some(CrashReport { what, lines, is_fatal }) = &self.crash.report else { return line };
         line.crash(NodeLine::default().what(what).log(lines).fatal(*is_fatal))
     }
 }
@@ -69,7 +72,7 @@ impl std::fmt::Display for LastOutput {
             return writeln!(f, "The process printed nothing (log: {log}).");
         }
         writeln!(f, "The process printed (log: {log}):")?;
-        let lines = self.crash.as_ref().map_or(&self.lines, |crash| &crash.lines);
+        let lines = self.crash.report.as_ref().map_or(&self.lines, |crash| &crash.lines);
         lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
     }
 }

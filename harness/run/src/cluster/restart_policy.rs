@@ -26,9 +26,7 @@ impl Cluster {
     }
 }
 
-/// A panic of Go or Rust and the report of a sanitizer end with an ordinary exit code. So does an
-/// uncaught exception, but that is how a worker usually exits when it loses its database.
+/// A panic, a failed assertion and the report of a sanitizer may end with an ordinary exit code.
 fn is_crash(Exit { status, output, .. }: &Exit) -> bool {
-    let has_panicked = output.crash.as_ref().is_some_and(|report| !report.is_exception);
-    has_panicked || status.signal().is_some() && !status.is_orderly_shutdown()
+    output.crash.is_bug || status.signal().is_some() && !status.is_orderly_shutdown()
 }

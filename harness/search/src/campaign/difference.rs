@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use checker::report::as_released;
+use checker::report::is_named_by;
 use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use serde::Serialize;
@@ -70,8 +70,8 @@ impl Difference {
         let before = violations(base, &BTreeMap::new());
         let after = violations(new, &before);
         let missing_in = |all: &BTreeMap<String, usize>, other: &BTreeMap<String, usize>| {
-            // An older Faultline wrote the exit of a node without its signature.
-            let is_same = |a: &str, b: &str| a == b || as_released(a) == b || a == as_released(b);
+            // An older Faultline wrote the exit of a node with less of its signature.
+            let is_same = |a: &str, b: &str| is_named_by(a, b) || is_named_by(b, a);
             let only = all.iter().filter(|(one, _)| !other.keys().any(|it| is_same(one, it)));
             only.map(|(violation, trials)| (violation.clone(), *trials)).collect()
         };

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::report::without_signature;
+use checker::report::{Warning, WarningKind, status_only, without_detail, without_signature};
 use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
@@ -64,18 +64,30 @@ impl Known {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
     }
 
-    /// Whether a line is exactly this fingerprint, and not one that accepts many crashes.
+    /// Whether a line has this fingerprint with its signature, and does not accept every crash.
     pub(crate) fn names(&self, fingerprint: &str) -> bool {
-        self.lines.contains_key(fingerprint)
+        self.lines.contains_key(fingerprint) || self.lines.contains_key(without_detail(fingerprint))
+    }
+
+    /// Warns if the line for a crash would accept other crashes too, which its author may not know.
+    pub fn broad_line(&self, fingerprint: &str) -> Option<Warning> {
+        let broad = without_detail(fingerprint);
+        let advice = if broad != fingerprint {
+            format!("if this is the known crash, replace the line by `{fingerprint}`")
+        } else if status_only(fingerprint) == Some(fingerprint) {
+            "let the node print a message or a backtrace when it crashes".into()
+        } else {
+            return None;
+        };
+        let (_, number) = self.lines.iter().find(|(line, _)| without_needs(line) == broad)?;
+        let message = format!("{}:{number} may accept different crashes", self.path.display());
+        Some(Warning { kind: WarningKind::BroadKnownLine, message, advice })
     }
 
     /// Whether a line has the fingerprint, alone or with the faults that it needs.
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
-        let is_start_of = |line: &str, spelling: &str| {
-            let rest = line.strip_prefix(spelling).map(|rest| rest.trim_start_matches(QUOTES));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(';'))
-        };
-        self.lines.keys().any(|line| spellings(fingerprint).iter().any(|it| is_start_of(line, it)))
+        let spellings = spellings(fingerprint).map(|it| it.trim_end_matches(QUOTES));
+        self.lines.keys().any(|line| spellings.contains(&without_needs(line)))
     }
 
     /// Whether a violation of a trial is known. One fingerprint of a crash may accept both.
@@ -101,8 +113,15 @@ impl Known {
 }
 
 /// Returns the lines that accept a violation. One without a signature accepts every crash.
-fn spellings(fingerprint: &str) -> [&str; 2] {
-    [fingerprint, without_signature(fingerprint).trim_end_matches(QUOTES)]
+fn spellings(fingerprint: &str) -> [&str; 3] {
+    let any_crash = without_signature(fingerprint).trim_end_matches(QUOTES);
+    [fingerprint, without_detail(fingerprint), any_crash]
+}
+
+/// Removes the faults that a finding of a search needs from its line.
+fn without_needs(line: &str) -> &str {
+    line.split_once("; needs: ")
+        .map_or(line, |(fingerprint, _)| fingerprint.trim_end_matches(QUOTES))
 }
 
 /// Returns the fingerprint on a line, without comment, bullet and quotes.
@@ -201,5 +220,20 @@ mod tests {
             ["known.txt:3: no run has the violation `linearisable: stale read`; did you mean \
               `linearizable: stale read`?"]
         );
+    }
+
+    #[test]
+    fn line_without_the_detail_of_a_crash_accepts_what_it_did_with_a_warning() {
+        let status = "nodes-alive: … terminated unexpectedly with exit code 1";
+        let no_vote = format!("{status} -- no vote, no leader");
+        let no_entry = format!("{status} -- no entry");
+        let exception = format!("{status}, KeyError in append");
+
+        assert!(list(&no_vote).contains(&no_vote) && !list(&no_vote).contains(&no_entry));
+        assert!(list(status).contains(&no_vote) && !list(status).contains(&exception));
+        assert!(list(status).broad_line(&no_vote).unwrap().advice.contains(&no_vote));
+        assert!(list(status).broad_line(status).is_some());
+        assert!(list(&no_vote).broad_line(&no_vote).is_none());
+        assert!(list(&exception).broad_line(&exception).is_none());
     }
 }

@@ -141,7 +141,7 @@ impl Summary {
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(trials.iter().map(|trial| trial.assertions.clone())),
             flaky: groups(trials.iter().copied().filter(|record| record.is_flaky())),
-            warnings: warnings(&trials),
+            warnings: [warnings(&trials), broad_lines(&trials, known)].concat(),
             denies_warnings: false,
             never: Gap::all(&trials),
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
@@ -284,6 +284,19 @@ fn warnings(trials: &[&Record]) -> Vec<Group> {
                 .entry(warning.kind.name())
                 .or_insert_with(|| Group::new(warning.to_string(), record))
                 .trials += 1;
+        }
+    }
+    groups.into_values().collect()
+}
+
+/// Returns a warning for each crash that a known line accepts although it may be a new one.
+fn broad_lines(runs: &[&Record], known: &Known) -> Vec<Group> {
+    let mut groups = BTreeMap::new();
+    for record in runs {
+        for violation in &record.violations {
+            let Some(warning) = known.broad_line(violation) else { continue };
+            let new_group = || Group::new(warning.to_string(), record);
+            groups.entry(violation).or_insert_with(new_group).trials += 1;
         }
     }
     groups.into_values().collect()

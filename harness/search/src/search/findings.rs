@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::report::without_signature;
+use checker::report::{without_detail, without_signature};
 use checker::sort::SharedSort;
 use serde_json::Value;
 
@@ -362,7 +362,12 @@ impl Group {
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
         let fingerprint = of_checker(&self.fingerprint);
-        let mut spellings = vec![&self.fingerprint, fingerprint, without_signature(fingerprint)];
+        let mut spellings = vec![
+            &self.fingerprint,
+            fingerprint,
+            without_detail(fingerprint),
+            without_signature(fingerprint),
+        ];
         spellings.extend(self.former_fingerprint());
         spellings.iter().any(|it| known.contains(it))
             || self.alias.as_deref().is_some_and(|alias| known.names(alias))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::report::Warning;
+use checker::report::{Warning, without_detail};
 use checker::sort::SharedSort;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
@@ -146,6 +146,10 @@ impl Summary {
         let (unconfirmed, groups): (Vec<_>, Vec<_>) =
             groups.into_iter().partition(verdict::is_suspicion);
         let unconfirmed = unconfirmed.into_iter().map(suspicion);
+        let fingerprints = groups.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
+        let mut warnings = Vec::from_iter(verdict::no_failover(state));
+        warnings
+            .extend(BTreeSet::from_iter(fingerprints).iter().filter_map(|it| known.broad_line(it)));
         let findings = groups.into_iter().zip(1..).map(|(it, number)| finding(it, number, known));
         let busy: f64 = state.spent.values().map(|spent| spent.seconds).sum();
         let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
@@ -164,7 +168,7 @@ impl Summary {
             learned: state.timing.to_string(),
             findings: findings.collect(),
             suspicions: state.suspicions.values().map(note).chain(unconfirmed).collect(),
-            warnings: Vec::from_iter(verdict::no_failover(state)),
+            warnings,
             coverage: coverage(state),
             setups: setups(state),
             not_reached: not_reached(state),
@@ -200,6 +204,7 @@ impl Summary {
         let lines = |finding: &Finding| {
             let mut all = vec![finding.fingerprint.as_str(), finding.title.as_str()];
             all.extend(finding.also.iter().map(String::as_str));
+            all.push(without_detail(&finding.fingerprint));
             if finding.known && is_stale_read(&finding.fingerprint) {
                 all.push(FORMER_STALE_READ);
             }

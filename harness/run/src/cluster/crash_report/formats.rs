@@ -88,6 +88,16 @@ const ERLANG_REPORT: &str = r#"(?x)
 const SIGNAL: &str =
     r"(?i-u)segmentation fault|sig(?:segv|abrt|bus|fpe|ill)|signal:? \d|assert|guru meditation";
 
+/// Whether a text has an exception with which no program exits on purpose: a failed assertion, or
+/// a JVM without memory or stack.
+pub(super) fn has_fatal_exception(text: &str) -> bool {
+    let header = pattern!(
+        r#"(?x) ^(?:Exception\ in\ thread\ ".*"\ |Exception:\ |Caused\ by:\ |\ +\|\ )?
+                (?:java\.lang\.)?(?:AssertionError|OutOfMemoryError|StackOverflowError)\b"#
+    );
+    header.is_match(text)
+}
+
 fn whole_message(header: &Captures<'_>, _: &str) -> Option<String> {
     Some(message(&header[0]))
 }
@@ -171,11 +181,15 @@ fn rust(header: &Captures<'_>, report: &str) -> Option<String> {
         None => (report.lines().nth(1).unwrap_or_default(), &header[1]),
     };
     let what = format!("panic at {}: {}", file_name(file), message(text));
-    let own = report.split("\nthread '").next()?;
+    Some(rust_frames(report).signature(&what))
+}
+
+pub(super) fn rust_frames(report: &str) -> Frames {
+    let own = report.split("\nthread '").next().unwrap_or_default();
     let frame = pattern!(r"^ +\d+: +(?:0x[0-9a-f]+ - )?(.+)");
     let runtime =
         pattern!(r"(?::|-) <?(?:(?:std|core|alloc|__rustc|tokio)[:\[]|rust_|_|<unknown>)");
-    Some(Frames::read(own, frame, runtime).unwrap_or_default().signature(&what))
+    Frames::read(own, frame, runtime).unwrap_or_default()
 }
 
 /// Names the root cause, because the exceptions that wrap it are the same for many bugs.
@@ -231,12 +245,15 @@ fn python_frames(trace: &str) -> Option<Frames> {
 }
 
 fn node(header: &Captures<'_>, report: &str) -> Option<String> {
+    Some(node_frames(report)?.signature(&exception(&header[1], group(header, 2))))
+}
+
+pub(super) fn node_frames(report: &str) -> Option<Frames> {
     let frame = pattern!(
         r"(?x) ^\ +at\ (?:async\ )?
                (?: (\S.*?)\ (?:\[as\ \S+\]\ )?\(.*\) | (?:\S*/)?([^/\s]+):\d+:\d+ ) (?:\ \{)?$"
     );
-    let frames = Frames::read(report, frame, pattern!(r"[ (]node:|\(<anonymous>\)"))?;
-    Some(frames.signature(&exception(&header[1], group(header, 2))))
+    Frames::read(report, frame, pattern!(r"[ (]node:|\(<anonymous>\)"))
 }
 
 fn erlang(header: &Captures<'_>, report: &str) -> Option<String> {

@@ -5,6 +5,7 @@
 //! a crash: whether there was one follows from the status of the process. Only a restart policy
 //! also asks the report, because a panic may end with an ordinary exit code.
 
+mod detail;
 mod formats;
 mod signature;
 #[cfg(test)]
@@ -15,7 +16,7 @@ use std::time::Duration;
 use checker::nemesis::ProcessEnd;
 use faultline_base::sanitize::shortened;
 
-use self::formats::{FORMATS, Format, Severity};
+use self::formats::{FORMATS, Format, Severity, has_fatal_exception};
 
 /// How long the shutdown after a failure may take, with its hooks and dumps.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(10);
@@ -32,7 +33,18 @@ const FIRST_LINES: usize = 40;
 const LAST_LINES: usize = 10;
 const CHARS_MAX: usize = 400;
 
-/// What a process printed about its crash.
+/// What the log of a process says about its end.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Crash {
+    pub(super) report: Option<CrashReport>,
+    /// The end of the signature, where the report alone would be the same for many bugs.
+    pub(super) detail: Option<String>,
+    /// Whether the log shows a bug, such as a panic or a failed assertion. An ordinary uncaught
+    /// exception is none: that is how a worker usually exits when it loses its database.
+    pub(super) is_bug: bool,
+}
+
+/// The report of a runtime.
 #[derive(Clone, Debug)]
 pub(super) struct CrashReport {
     /// The assertion or exception, and the top frames: `KeyError in get < append < run`.
@@ -42,32 +54,44 @@ pub(super) struct CrashReport {
     /// Whether no process survives it, and this one has ended at once. Otherwise it may be that of
     /// a child, or have been handled.
     pub(super) is_fatal: bool,
-    /// Whether it is an exception, and not a panic, a failed assertion or a sanitizer's report.
-    pub(super) is_exception: bool,
 }
 
-impl CrashReport {
-    /// Finds the report that explains the end of a process. `age` says how long before that end a
-    /// line was printed, by its number from 1.
-    pub(super) fn find(
-        log: &str,
-        end: &ProcessEnd,
-        age: &dyn Fn(usize) -> Duration,
-    ) -> Option<Self> {
-        let log = &log.replace("\r\n", "\n");
+/// The log of a process that has ended, and its most recent parts.
+struct FinalLog<'a> {
+    whole: &'a str,
+    shutdown: &'a str,
+    last_moment: &'a str,
+    /// After a failure that it could survive, a process exits or aborts. Any other signal has a
+    /// cause of its own.
+    has_ended_itself: bool,
+}
+
+impl Crash {
+    /// Finds what explains the end of a process. `age` says how long before that end a line was
+    /// printed, by its number from 1.
+    pub(super) fn find(log: &str, end: &ProcessEnd, age: &dyn Fn(usize) -> Duration) -> Self {
+        let whole = &log.replace("\r\n", "\n");
         let since = |limit| {
-            let older = log.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
-            &log[older.map(|(line, _)| line.len()).sum::<usize>()..]
+            let older = whole.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
+            &whole[older.map(|(line, _)| line.len()).sum::<usize>()..]
         };
-        // After a failure that it could survive, a process ends itself. Any other signal has a
-        // cause of its own.
-        let has_given_up = end.signal().is_none() || end.is_abort();
-        let [shutdown, last_moment] = [SHUTDOWN_MAX, EXIT_AFTER_EXCEPTION_MAX].map(since);
-        FORMATS.iter().find_map(|format| match format.severity {
-            Severity::Fatal => Self::read(format, log, last_moment.len()),
-            _ if !has_given_up => None,
-            Severity::Failure | Severity::Uncaught => Self::read(format, shutdown, 0),
-            Severity::Exception => Self::read(format, last_moment, 0),
+        let log = FinalLog {
+            whole,
+            shutdown: since(SHUTDOWN_MAX),
+            last_moment: since(EXIT_AFTER_EXCEPTION_MAX),
+            has_ended_itself: end.signal().is_none() || end.is_abort(),
+        };
+        let reported = FORMATS.iter().find_map(|format| match format.severity {
+            Severity::Fatal => Self::read(format, log.whole, log.last_moment.len()),
+            _ if !log.has_ended_itself => None,
+            Severity::Failure | Severity::Uncaught => Self::read(format, log.shutdown, 0),
+            Severity::Exception => Self::read(format, log.last_moment, 0),
+        });
+        reported.unwrap_or_else(|| Self {
+            report: None,
+            detail: detail::of_log(&log),
+            // A JVM without memory may be unable to print frames.
+            is_bug: log.has_ended_itself && has_fatal_exception(log.last_moment),
         })
     }
 
@@ -81,11 +105,16 @@ impl CrashReport {
             headers.reverse();
         }
         headers.into_iter().find_map(|start| {
-            let what = format.read(first_lines(&log[start..], REPORT_LINES_MAX))?;
+            let text = first_lines(&log[start..], REPORT_LINES_MAX);
+            let what = shortened(&format.read(text)?, CHARS_MAX);
             let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
             let is_fatal = log.len() - start <= fatal_bytes;
             let is_exception = matches!(format.severity, Severity::Uncaught | Severity::Exception);
-            Some(Self { what: shortened(&what, CHARS_MAX), lines, is_fatal, is_exception })
+            Some(Self {
+                report: Some(CrashReport { what, lines, is_fatal }),
+                detail: detail::of_report(text),
+                is_bug: !is_exception || has_fatal_exception(text),
+            })
         })
     }
 }

@@ -13,7 +13,7 @@ const FRAMES_MAX: usize = 3;
 pub(super) const LINES_BEFORE_FRAMES_MAX: usize = 40;
 /// Later words of a message are mostly data.
 const WORDS_MAX: usize = 16;
-const MASK: &str = "…";
+pub(super) const MASK: &str = "…";
 
 /// Compiles a pattern at its first use. `^` and `$` match at each line.
 macro_rules! pattern {
@@ -83,6 +83,11 @@ impl Frames {
             frames.push(frame);
         }
         Some(Self(frames))
+    }
+
+    /// Whether it names a function of the program.
+    pub(super) fn names_a_function(&self) -> bool {
+        self.0.iter().any(Frame::is_own)
     }
 
     pub(super) fn reversed(mut self) -> Self {

@@ -16,7 +16,16 @@ fn samples() -> BTreeMap<String, String> {
 
 /// Returns the signature of a log that was printed so many seconds before the end.
 fn signature(log: &str, end: &ProcessEnd, seconds: u64) -> Option<String> {
-    CrashReport::find(log, end, &|_| Duration::from_secs(seconds)).map(|report| report.what)
+    name_of(Crash::find(log, end, &|_| Duration::from_secs(seconds)))
+}
+
+/// Leaves out the position of a panic, which alone has numbers.
+fn name_of(crash: Crash) -> Option<String> {
+    crash.report.map(|report| report.what).or(crash.detail)
+}
+
+fn crash(log: &str) -> Crash {
+    Crash::find(log, &EXIT, &|_| Duration::ZERO)
 }
 
 #[test]
@@ -40,9 +49,10 @@ fn numbers_earlier_lines_and_lines_of_other_threads_change_no_signature() {
         let mut lines = Vec::from_iter(log.lines());
         lines.insert(lines.len().min(12), "INFO served 7 requests");
         let noisy = format!("{handled}{}\nINFO bye\n", lines.join("\n").replace('5', "87"));
-        let age =
-            |line| Duration::from_secs(if line < 6 && name.starts_with("node") { 5 } else { 0 });
-        let found = CrashReport::find(&noisy, &EXIT, &age).map(|report| report.what);
+        // A Python traceback takes precedence over these, unless it is too old.
+        let is_later_format = name.starts_with("node") || name.starts_with("glog");
+        let age = |line| Duration::from_secs(if line < 6 && is_later_format { 5 } else { 0 });
+        let found = name_of(Crash::find(&noisy, &EXIT, &age));
         assert_eq!(found, signature(&log, &EXIT, 0), "{name}");
     }
 }
@@ -64,7 +74,7 @@ fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
 fn assertion_is_fatal_only_if_the_process_ends_at_once() {
     let is_fatal = |name: &str, seconds| {
         let age = |_| Duration::from_secs(seconds);
-        CrashReport::find(&samples()[name], &EXIT, &age).unwrap().is_fatal
+        Crash::find(&samples()[name], &EXIT, &age).report.unwrap().is_fatal
     };
     assert!(is_fatal("c-append", 0) && !is_fatal("c-append", 3) && !is_fatal("python-key", 0));
 }
@@ -73,7 +83,7 @@ fn assertion_is_fatal_only_if_the_process_ends_at_once() {
 fn words_of_a_crash_in_ordinary_lines_are_no_report() {
     let log = "plugins: html-sanitizer\nhandling SIGSEGV\nfatal error: cannot open the log\n\
                panic: giving up\nError: no licence\njava.io.IOException: reset\nassertions: on\n";
-    assert_eq!(signature(log, &EXIT, 0), None);
+    assert!(crash(log).report.is_none());
 }
 
 #[test]
@@ -81,8 +91,47 @@ fn excerpt_begins_at_the_crash_message_and_keeps_the_end_of_the_log() {
     let frames = String::from_iter((1..99).map(|number| format!("#{number} caller\n")));
     let log = "asserting leadership\n".repeat(999)
         + &format!("ready\n12:00 Segmentation fault\n#0 culprit\n{frames}");
-    let report = CrashReport::find(&log, &EXIT, &|_| Duration::ZERO).unwrap();
+    let report = crash(&log).report.unwrap();
     assert_eq!(report.what, "in culprit < caller");
     assert_eq!(report.lines[..2], ["12:00 Segmentation fault", "#0 culprit"]);
     assert_eq!((report.lines.len(), report.lines[50].as_str()), (51, "#98 caller"));
+}
+
+#[test]
+fn panic_without_frames_has_its_position() {
+    for (path, expected) in [
+        ("store/src/log/mod.rs", "store/src/log/mod.rs:12:43"),
+        ("/build/7/src/log/mod.rs", "src/log/mod.rs:12:43"),
+        ("/build/7/server.rs", "server.rs:12:43"),
+    ] {
+        let log = format!("thread 'main' (4) panicked at {path}:12:43:\nno entry\n");
+        assert_eq!(crash(&log).detail.unwrap(), expected);
+    }
+    assert_eq!(crash(&samples()["rust-unwrap"]).detail, None);
+}
+
+#[test]
+fn exit_without_a_report_is_named_by_its_last_line() {
+    for (line, expected) in [
+        ("2027/01/01 12:00:07 cannot open /data/a/wal: full", "… cannot open …: full"),
+        (r#"{"ts":17.5,"msg":"no vote in term 3"}"#, "{ts:…,msg:no vote in term …}"),
+        ("7:M 01 Jan 2027 12:00:07.1 # Bad file -- exiting", "…:M … Bad file exiting"),
+        ("\x1b[31mError:\x1b[0m NoLeader\n\n-----", "Error: NoLeader"),
+    ] {
+        let log = format!("ready\n{line}\n");
+        assert_eq!(crash(&log).detail.unwrap(), expected);
+        assert_eq!(signature(&log, &EXIT, 60), None);
+        assert_eq!(signature(&log, &ProcessEnd::Signaled(11), 0), None);
+    }
+}
+
+#[test]
+fn failed_assertion_is_a_bug_and_an_ordinary_exception_is_none() {
+    let samples = samples();
+    for name in ["python-assert", "python-group", "java-assert", "java-recursion", "node-assert"] {
+        assert!(crash(&samples[name]).is_bug, "{name}");
+    }
+    for name in ["python-key", "java-uncaught", "node-throw", "node-lower-case"] {
+        assert!(!crash(&samples[name]).is_bug, "{name}");
+    }
 }

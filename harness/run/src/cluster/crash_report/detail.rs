@@ -1,0 +1,96 @@
+//! The detail of a signature, which distinguishes crashes that the rest of it does not.
+//!
+//! It follows the signature that 2852b448 wrote, so the known lines of that release still match.
+
+use checker::report::BEFORE_DETAIL;
+use faultline_base::sanitize::shortened;
+
+use super::formats::{node_frames, rust_frames};
+use super::signature::{Frames, MASK, message, pattern, source};
+use super::{FinalLog, REPORT_LINES_MAX, first_lines};
+
+const CHARS_MAX: usize = 200;
+
+/// Returns the position of a Rust panic without frames, as in `src/log/mod.rs:12:43`. Nothing else
+/// distinguishes two `unwrap`s. Frames are better, because they survive an edit of the file.
+pub(super) fn of_report(report: &str) -> Option<String> {
+    let header = pattern!(r"\Athread '.*?' (?:\(\d+\) )?panicked at (?:'.*', )?(.*:\d+:\d+)");
+    let position = header.captures(report)?.get(1)?.as_str();
+    if rust_frames(report).names_a_function() {
+        return None;
+    }
+    if !position.starts_with('/') {
+        return Some(for_known_line(position));
+    }
+    // The beginning of an absolute path depends on where the program was built.
+    let slash = position.rfind("/src/").or_else(|| position.rfind('/'))?;
+    Some(for_known_line(&position[slash + 1..]))
+}
+
+/// Describes a crash whose log has none of the `FORMATS`.
+pub(super) fn of_log(log: &FinalLog<'_>) -> Option<String> {
+    let detail = if log.has_ended_itself {
+        glog_fatal(log.shutdown)
+            .or_else(|| glog_signal(log.shutdown))
+            .or_else(|| node_error(log.last_moment))
+            .or_else(|| last_line(log.last_moment))
+    } else {
+        // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
+        glog_signal(log.shutdown)
+    };
+    Some(for_known_line(&detail?))
+}
+
+/// Reads a failed `CHECK` or a `LOG(FATAL)` of glog. Abseil and klog have the same header.
+fn glog_fatal(log: &str) -> Option<String> {
+    let header = pattern!(r"^F\d{4,8} [\d:.]+ +\d+ (\S+):\d+\] (.*)").captures(log)?;
+    let without_operands = pattern!(r" \([^()]* vs\. [^()]*\)").replace(&header[2], "");
+    let what = format!("{}: {}", source(&header[1]), message(&without_operands));
+    let frames = glog_frames(&log[header.get(0)?.start()..]).unwrap_or_default();
+    Some(frames.signature(&what))
+}
+
+/// Reads the backtrace of glog's signal handler.
+fn glog_signal(log: &str) -> Option<String> {
+    let header = pattern!(r"^\*\*\* SIG[A-Z]+ .*received ").find(log)?;
+    let frames = glog_frames(&log[header.start()..])?;
+    frames.names_a_function().then(|| frames.signature(""))
+}
+
+fn glog_frames(report: &str) -> Option<Frames> {
+    let frame = pattern!(r"^ +@ +0x[0-9a-f]+ +(?:\d+ +)?(?:\(anonymous namespace\)::)?(.*)");
+    let runtime = pattern!(r" (?:(?:google|absl|std)::|_|(?:abort|raise|gsignal|pthread_kill)\b)");
+    Frames::read(first_lines(report, REPORT_LINES_MAX), frame, runtime)
+}
+
+/// Reads whatever a Node.js program has thrown. Its last line is only the version of Node.js.
+fn node_error(log: &str) -> Option<String> {
+    let footer = pattern!(r"^Node\.js v\d").find(log)?;
+    // The error follows the marker below the statement that threw it.
+    let marker = pattern!(r"^[ \t]*\^+$").find_iter(&log[..footer.start()]).last()?;
+    let report = log[marker.end()..].trim_start();
+    let what = message(report.lines().next()?);
+    Some(node_frames(report).unwrap_or_default().signature(&what))
+}
+
+/// Returns the last line that has words, without its numbers, dates and paths. Quoted text stays,
+/// because structured logs quote their message.
+fn last_line(log: &str) -> Option<String> {
+    let data = pattern!(
+        r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b
+              | \b[AP]M\b | [\w.+-]*[0-9/][\w.+/-]*"#
+    );
+    log.lines().rev().find_map(|line| {
+        let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
+        let line = data.replace_all(&line, MASK);
+        let line = pattern!(r"…(?:[\s:,]*…)+").replace_all(&line, MASK);
+        line.contains(char::is_alphabetic).then(|| line.into_owned())
+    })
+}
+
+/// Removes what would be syntax in a list of known failures.
+fn for_known_line(text: &str) -> String {
+    let text = text.replace(['"', '\'', '`', '#'], "");
+    let words = text.split_whitespace().filter(|word| *word != BEFORE_DETAIL.trim());
+    shortened(&Vec::from_iter(words).join(" "), CHARS_MAX)
+}

@@ -13,7 +13,9 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{self, secrets};
 use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
 use faultline_search::search::Finding;
-use faultline_search::shrink::{Case, Failure, Found, Rate, Reproduction, Shrinker, wanted};
+use faultline_search::shrink::{
+    Case, Failure, Found, Rate, Reproduction, Shrinker, is_same, wanted,
+};
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::Secret;
 use faultline_systems::system_file::file::SystemFile;
@@ -193,7 +195,7 @@ impl<'a> Request<'a> {
             (None, None) => evidence.case.text(),
         };
         let mut shown = evidence.judgement.fingerprints();
-        shown.retain(|fingerprint| self.violations.contains(&kind_of(fingerprint)));
+        shown.retain(|found| self.violations.iter().any(|wanted| is_same(wanted, found)));
         let reproduces = Reproduction::key(&shown);
         bundle.add_workload(&format!("name: {}\n{text}{reproduces}", info.workload))?;
         let Evidence { directory, info, judgement, .. } = &evidence;

@@ -95,6 +95,7 @@ impl Nights {
     fn compare(earlier: &[Night], tonight: &Night, known: &Known) -> Self {
         let mut tracks: BTreeMap<&str, Track<'_>> = BTreeMap::new();
         for night in earlier.iter().chain([tonight]) {
+            rename(&mut tracks, night);
             for fingerprint in night.failures.keys() {
                 tracks.entry(fingerprint).or_insert_with(|| Track::new(fingerprint, night));
             }
@@ -104,6 +105,18 @@ impl Nights {
         failures.shared_sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
         let nights = earlier.iter().map(|night| night.tested.clone()).collect();
         Self { nights, failures, unreadable: Vec::new() }
+    }
+}
+
+/// Gives a failure of an earlier release its present name, if only one failure of the night fits.
+fn rename<'a>(tracks: &mut BTreeMap<&'a str, Track<'a>>, night: &'a Night) {
+    for name in Vec::from_iter(tracks.keys().copied()) {
+        if let [present] = night.failures_named(name)[..]
+            && let Some(mut track) = tracks.remove(name)
+        {
+            track.fingerprint = present;
+            tracks.entry(present).or_insert(track);
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::report::as_released;
+use checker::report::is_named_by;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
@@ -55,6 +55,8 @@ pub(super) struct Occurrences {
     pub(super) runs: RunSet,
     pub(super) by_workload: BTreeMap<Workload, RunSet>,
     pub(super) is_accepted: bool,
+    /// What an earlier release may have listed for it: the log line of a crash, or a former name.
+    pub(super) aliases: BTreeSet<String>,
     /// The command that repeats one of them, and its directory within that of the night.
     pub(super) command: String,
     pub(super) run: Option<PathBuf>,
@@ -101,6 +103,9 @@ impl Night {
                 let seen = night.failures.entry(fingerprint.into()).or_default();
                 seen.add([id], record.plan.command(), record.run_within(folder));
                 seen.by_workload.entry(workload.clone()).or_default().insert(id);
+                let logged = record.logged_crashes.iter().filter(|it| it.exit == fingerprint);
+                seen.aliases.extend(logged.map(|crash| crash.line.clone()));
+                seen.aliases.extend(record.former_fingerprints.get(fingerprint).cloned());
                 seen.is_accepted = were_accepted && known.accepts(record, fingerprint);
             }
         }
@@ -122,11 +127,20 @@ impl Night {
         Ok(Self::of_findings(folder, read().with_context(|| file.display().to_string())?))
     }
 
-    /// Returns the runs that had a failure. An older Faultline wrote every exit of a node without a
-    /// signature, so any crash stands for that.
-    pub(super) fn occurrences(&self, fingerprint: &str) -> Vec<&Occurrences> {
-        let is_same = |own: &str| own == fingerprint || as_released(own) == fingerprint;
-        self.failures.iter().filter(|it| is_same(it.0)).map(|it| it.1).collect()
+    /// Returns the runs that had a failure. The name from an earlier release may fit several.
+    pub(super) fn occurrences(&self, name: &str) -> Vec<&Occurrences> {
+        self.failures_named(name).into_iter().map(|it| &self.failures[it]).collect()
+    }
+
+    /// Returns the fingerprints of the failures that this or an earlier release gives a name.
+    pub(super) fn failures_named(&self, name: &str) -> Vec<&str> {
+        if let Some((exact, _)) = self.failures.get_key_value(name) {
+            return vec![exact];
+        }
+        let failures = self.failures.iter();
+        let named =
+            failures.filter(|(own, runs)| is_named_by(own, name) || runs.aliases.contains(name));
+        named.map(|(own, _)| own.as_str()).collect()
     }
 
     /// Whether it began earlier. One without a date is from an older Faultline, so it did.

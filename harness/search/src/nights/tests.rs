@@ -75,13 +75,18 @@ fn failure_has_its_builds_and_its_latest_run() {
 }
 
 #[test]
-fn crash_without_a_signature_has_not_gone_when_it_gets_one() {
+fn crash_of_an_earlier_release_gets_its_signature_if_only_one_fits() {
     let mut released = night("a", "w", 4, 0);
     let occurrences = released.failures.remove(CRASH).unwrap();
     released.failures.insert(as_released(CRASH).into(), occurrences);
-    let found = failures(&[released, night("b", "w", 4, 99)]);
-    let found = Vec::from_iter(found.iter().map(|it| (&*it.fingerprint, it.status)));
-    assert_eq!(found, [(CRASH, Status::New), (as_released(CRASH), Status::Known)]);
+    let mut nights = [released, night("b", "w", 4, 99)];
+    let found = failures(&nights);
+    let found = Vec::from_iter(found.iter().map(|it| (&*it.fingerprint, it.status, it.all_runs)));
+    assert_eq!(found, [(CRASH, Status::Known, 8)]);
+
+    nights[1].failures.insert(CRASH.replace("SEGV", "ABRT"), Occurrences::default());
+    let statuses = Vec::from_iter(failures(&nights).iter().map(|it| it.status));
+    assert_eq!(statuses, [Status::New, Status::New, Status::Known]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::campaign::Known;
 const CHANCE_MAX: f64 = 0.05;
 
 pub(super) struct Track<'a> {
-    fingerprint: &'a str,
+    pub(super) fingerprint: &'a str,
     /// The nights that had it, the oldest first.
     seen: Vec<(&'a Night, &'a Occurrences)>,
     first: &'a Night,

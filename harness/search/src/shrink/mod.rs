@@ -29,7 +29,7 @@ pub use journal::Journal;
 pub use rate::Rate;
 pub use recorded::as_rules;
 pub(crate) use reproduction::{FORMER_STALE_READ, STALE_READ};
-pub use reproduction::{Reproduction, unchecked_outage};
+pub use reproduction::{Reproduction, is_same, unchecked_outage};
 pub use runs::Found;
 pub use shortcuts::Timeline;
 pub use shrinker::Shrinker;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use checker::judge::RunVerdict;
 use checker::properties::{progress, recovery};
-use checker::report::{Report, WarningKind, without_signature};
+use checker::report::{Report, WarningKind, is_named_by, status_only, without_signature};
 use checker::verdict::Verdict;
 use serde::Serialize;
 
@@ -79,8 +79,11 @@ fn deadlines(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
 }
 
 /// Whether a violation is the wanted one. The name of a check stands for all of its violations.
-pub(super) fn is_same(wanted: &str, found: &str) -> bool {
-    without_signature(found) == wanted
+pub fn is_same(wanted: &str, found: &str) -> bool {
+    // The histories of d54aa7dd and earlier have the status of a crash, but not its message.
+    let is_same_crash = is_named_by(found, wanted) || status_only(found) == Some(wanted);
+    is_same_crash
+        || without_signature(found) == wanted
         || wanted == FORMER_STALE_READ && found == STALE_READ
         || found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
 }

@@ -155,6 +155,9 @@ impl Archive {
         let named = BTreeSet::from_iter(current.iter().map(|case| &case.workload));
         let (current, before) = (BTreeSet::from_iter(current), &self.state.replaced);
         let mut earlier = BTreeSet::from_iter(self.state.plans.iter().flat_map(|plan| &plan.cases));
+        // A violation of an unknown build is merged without its plan.
+        let executed = BTreeSet::from_iter(self.state.trials.values().map(|it| Case::of(&it.plan)));
+        earlier.extend(&executed);
         earlier.retain(|case| !current.contains(case));
         earlier
             .retain(|it| named.contains(&it.workload) || before.contains(it) || is_other_build(it));

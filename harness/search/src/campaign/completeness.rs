@@ -7,7 +7,7 @@ use faultline_base::console::counted;
 
 use super::origin::{Origin, listed};
 use super::plan::{CampaignPlan, Case};
-use super::record::RunOutcome;
+use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::runner::RunPlan;
@@ -137,16 +137,28 @@ fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
     });
     Some(format!(
         "The shards tested different builds, and only the latest counts. Not counted: {} of {}.",
-        runs_of(results, &outdated),
+        count(&runs_of(results, &outdated)),
         build.as_deref().unwrap_or("an older Faultline, which recorded no label"),
     ))
 }
 
 fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     let mut notes = Vec::new();
-    if results.trials.values().any(|it| results.replaced.contains(&Case::of(&it.plan))) {
-        let runs = runs_of(results, &results.replaced);
+    let open = results.violations_of_unknown_build();
+    let mut replaced = runs_of(results, &results.replaced);
+    let open_runs = BTreeSet::from_iter(open.iter().map(|record| &record.plan));
+    replaced.retain(|record| !open_runs.contains(&record.plan));
+    if !replaced.is_empty() {
+        let runs = count(&replaced);
         notes.push(format!("Not counted: {runs} that this directory has of other builds."));
+    }
+    if !open.is_empty() {
+        let runs =
+            listed(open_runs.iter().map(|it| format!("{} with seed {}", it.title(), it.seed)));
+        notes.push(format!(
+            "A violation that an older Faultline found counts until --resume has repeated its \
+             seed: {runs}."
+        ));
     }
     let old = Vec::from_iter(plans.iter().filter(|plan| plan.origin.is_none()));
     if !old.is_empty() {
@@ -158,11 +170,14 @@ fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     notes
 }
 
-/// Counts the runs of some cases: `16 runs (2 with a violation)`.
-fn runs_of(results: &Results, cases: &BTreeSet<Case>) -> String {
-    let runs = results.trials.values().filter(|record| cases.contains(&Case::of(&record.plan)));
-    let all = counted(runs.clone().count() as u64, "run");
-    match runs.filter(|record| record.outcome == RunOutcome::Violation).count() {
+fn runs_of<'a>(results: &'a Results, cases: &BTreeSet<Case>) -> Vec<&'a Record> {
+    results.trials.values().filter(|record| cases.contains(&Case::of(&record.plan))).collect()
+}
+
+/// Counts runs: `16 runs (2 with a violation)`.
+fn count(runs: &[&Record]) -> String {
+    let all = counted(runs.len() as u64, "run");
+    match runs.iter().filter(|record| record.outcome == RunOutcome::Violation).count() {
         0 => all,
         violated => format!("{all} ({violated} with a violation)"),
     }

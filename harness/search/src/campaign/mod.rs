@@ -8,6 +8,7 @@ mod archive;
 mod assertions;
 mod completeness;
 mod difference;
+mod earlier_violations;
 #[doc(hidden)]
 pub mod examples;
 mod file;

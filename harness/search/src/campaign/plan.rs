@@ -70,7 +70,11 @@ impl Case {
     }
 
     pub(super) fn title(&self) -> String {
-        RunPlan { workload: self.workload.clone(), seed: 0, variant: self.variant.clone() }.title()
+        self.with_seed(0).title()
+    }
+
+    pub(super) fn with_seed(&self, seed: u64) -> RunPlan {
+        RunPlan { workload: self.workload.clone(), seed, variant: self.variant.clone() }
     }
 
     pub(super) fn without_build(mut self) -> Self {
@@ -109,13 +113,9 @@ impl CampaignPlan {
     /// that ends early has tried every case about as often.
     fn trials(&self) -> impl Iterator<Item = RunPlan> + '_ {
         let seeds = self.first_seed..=self.last_seed.unwrap_or(u64::MAX);
-        seeds.take_while(|_| !self.cases.is_empty()).flat_map(|seed| {
-            self.cases.iter().map(move |Case { workload, variant }| RunPlan {
-                workload: workload.clone(),
-                seed,
-                variant: variant.clone(),
-            })
-        })
+        seeds
+            .take_while(|_| !self.cases.is_empty())
+            .flat_map(|seed| self.cases.iter().map(move |case| case.with_seed(seed)))
     }
 
     /// Returns the first trials of one part of the campaign. They have each of its cases.

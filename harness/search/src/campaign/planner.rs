@@ -49,14 +49,19 @@ impl Campaign {
         let part = Some(self.shard);
         let deadline = self.time.map(|time| Instant::now() + time);
         let runner = Runner { deadline, cutoff: deadline.map(|end| end + OVERTIME), ..runner };
-        let left = self.plan.trials_of(part).filter(|plan| !archive.results().has(plan));
+        let repetitions = archive.results().repetitions(&self.plan.cases, &self.known);
+        let plans = || {
+            let others = self.plan.trials_of(part).filter(|plan| !repetitions.contains(plan));
+            repetitions.iter().cloned().chain(others)
+        };
+        let left = plans().filter(|plan| !archive.results().has(plan));
         let total = self.required().last_seed.map(|_| left.count() as u64);
         let out = archive.runs_directory();
         let mut planner = CampaignPlanner {
             campaign: self,
             archive,
             show,
-            plans: Box::new(self.plan.trials_of(part)),
+            plans: Box::new(plans()),
             cases: self.plan.first_trials(part).map(|plan| Case::of(&plan)).collect(),
             starts: StartFailures::default(),
             progress: Progress::new(self.shows_progress, total, deadline),

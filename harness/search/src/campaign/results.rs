@@ -141,6 +141,7 @@ impl Results {
         let counts =
             |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));
         let mut trials = Vec::from_iter(self.trials.values().filter(counts));
+        trials.extend(self.violations_of_unknown_build());
         trials.shared_sort_by_key(|record| &record.plan);
         trials
     }

@@ -48,11 +48,24 @@ impl<'a> Unknown<'a> {
 
     /// Whether a slow host made this check unknown.
     pub fn is_due_to_host(&self) -> bool {
+        self.host_has_affected(self.check)
+    }
+
+    /// Whether a slow host made the run unknown, and nothing else in it points to a bug.
+    pub fn is_only_due_to_host(&self) -> bool {
+        let is_explained = |check: &Report| {
+            !check.has_possible_violation
+                && (self.host_has_affected(check) || self.is_bad_luck(check))
+        };
+        self.is_due_to_host() && unknown_checks(self.run).all(is_explained)
+    }
+
+    fn host_has_affected(&self, check: &Report) -> bool {
         let Some(host) = unknown_checks(self.run).find(|check| check.name == host::NAME) else {
             return false;
         };
         match &host.affected {
-            Some(checks) => checks.contains(&self.check.name),
+            Some(checks) => checks.contains(&check.name),
             // Older verdicts blame the host for all checks.
             None => true,
         }
@@ -168,5 +181,18 @@ mod tests {
         let unknown = Unknown::of(&run).unwrap();
         assert_eq!(unknown.to_string(), "faults-effective: the hook failed");
         assert!(unknown.next_step().starts_with("find out why `ssh db-3 heal` failed"));
+    }
+
+    #[test]
+    fn slow_host_does_not_explain_a_check_that_it_has_not_affected() {
+        let unknown = |name| Report::new(name, Verdict::Unknown, "");
+        let late = Report { excused_ns: Some(1), ..unknown("recovery") };
+        let host = Report { affected: Some(vec!["recovery".into()]), ..unknown("host") };
+        let mut run = RunVerdict::of_checks(vec![late, host]);
+        run.operations.insert("read".into(), Default::default());
+        assert!(Unknown::of(&run).unwrap().is_only_due_to_host());
+
+        run.checks.push(unknown("nodes-alive"));
+        assert!(!Unknown::of(&run).unwrap().is_only_due_to_host());
     }
 }

@@ -61,6 +61,8 @@ pub(super) struct CampaignArguments {
     #[command(flatten)]
     known: KnownArguments,
     #[command(flatten)]
+    slow_host: SlowHostArguments,
+    #[command(flatten)]
     label: LabelArguments,
     /// Run one of N equal shards, such as 2/8; `auto` reads it from Kubernetes, Slurm, GitLab or
     /// Buildkite
@@ -100,6 +102,28 @@ impl KnownArguments {
     pub(super) fn read(&self) -> anyhow::Result<Known> {
         self.allow_known.as_deref().map_or_else(|| Ok(Known::default()), Known::read)
     }
+}
+
+/// The argument that tolerates some unknown runs.
+#[derive(Debug, Args)]
+pub(super) struct SlowHostArguments {
+    /// Tolerate this percentage of a campaign's runs, such as 1%, if a slow host made them unknown
+    #[arg(long, value_name = "PERCENT", value_parser = percentage)]
+    pub(super) allow_slow_host: Option<f64>,
+}
+
+impl SlowHostArguments {
+    pub(super) fn apply(&self, summary: &mut Summary) {
+        if let Some(percent) = self.allow_slow_host {
+            summary.allow_slow_host(percent);
+        }
+    }
+}
+
+/// Requires the sign, because `1` could mean one run, one percent or all runs.
+fn percentage(text: &str) -> Result<f64, &'static str> {
+    let number = text.strip_suffix('%').and_then(|number| number.trim().parse().ok());
+    number.filter(|it| (0.0..=100.0).contains(it)).ok_or("write a percentage from 0% to 100%")
 }
 
 /// The argument that names a build.
@@ -149,6 +173,7 @@ impl CampaignArguments {
         archive.add_plan(campaign.required(), |case| self.is_current(case, &campaign.plan))?;
         let report = |results: &Results, error: Option<anyhow::Error>| {
             let mut summary = Summary::of(results, known, Some(campaign.shard));
+            self.slow_host.apply(&mut summary);
             if let Some(error) = error.map(|error| format!("{error:#}")) {
                 summary.add_error(run_failed(&error), &error);
             }

@@ -11,7 +11,7 @@ use faultline_search::campaign::{self, Known};
 use faultline_search::nights::{Compared, Night, Nights};
 use faultline_search::search::{self, is_search};
 
-use super::campaign::{KnownArguments, apply_warnings, warn_of_unmatched};
+use super::campaign::{KnownArguments, SlowHostArguments, apply_warnings, warn_of_unmatched};
 use super::output::{OutputArguments, WarningArguments};
 use super::search::{show, summarize};
 use super::{Exit, run_failed, usage};
@@ -32,6 +32,8 @@ pub(super) struct MergeArguments {
     earlier: Vec<PathBuf>,
     #[command(flatten)]
     known: KnownArguments,
+    #[command(flatten)]
+    slow_host: SlowHostArguments,
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
@@ -58,6 +60,7 @@ impl MergeArguments {
         archive.set_errors(errors.clone())?;
         let results = archive.results();
         let mut summary = campaign::Summary::of(results, known, None);
+        self.slow_host.apply(&mut summary);
         // The result stands without its runs.
         if let Err(error) = archive.copy_examples(&summary, &self.parts) {
             err!("faultline: not all runs are copied: {}", sanitize::line(&format!("{error:#}")));
@@ -82,6 +85,9 @@ impl MergeArguments {
     }
 
     fn searches(&self, known: &Known, mut errors: Vec<String>) -> Exit {
+        if self.slow_host.allow_slow_host.is_some() {
+            errors.push("--allow-slow-host is for campaigns, and these are searches".into());
+        }
         let out = self.out("search");
         let mut archive = search::Archive::open(out, true).map_err(usage)?;
         self.parts.iter().for_each(|part| _ = noting(archive.merge(part), &mut errors));

@@ -13,7 +13,7 @@ use faultline_search::campaign::{Results, Summary, is_campaign};
 use faultline_search::nights::Compared;
 use faultline_spec::objects;
 
-use super::campaign::{KnownArguments, warn_of_unmatched};
+use super::campaign::{KnownArguments, SlowHostArguments, warn_of_unmatched};
 use super::check::LimitArguments;
 use super::input_limits::InputLimitArguments;
 use super::judge_arguments::JudgeArguments;
@@ -38,6 +38,8 @@ pub(super) struct ReportArguments {
     judging: JudgeArguments,
     #[command(flatten)]
     known: KnownArguments,
+    #[command(flatten)]
+    slow_host: SlowHostArguments,
     #[command(flatten)]
     limits: LimitArguments,
     #[command(flatten)]
@@ -65,7 +67,8 @@ fn campaign(arguments: &ReportArguments) -> Exit {
     let known = known.read().map_err(usage)?;
     let results = Results::read(folder).map_err(usage)?;
     warn_of_unmatched(&known, &results);
-    let summary = Summary::of(&results, &known, None);
+    let mut summary = Summary::of(&results, &known, None);
+    arguments.slow_host.apply(&mut summary);
     let compared = Compared { summary: &summary, earlier: None };
     report::write_campaign(folder, &results, &known, &compared).map_err(run_failed)?;
     out!("report       {}", sanitize::line(&folder.join("report.html").display()));

@@ -125,7 +125,7 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     let mut suites: BTreeMap<String, TestSuite> = BTreeMap::new();
     for record in results.trials() {
         let name = line(&record.plan.title());
-        let mut case = test_case(record, known, summary.denies_warnings);
+        let mut case = test_case(record, known, summary);
         case.set_classname(name.as_str());
         case.set_time(Duration::from_millis(record.took_ms));
         suites.entry(name.clone()).or_insert_with(|| TestSuite::new(name)).add_test_case(case);
@@ -153,17 +153,26 @@ fn why_incomplete(summary: &Summary) -> Option<String> {
     if reasons.is_empty() && !has_run {
         reasons.push("There are no runs.".into());
     }
+    let counts = summary.trials;
+    let has_tolerated_run = counts.known > 0 || counts.tolerates_slow_host && counts.slow_host > 0;
+    if has_tolerated_run && !counts.has_pass {
+        reasons.push("No run passed.".into());
+    }
     Some(reasons.join(" ")).filter(|reasons| !reasons.is_empty())
 }
 
-fn test_case(record: &Record, known: &Known, denies_warnings: bool) -> TestCase {
+fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
     let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
+    if record.slow_host && summary.trials.tolerates_slow_host {
+        case.status = TestCaseStatus::skipped();
+        case.status.set_description(line(&record.reason.as_deref().unwrap_or_default()));
+    }
     let broad_lines = record.violations.iter().filter_map(|it| known.broad_line(it));
     let warnings = record.warnings.iter().cloned().chain(broad_lines);
     let warnings = Vec::from_iter(warnings.map(|it| format!("warning: {}", line(&it))));
     if !warnings.is_empty() {
         case.set_system_err(warnings.join("\n"));
-        if denies_warnings && matches!(case.status, TestCaseStatus::Success { .. }) {
+        if summary.denies_warnings && !matches!(case.status, TestCaseStatus::NonSuccess { .. }) {
             case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
             case.status.set_message(warnings.join("; "));
         }

@@ -40,6 +40,8 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         warnings: Vec::new(),
         earlier: Vec::new(),
         unknown_check: None,
+        slow_host: false,
+        otherwise_unknown: false,
     }
 }
 

@@ -15,6 +15,8 @@ use serde_json::Value;
 
 use crate::runner::{Attempt, Conclusion, Run, RunPlan, RunResult, TRIALS, cause_of_old_reason};
 
+const SUCCEEDED: &str = "succeeded_operations";
+
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -76,6 +78,12 @@ pub struct Record {
     /// The check that gave the `reason`. Builds up to d54aa7dd did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unknown_check: Option<String>,
+    /// Whether only a slow host made it unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slow_host: bool,
+    /// Whether it has a violation, and would be unknown without that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) otherwise_unknown: bool,
 }
 
 impl Record {
@@ -106,6 +114,8 @@ impl Record {
             warnings: warnings.unwrap_or_default(),
             earlier: run.earlier.clone(),
             unknown_check: run.unknown_check(),
+            slow_host: run.unknown().is_some_and(|unknown| unknown.is_only_due_to_host()),
+            otherwise_unknown: judgement.is_some_and(is_otherwise_unknown),
         }
     }
 
@@ -118,6 +128,12 @@ impl Record {
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
         self.conclusion().is_flaky()
+    }
+
+    /// Whether it would have passed without its violations. Releases up to 2852b448 stored only
+    /// whether any operation succeeded.
+    pub(super) fn passes_otherwise(&self) -> bool {
+        !self.otherwise_unknown && self.figures.get(SUCCEEDED) != Some(&0)
     }
 
     /// Returns its fingerprints, with only that of the exit for a crash that has two.
@@ -151,6 +167,10 @@ impl Record {
     }
 }
 
+fn is_otherwise_unknown(run: &RunVerdict) -> bool {
+    run.verdict == Verdict::Invalid && run.checks.iter().any(|it| it.verdict == Verdict::Unknown)
+}
+
 fn skipped_violations(judgement: &RunVerdict) -> BTreeSet<String> {
     let violated = judgement.skipped().filter(|check| check.verdict == Verdict::Invalid);
     violated.map(|check| check.name.clone()).collect()
@@ -177,7 +197,7 @@ fn violations(run: &Run) -> Vec<String> {
 fn figures((judgement, recording): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
     let mut figures = BTreeMap::new();
     let ok = judgement.operations.values().map(|counts| counts.ok).sum();
-    figures.insert("succeeded_operations".to_string(), ok);
+    figures.insert(SUCCEEDED.to_string(), ok);
     let named = |name: &str| judgement.checks.iter().find(|check| check.name == name);
     let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
     figures.extend(gap.and_then(Value::as_u64).map(|gap| ("longest_gap_ns".to_string(), gap)));

@@ -89,6 +89,15 @@ pub struct Counts {
     /// The attempts that were unknown and repeated. The other numbers count last attempts.
     #[serde(skip_serializing_if = "is_zero")]
     pub repeated: u64,
+    /// Those of the unknown runs that only a slow host made unknown.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub slow_host: u64,
+    /// Whether these are within the limit of `--allow-slow-host`.
+    #[serde(skip)]
+    pub tolerates_slow_host: bool,
+    /// Whether any run passed, apart from its known violations.
+    #[serde(skip)]
+    pub has_pass: bool,
 }
 
 /// Trials with the same cause.
@@ -126,6 +135,10 @@ impl Summary {
             failed: with(RunOutcome::Failed).count() as u64,
             missing,
             repeated: trials.iter().map(|record| record.earlier.len() as u64).sum(),
+            slow_host: with(RunOutcome::Undecided).filter(|record| record.slow_host).count() as u64,
+            tolerates_slow_host: false,
+            has_pass: with(RunOutcome::Valid).next().is_some()
+                || accepted.iter().any(|record| record.passes_otherwise()),
         };
         let mut summary = Self {
             format: FORMAT,
@@ -150,6 +163,16 @@ impl Summary {
         };
         results.errors.iter().for_each(|error| summary.add_error(ExitCode::Usage, error));
         summary
+    }
+
+    /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of all.
+    pub fn allow_slow_host(&mut self, percent: f64) {
+        let Counts { valid, violation, known, undecided, failed, slow_host, .. } = self.trials;
+        let runs = valid + violation + known + undecided + failed;
+        self.trials.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
+        if self.exit_code == ExitCode::Undecided {
+            self.exit_code = self.trials.exit_code(self.incomplete.is_empty());
+        }
     }
 
     /// Records an error of the command itself, so that the reports agree with its exit code.
@@ -192,6 +215,12 @@ impl Summary {
                 (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
                 100.0 * CONFIDENCE
             ),
+            (0, None) if self.trials.has_pass => {
+                "No new violation, but a known one may hide it.".into()
+            }
+            (0, None) if self.trials.known > 0 => {
+                "No run passed, even apart from its known violations.".into()
+            }
             (0, None) => "No run passed.".into(),
             (1, _) => "Found 1 distinct violation.".into(),
             (ways, _) => format!("Found {ways} distinct violations."),
@@ -242,13 +271,17 @@ impl Group {
 
 impl Counts {
     /// Returns that of the worst trial. A trial without a result is undecided, and so is a campaign
-    /// without trials, or without all of its shards.
+    /// without a pass, or without all of its shards.
     fn exit_code(self, is_complete: bool) -> ExitCode {
-        let Self { valid, violation, known, undecided, failed, missing, .. } = self;
+        let Self { violation, undecided, failed, missing, has_pass, .. } = self;
+        let tolerated = if self.tolerates_slow_host { self.slow_host } else { 0 };
         let codes = [
             (violation > 0, ExitCode::Violation),
             (failed > 0, ExitCode::RunFailed),
-            (undecided + missing > 0 || valid + known == 0 || !is_complete, ExitCode::Undecided),
+            (
+                undecided > tolerated || missing > 0 || !has_pass || !is_complete,
+                ExitCode::Undecided,
+            ),
         ];
         let codes = codes.into_iter().filter(|(applies, _)| *applies).map(|(_, code)| code);
         codes.fold(ExitCode::Valid, ExitCode::merge)
@@ -257,11 +290,17 @@ impl Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let slow_host = if self.tolerates_slow_host {
+            "unknown on a slow host and tolerated"
+        } else {
+            "unknown on a slow host"
+        };
         let named = [
             (self.valid, "passed"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
-            (self.undecided, "unknown"),
+            (self.undecided - self.slow_host, "unknown"),
+            (self.slow_host, slow_host),
             (self.failed, "failed to run"),
             (self.missing, "missing"),
             (self.repeated, "unknown and repeated"),
@@ -439,5 +478,33 @@ mod tests {
             "{summary:?}"
         );
         assert_eq!(summary.exit_code, ExitCode::Valid);
+    }
+
+    #[test]
+    fn known_violation_passes_only_if_some_run_would_pass_without_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "crash").unwrap();
+        let known = Known::read(file.path()).unwrap();
+        let code = |runs: Vec<Record>| Summary::of(&results(runs), &known, None).exit_code;
+        let crash = |seed| record(seed, RunOutcome::Violation, &["crash"]);
+        let untested = Record { otherwise_unknown: true, ..crash(1) };
+
+        assert_eq!(code(vec![untested.clone()]), ExitCode::Undecided);
+        assert_eq!(code(vec![untested, crash(2)]), ExitCode::Valid);
+    }
+
+    #[test]
+    fn only_unknown_runs_of_a_slow_host_are_tolerated_and_only_up_to_the_limit() {
+        let code = |passes, slow_host, percent| {
+            let unknown = Record { slow_host, ..record(0, RunOutcome::Undecided, &[]) };
+            let runs = (1..=passes).map(|seed| record(seed, RunOutcome::Valid, &[]));
+            let mut summary = Summary::of(&results(runs.chain([unknown])), &Known::default(), None);
+            summary.allow_slow_host(percent);
+            summary.exit_code
+        };
+        assert_eq!(code(99, true, 1.0), ExitCode::Valid);
+        assert_eq!(code(98, true, 1.0), ExitCode::Undecided);
+        assert_eq!(code(99, false, 100.0), ExitCode::Undecided);
+        assert_eq!(code(0, true, 100.0), ExitCode::Undecided);
     }
 }

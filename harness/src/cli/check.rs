@@ -14,7 +14,6 @@ use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
 use faultline_results::report;
-use faultline_search::runner::Conclusion;
 use faultline_spec::{map_file, objects};
 
 use super::follow::{FollowOutcome, follow};
@@ -158,7 +157,10 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
-    let verdict = analysis.run_verdict().clone();
+    let mut verdict = analysis.run_verdict().clone();
+    if arguments.warnings.deny_warnings {
+        report::deny_warnings(&mut verdict);
+    }
     show(arguments, &verdict);
     arguments.judging.advise(&analysis);
     if judged.model.family() != Family::Transactions && arguments.drawings.is_some() {
@@ -204,7 +206,7 @@ fn write_beside(
         output_file::write(path, |out| certificate.write_to(out))
             .map_err(|error| run_failed(format!("cannot write {}: {error}", path.display())))?;
     }
-    Ok(arguments.warnings.exit_code(Conclusion::of(verdict)))
+    Ok(verdict.verdict.into())
 }
 
 fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {

@@ -37,7 +37,8 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     // A cluster that has ended by itself may still be checked.
     drop(File::open(&run).map(Lock::wait));
     show_messages(&run);
-    let record = stored(&run, warnings.deny_warnings).map_err(run_failed)?;
+    let mut record = stored(&run).map_err(run_failed)?;
+    warnings.apply(&mut record).map_err(run_failed)?;
     output.show(&record);
     if let Outcome::Judged { judgement, .. } = &record.outcome
         && record.exit_code() == ExitCode::Undecided
@@ -48,7 +49,7 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     Ok(record.exit_code())
 }
 
-fn stored(run: &Path, denies_warnings: bool) -> anyhow::Result<RunRecord> {
+fn stored(run: &Path) -> anyhow::Result<RunRecord> {
     let (info, judgement) = (RunInfo::read(run)?, read_verdict(run)?);
     let judgement = judgement.context("the run failed or was killed, and nothing was checked")?;
     let ended = run.join("verdict.json").metadata()?.modified()?;
@@ -61,7 +62,7 @@ fn stored(run: &Path, denies_warnings: bool) -> anyhow::Result<RunRecord> {
         took: ended.duration_since(humantime::parse_rfc3339(&info.started)?).unwrap_or_default(),
         outcome: Outcome::Judged { directory: run.into(), info: info.into(), judgement },
         earlier: Vec::new(),
-        denies_warnings,
+        denies_warnings: false,
         reproduction: None,
     })
 }

@@ -48,6 +48,11 @@ pub(super) struct WarningArguments {
 }
 
 impl WarningArguments {
+    /// Applies them to a run and its reports.
+    pub(super) fn apply(self, run: &mut RunRecord) -> anyhow::Result<()> {
+        if self.deny_warnings { run.deny_warnings() } else { Ok(()) }
+    }
+
     /// Returns the exit code of a command, and says so if warnings have changed it.
     pub(super) fn exit_code(self, conclusion: Conclusion) -> ExitCode {
         let conclusion = conclusion.denying_warnings(self.deny_warnings);
@@ -120,7 +125,7 @@ impl ReportOutput {
             }
             Outcome::Judged { directory, info, judgement } => {
                 self.report(Some(info), Some(directory), judgement);
-                if run.is_flaky() || run.is_denied() {
+                if run.is_flaky() {
                     out!("\n{}", run.line(&screen));
                 }
             }

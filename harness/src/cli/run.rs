@@ -446,7 +446,12 @@ impl RunOptions {
             let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
             if !has_retries || !run.may_repeat() {
                 let run = run.reproducing(&workload.reproduces);
-                return RunRecord { earlier, denies_warnings: self.warnings.deny_warnings, ..run };
+                let mut run = RunRecord { earlier, ..run };
+                if let Err(error) = self.warnings.apply(&mut run) {
+                    explain_failure(&error, &options.command);
+                    run.outcome = Outcome::Failed(sanitize::line(&format!("{error:#}")));
+                }
+                return run;
             }
             let (number, reason) = (earlier.len() + 1, sanitize::line(&run.reason()));
             err!("faultline: attempt {number} was unknown, and is repeated: {reason}");

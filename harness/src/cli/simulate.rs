@@ -142,7 +142,7 @@ impl SimulateArguments {
             started: info.started.clone(),
             took,
             earlier: Vec::new(),
-            denies_warnings: self.warnings.deny_warnings,
+            denies_warnings: false,
             reproduction: None,
             outcome: Outcome::Judged {
                 directory: directory.path().into(),
@@ -150,7 +150,8 @@ impl SimulateArguments {
                 judgement,
             },
         };
-        let run = run.reproducing(&workload.reproduces);
+        let mut run = run.reproducing(&workload.reproduces);
+        self.warnings.apply(&mut run)?;
         report::write_junit_of_run(&run)?;
         self.output.show(&run);
         Ok(())

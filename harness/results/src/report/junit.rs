@@ -13,7 +13,7 @@ use faultline_base::sanitize;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::run_record::{Outcome, RunRecord};
-use super::{NO_FAULTS, cause, decisive, had_no_faults, not_started, skipped};
+use super::{NO_FAULTS, cause, decisive, denied, had_no_faults, not_started, skipped};
 
 /// A recording as a suite of tests.
 struct Recording<'a> {
@@ -151,9 +151,10 @@ impl Recording<'_> {
         if !lines.is_empty() {
             suite.set_system_err(format!("warning: {}", lines.join("\nwarning: ")));
         }
-        if self.run.is_some_and(|run| run.denies_warnings) {
+        let has_test = denied::is_denied(verdict);
+        if self.run.is_some_and(|run| run.denies_warnings) && !has_test {
             let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-            suite.add_test_case(self.case(&Report::new("warnings", result, lines.join("; "))));
+            suite.add_test_case(self.case(&Report::new(denied::NAME, result, lines.join("; "))));
         }
     }
 

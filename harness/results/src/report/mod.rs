@@ -2,6 +2,7 @@
 //! [`sanitize`].
 
 mod campaign;
+mod denied;
 mod difference;
 mod explanation;
 mod github;
@@ -37,6 +38,7 @@ use crate::stored::read_verdict;
 pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
+pub use denied::deny_warnings;
 pub use difference::difference;
 pub use github::GitHub;
 pub use invocation::{Invocation, ReportFiles};
@@ -190,6 +192,9 @@ fn decisive(judgement: &RunVerdict) -> Option<&Report> {
 
 /// Says what to do about a run whose verdict is unknown.
 fn next_step(judgement: &RunVerdict) -> Option<String> {
+    if denied::is_denied(judgement) {
+        return Some(denied::NEXT_STEP.into());
+    }
     Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
 }
 

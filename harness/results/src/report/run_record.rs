@@ -14,7 +14,9 @@ use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
-use super::{NO_FAULTS, cause, code_word, had_no_faults, next_step, qualified_pass, reason, word};
+use super::{
+    NO_FAULTS, cause, code_word, denied, had_no_faults, next_step, qualified_pass, reason, word,
+};
 
 /// One run of a command.
 #[derive(Debug)]
@@ -33,7 +35,7 @@ pub struct RunRecord {
     pub outcome: Outcome,
     /// The attempts before this one, which lacked evidence (`--retries`).
     pub earlier: Vec<Self>,
-    /// Whether a warning changes the exit code (`--deny-warnings`).
+    /// Whether [`Self::deny_warnings`] has been applied.
     pub denies_warnings: bool,
     /// What it found, if it was meant to reproduce a violation.
     pub reproduction: Option<Reproduction>,
@@ -60,6 +62,20 @@ impl RunRecord {
         Self { reproduction: verdict.map(|it| Reproduction::of(wanted, it)), ..self }
     }
 
+    /// Applies `--deny-warnings`, also to the reports in its directory.
+    pub fn deny_warnings(&mut self) -> anyhow::Result<()> {
+        self.denies_warnings = true;
+        let Outcome::Judged { directory, info, judgement } = &mut self.outcome else {
+            return Ok(());
+        };
+        denied::deny_warnings(judgement);
+        if denied::is_denied(judgement) {
+            super::write(directory, info, judgement)?;
+            super::write_junit_of_run(self)?;
+        }
+        Ok(())
+    }
+
     pub(super) fn judgement(&self) -> Option<&RunVerdict> {
         let Outcome::Judged { judgement, .. } = &self.outcome else { return None };
         Some(judgement)
@@ -80,17 +96,12 @@ impl RunRecord {
             Outcome::Judged { judgement, .. } => Conclusion::of(judgement),
             Outcome::Failed(_) => Conclusion::new(ExitCode::RunFailed, false),
         };
-        conclusion.after_attempts(self.earlier.len()).denying_warnings(self.denies_warnings)
+        conclusion.after_attempts(self.earlier.len())
     }
 
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
         self.conclusion().is_flaky()
-    }
-
-    /// Whether only its warnings keep it from passing.
-    pub fn is_denied(&self) -> bool {
-        self.conclusion().is_denied()
     }
 
     /// Describes its earlier attempts and its warnings.
@@ -112,7 +123,6 @@ impl RunRecord {
     /// Summarises the reason for the result in a line.
     pub fn reason(&self) -> String {
         match &self.outcome {
-            _ if self.is_denied() => Conclusion::DENIED.into(),
             _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
             Outcome::Judged { judgement, .. } => reason(judgement),
             Outcome::Failed(reason) => reason.clone(),
@@ -130,7 +140,7 @@ impl RunRecord {
     pub fn line(&self, screen: &Screen) -> String {
         let run = format!("{}, seed {}", self.workload, self.seed);
         match &self.outcome {
-            _ if self.is_flaky() || self.is_denied() => painted_rows(
+            _ if self.is_flaky() => painted_rows(
                 &sanitize::line(&format!("{}  {run}: {}", self.word(), self.reason())),
                 screen,
             ),

@@ -2,9 +2,9 @@
 //!
 //! A node writes digests of its state to its trace (`state_digest`). For a system without traces
 //! the recording program writes nemesis lines `state-digest` into the history
-//! (`docs/nemesis-lines.md`). Digests of the same applied index must be equal, on all nodes and at
-//! all times. For a system that does not tell its index the last digest of each node must be equal,
-//! so it has to be taken when the system is quiet.
+//! (`docs/nemesis-lines.md`). Digests of the same applied index must be equal, on all nodes.
+//! For a system that does not tell its index the last digest of each node must be equal, so
+//! it has to be taken when the system is quiet.
 //!
 //! Samples from during the run (`digest-sample`) show a divergence that is repaired before the end.
 //! They never stand in for the last digests: a pass needs those.
@@ -12,6 +12,8 @@
 //! A node that was removed, cut off for good or dead may share no index with the others. Without an
 //! index, one that a fault still touches may be behind. The report names such nodes, and the
 //! verdict rests on the others.
+
+mod samples;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +27,8 @@ use checker_timeline::conditions::conditions_at;
 use checker_timeline::host::{Excuse, Host};
 use checker_timeline::not_ready::NotReady;
 use serde_json::{Value, json};
+
+use self::samples::Differences;
 
 /// Name of the check.
 pub const NAME: &str = "state-digests";
@@ -62,14 +66,17 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     let lagging: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
     digests.retain(|digest| digest.applied.is_some() || !lagging.contains(digest.node));
     let samples = samples(history);
-    let with_samples = comparable(samples.iter().chain(&digests));
-    for group in &with_samples {
+    let differences = Differences::among(&Vec::from_iter(&samples));
+    for [first, other] in differences.confirmed.values() {
+        findings.add("unequal", || unequal(first, other));
+    }
+    let groups = comparable(&digests);
+    for group in &groups {
         let first = group[0];
         for other in group.iter().filter(|other| other.digest != first.digest) {
             findings.add("unequal", || unequal(first, other));
         }
     }
-    let groups = comparable(&digests);
     let nodes: BTreeSet<_> = digests.iter().map(|digest| digest.node).collect();
     let compared = compared(&groups);
     let alone: Vec<_> = nodes.difference(&compared).copied().collect();
@@ -87,6 +94,10 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     if !samples.is_empty() {
         let during = comparable(&samples).iter().filter(|group| has_two_nodes(group)).count();
         scope += &format!(", and {during} during the run");
+    }
+    if differences.unconfirmed > 0 {
+        let count = counted(differences.unconfirmed, "difference");
+        scope += &format!("; {count} seen only once, as during a compaction");
     }
     if !compared.is_empty() && !alone.is_empty() {
         scope += &format!("; not compared, for lack of a common index: {}", alone.join(", "));

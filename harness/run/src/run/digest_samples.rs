@@ -50,7 +50,7 @@ impl TestBed {
 
 impl Sampler {
     async fn run(mut self, start: Instant) {
-        let (mut ticks, mut last) = (interval_at(start, INTERVAL), None);
+        let mut ticks = interval_at(start, INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut rests_until = start;
         loop {
@@ -66,11 +66,10 @@ impl Sampler {
             rests_until = Instant::now() + 2 * REST * time;
             // A write may come between the hash and the index of one response, but then the next
             // response differs.
-            if first == second && last.as_ref() != Some(&first) {
+            if first == second {
                 let value = json!({ "digest": first.value, "applied": first.index });
                 let line = Line::nemesis(DIGEST_SAMPLE, value);
                 self.recorder.record(Line { node: Some(self.node.clone()), ..line });
-                last = Some(first);
             }
         }
     }

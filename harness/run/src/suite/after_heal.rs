@@ -10,6 +10,7 @@ use faultline_systems::system_file::suite::Command;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::responses::Phase;
 use super::{PAUSE, SuiteRunner, lock};
 
 /// The name of a command, and the node that it tests.
@@ -24,7 +25,7 @@ impl SuiteRunner {
         has_leader: bool,
         limit: Duration,
     ) {
-        lock(&self.responses).listen(&self.suite, true);
+        lock(&self.responses).listen(&self.suite, Phase::Healed);
         nodes.retain(|node| self.suite.serving.contains(node) || self.suite.runs_in(node));
         let serving = self.serving.get_or_init(|| Serving { nodes, since: self.now(), has_leader });
         self.recorder.record(Line::nemesis(Serving::F, json!(serving)));
@@ -83,7 +84,7 @@ impl SuiteRunner {
 
     /// Records what the responses have shown, when the drivers have ended.
     pub(super) fn record_responses(&self) {
-        (0..2).for_each(|_| self.sample_responses());
+        self.sample_last_responses();
         let responses = lock(&self.responses);
         let value = json!({
             "readable": responses.are_readable(),
@@ -92,6 +93,12 @@ impl SuiteRunner {
         });
         self.recorder.record(Line::nemesis(RESPONSES, value));
         responses.veto().into_iter().for_each(|why| self.prevent_pass(&why));
+    }
+
+    /// Samples twice, because a response counts when it has stopped growing.
+    pub(super) fn sample_last_responses(&self) {
+        self.sample_responses();
+        self.sample_responses();
     }
 
     fn sample_responses(&self) {

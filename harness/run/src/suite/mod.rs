@@ -32,14 +32,14 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use self::after_heal::Pair;
 use self::execution::Job;
 use self::grace_period::GracePeriod;
 use self::journal::Journal;
 use self::outcome::Rules;
-use self::responses::Responses;
+use self::responses::{Phase, Responses};
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
 use crate::on_demand::Access;
 
@@ -173,7 +173,12 @@ impl SuiteRunner {
 
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
-        self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
+        lock(&self.responses).listen(&self.suite, Phase::First);
+        let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
+        let can_go_on = self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await;
+        self.sample_last_responses();
+        lock(&self.responses).close();
+        can_go_on
     }
 
     /// Notes that an execution has requested a fault, and whether the faults were over by then.

@@ -2,6 +2,7 @@
 //! the status again that it got just before the first fault, or succeed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::{BuildHasher, RandomState};
 use std::net::Ipv4Addr;
 
 use faultline_base::sanitize::secrets::masked_bytes;
@@ -13,6 +14,8 @@ use crate::protocols::{Statements, Status, statuses};
 /// The most kinds of request. Only paths with random keys are that many, and those also count
 /// under their method.
 const KINDS_MAX: usize = 10_000;
+/// The most successful requests that are remembered.
+const REQUESTS_MAX: usize = 100_000;
 /// A kind that was sent so often is worth waiting for after the heal.
 const USUAL: usize = 3;
 /// "Just before the first fault" means a kind's last responses, and at most so many. The last one
@@ -24,13 +27,26 @@ const NAMED_MAX: usize = 2;
 /// None is a success.
 type Code = Option<String>;
 
+/// The part of a run in which responses are read.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// The `first` commands, which only show what can succeed twice.
+    First,
+    #[default]
+    BeforeFaults,
+    Healed,
+}
+
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
     /// Those that got a response before the first fault, and the number of those responses.
     kinds: BTreeMap<String, Kind>,
     early_responses: usize,
-    is_healed: bool,
+    phase: Phase,
+    /// The hashes of the requests that have succeeded before the first fault.
+    succeeded: BTreeSet<u64>,
+    hasher: RandomState,
     /// Whether any response on a connection could be read, by the port of its client.
     connections: BTreeMap<u16, bool>,
     prepared: BTreeMap<u16, Statements>,
@@ -43,6 +59,8 @@ struct Kind {
     early_responses: usize,
     /// The number of the last of them among all responses.
     last_seen: usize,
+    /// Whether the very same request has succeeded twice before the first fault, as a login does.
+    is_repeatable: bool,
     /// Whether it has got its status again since the heal.
     is_back: bool,
     /// The last other status since then.
@@ -57,6 +75,13 @@ impl Kind {
     fn usual(&self) -> Option<&str> {
         let mut recent = self.recent.iter().rev().take(self.early_responses.div_ceil(2));
         self.recent.back()?.as_deref().filter(|_| recent.all(Option::is_some))
+    }
+
+    /// Whether a correct server may reject it when it is sent again, as it would `CREATE TABLE`. An
+    /// HTTP status of 5xx is no rejection: the server says that it has failed itself.
+    fn may_succeed_only_once(&self) -> bool {
+        let code = self.other_code.as_deref().and_then(|code| code.parse::<u16>().ok());
+        !self.is_repeatable && !matches!(code, Some(500..600))
     }
 
     /// Says so if it has got only other statuses since the heal.
@@ -92,10 +117,10 @@ impl Kind {
 impl Responses {
     /// Starts to listen anew, because a node that lost power has another network namespace.
     /// Traffic that cannot be seen is like traffic that cannot be read.
-    pub(super) fn listen(&mut self, suite: &InstalledSuite, is_healed: bool) {
+    pub(super) fn listen(&mut self, suite: &InstalledSuite, phase: Phase) {
         self.tap.close();
         self.prepared.clear();
-        self.is_healed = is_healed;
+        self.phase = phase;
         let nodes = BTreeSet::from_iter(suite.commands.iter().flat_map(|it| &it.nodes));
         if nodes.is_empty() {
             let _ = self.tap.listen();
@@ -108,7 +133,7 @@ impl Responses {
     /// Reads the traffic since the last call, unless a fault may have affected it.
     pub(super) fn sample(&mut self, has_fault_begun: impl Fn() -> bool) {
         let exchanges = self.tap.sample();
-        if !self.is_healed && has_fault_begun() {
+        if self.phase != Phase::Healed && has_fault_begun() {
             return self.close();
         }
         exchanges.iter().for_each(|exchange| self.add(exchange));
@@ -120,19 +145,19 @@ impl Responses {
 
     /// Names a kind of request whose status has not come back since the heal.
     pub(super) fn veto(&self) -> Option<String> {
-        changes(self.kinds(true))
+        changes(self.required_kinds())
     }
 
     /// The same for one that was sent only at the start. That is no veto, because a request that
     /// creates a table rightly succeeds only once.
     pub(super) fn changed_setup(&self) -> Option<String> {
-        changes(self.kinds(false))
+        changes(self.kinds.iter().filter(|(_, kind)| self.may_be_setup(kind)))
     }
 
     /// Names a node that alone rejects a kind of request since the heal. That is no veto, because
     /// the node may have become a replica.
     pub(super) fn rejecting_node(&self) -> Option<String> {
-        self.kinds(true).filter(|(_, kind)| kind.is_back).find_map(|(name, kind)| {
+        self.required_kinds().filter(|(_, kind)| kind.is_back).find_map(|(name, kind)| {
             let (node, _) =
                 kind.nodes.iter().find(|(_, has_success)| **has_success == Some(false))?;
             Some(format!("since the heal, `{name}` requests to {node} got only errors"))
@@ -141,7 +166,7 @@ impl Responses {
 
     /// Whether further responses may raise or lift the veto.
     pub(super) fn are_incomplete(&self) -> bool {
-        let mut open = self.kinds(true).filter(|(_, kind)| !kind.is_back);
+        let mut open = self.required_kinds().filter(|(_, kind)| !kind.is_back);
         open.any(|(_, kind)| kind.early_responses >= USUAL || kind.other_code.is_some())
     }
 
@@ -153,26 +178,57 @@ impl Responses {
     fn add(&mut self, exchange: &Exchange) {
         let prepared = self.prepared.entry(exchange.client).or_default();
         let statuses = statuses(&masked_bytes(&exchange.request), &exchange.response, prepared);
-        *self.connections.entry(exchange.client).or_default() |= statuses.is_some();
+        if self.phase != Phase::First {
+            *self.connections.entry(exchange.client).or_default() |= statuses.is_some();
+        }
         let statuses = statuses.unwrap_or_default();
-        self.early_responses += usize::from(!self.is_healed && !statuses.is_empty());
-        for Status { kind, code } in statuses {
-            if !self.is_healed && self.kinds.len() < KINDS_MAX {
-                self.kinds.entry(kind.clone()).or_default();
-            }
-            match self.kinds.get_mut(&kind) {
-                Some(kind) if self.is_healed => kind.add_late(code, exchange.server),
-                Some(kind) => kind.add_early(code, exchange.server, self.early_responses),
-                None => {}
+        match self.phase {
+            Phase::First => _ = self.note_success(exchange, &statuses),
+            Phase::BeforeFaults => self.add_early(exchange, statuses),
+            Phase::Healed => {
+                for Status { kind, code } in statuses {
+                    if let Some(kind) = self.kinds.get_mut(&kind) {
+                        kind.add_late(code, exchange.server);
+                    }
+                }
             }
         }
     }
 
-    /// Lists the kinds that were still sent in the second half of all responses before the first
-    /// fault, or the others, which may only set up the test.
-    fn kinds(&self, are_current: bool) -> impl Iterator<Item = (&String, &Kind)> {
-        let is_current = |kind: &Kind| 2 * kind.last_seen >= self.early_responses;
-        self.kinds.iter().filter(move |(_, kind)| is_current(kind) == are_current)
+    fn add_early(&mut self, exchange: &Exchange, statuses: Vec<Status>) {
+        let has_succeeded_twice = self.note_success(exchange, &statuses);
+        self.early_responses += usize::from(!statuses.is_empty());
+        for Status { kind, code } in statuses {
+            if self.kinds.len() < KINDS_MAX || self.kinds.contains_key(&kind) {
+                let kind = self.kinds.entry(kind).or_default();
+                kind.is_repeatable |= has_succeeded_twice;
+                kind.add_early(code, exchange.server, self.early_responses);
+            }
+        }
+    }
+
+    /// Remembers a request if it has succeeded. Returns whether it had done so on that node before.
+    fn note_success(&mut self, exchange: &Exchange, statuses: &[Status]) -> bool {
+        if statuses.iter().any(|status| status.code.is_some()) {
+            return false;
+        }
+        let request = self.hasher.hash_one((exchange.server, &exchange.request));
+        let is_known = self.succeeded.contains(&request);
+        if self.succeeded.len() < REQUESTS_MAX {
+            self.succeeded.insert(request);
+        }
+        is_known
+    }
+
+    /// Lists the kinds that must get their status again.
+    fn required_kinds(&self) -> impl Iterator<Item = (&String, &Kind)> {
+        self.kinds.iter().filter(|(_, kind)| !self.may_be_setup(kind))
+    }
+
+    /// Whether a kind may only set up the test. Such requests end in the first half of all
+    /// responses before the first fault.
+    fn may_be_setup(&self, kind: &Kind) -> bool {
+        2 * kind.last_seen < self.early_responses && kind.may_succeed_only_once()
     }
 }
 
@@ -199,8 +255,8 @@ mod tests {
 
     fn responses(early: &[(&str, u16)], late: &[(&str, u16)]) -> Responses {
         let mut responses = Responses::default();
-        for (is_healed, exchanges) in [(false, early), (true, late)] {
-            responses.is_healed = is_healed;
+        for (phase, exchanges) in [(Phase::BeforeFaults, early), (Phase::Healed, late)] {
+            responses.phase = phase;
             for (path, code) in exchanges {
                 let request = format!("POST {path} HTTP/1.1\r\n").into();
                 let response = format!("HTTP/1.1 {code}").into();
@@ -238,7 +294,7 @@ mod tests {
             [(false, 1, 200), (false, 2, 200), (true, 1, 200), (true, 2, 503)]
         {
             assert_eq!(responses.rejecting_node(), None);
-            responses.is_healed = is_healed;
+            responses.phase = if is_healed { Phase::Healed } else { Phase::BeforeFaults };
             let (request, response) = ("GET / HTTP/1.1".into(), format!("HTTP/1.1 {code}").into());
             let server = Some(Ipv4Addr::new(10, 0, 0, node));
             responses.add(&Exchange { client: 1, server, request, response });
@@ -255,5 +311,16 @@ mod tests {
         assert_eq!(veto(&[("/a", 200)], &[("/a", 503), ("/a", 200), ("/a", 503)]), None);
         assert_eq!(veto(&[("/missing", 404)], &[("/missing", 404)]), None);
         assert_eq!(veto(&[("/a", 200)], &[]), None);
+    }
+
+    #[test]
+    fn request_at_the_start_is_a_veto_if_it_succeeded_twice_or_gets_a_server_error() {
+        let has_veto = |paths: &[&str], code| {
+            let early = Vec::from_iter(paths.iter().chain(&["/row"; 9]).map(|path| (*path, 200)));
+            veto(&early, &[(paths[0], code), ("/row", 200)]).is_some()
+        };
+        assert!(has_veto(&["/login"], 500));
+        assert!(has_veto(&["/login", "/login"], 401));
+        assert!(!has_veto(&["/table/1", "/table/2"], 400));
     }
 }

@@ -115,8 +115,10 @@ fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
     let mut outages = Vec::new();
     for stretch in healthy_stretches(&run.periods, Premise::Majority, u64::MAX) {
         for gap in gaps::overlapping(&gaps, stretch.from, stretch.to) {
-            let healthy = gap.to.min(stretch.to) - gap.from.max(stretch.from);
-            if healthy > allowed {
+            let from = gap.from.max(stretch.from);
+            let to = gap.to.min(stretch.to);
+            let healthy = to - from;
+            if healthy > allowed && run.host.excuse_outage(from, to, allowed).is_none() {
                 outages.push((*gap, healthy));
             }
         }

@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::effect::Effect;
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
@@ -23,6 +24,9 @@ use super::scheduler::{Begun, Command, DueFault, Ending, RecoveryWait, Report, U
 
 /// So many acknowledged writes show that a cluster has recovered.
 const RECOVERED: Served = Served { writes: 5, without: None };
+
+/// Resolves when a fault has healed, or fails if it was not active.
+type Heal = oneshot::Receiver<Effect>;
 
 /// Follows one occurrence.
 pub(super) struct OccurrenceTask {
@@ -36,7 +40,9 @@ pub(super) struct OccurrenceTask {
     commands: mpsc::Sender<Command>,
     report: mpsc::UnboundedSender<Report>,
     /// Faults that end while the next steps are under way.
-    ends: JoinSet<()>,
+    ends: JoinSet<Vec<Heal>>,
+    /// The heals that the injector has been asked for.
+    heals: Vec<Heal>,
     /// The faults from `inject` that are active.
     injected: Vec<PlannedFault>,
     /// Whether a step has waited in vain for writes, or for a node.
@@ -71,15 +77,30 @@ impl OccurrenceTask {
             commands,
             report,
             ends,
+            heals: Vec::new(),
             injected,
             has_stalled: false,
         }
     }
 
-    pub(super) async fn run(mut self, occurrence: Occurrence) {
+    /// Runs the occurrence at its time, but not before the previous one of its rule has ended.
+    pub(super) async fn run(
+        mut self,
+        occurrence: Occurrence,
+        previous_end: Option<oneshot::Receiver<()>>,
+    ) {
         self.rule = rule_of(&occurrence);
         tokio::time::sleep_until(self.events.start() + occurrence.at).await;
+        if let Some(end) = previous_end {
+            let _ = end.await;
+        }
+        let is_periodic = occurrence.periodic_rule.is_some();
         self.rounds(occurrence).await;
+        if is_periodic {
+            for heal in self.heals {
+                let _ = heal.await;
+            }
+        }
     }
 
     /// Runs the occurrence once the cluster has recovered. Returns whether the next one may run.
@@ -137,7 +158,9 @@ impl OccurrenceTask {
             self.events.names.clear();
         }
         drop(stream);
-        while self.ends.join_next().await.is_some() {}
+        while let Some(heals) = self.ends.join_next().await {
+            self.heals.extend(heals.unwrap_or_default());
+        }
     }
 
     /// Waits for the event that begins a round. A replay waits for it too, unless the progress of
@@ -317,10 +340,10 @@ impl OccurrenceTask {
         let (events, commands, next) = (self.events.clone(), self.commands.clone(), step.next);
         let end = async move {
             injected.await;
-            end(events, commands, step).await;
+            end(events, commands, step).await
         };
         match next {
-            None => end.await,
+            None => self.heals.extend(end.await),
             Some(next) => {
                 self.ends.spawn(end);
                 tokio::time::sleep_until(begin + next).await;
@@ -386,7 +409,7 @@ impl OccurrenceTask {
 
 /// Ends the active faults of a step when their time is over, or when the event comes that ends
 /// them. Faults that last for ever are not ended here.
-async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) {
+async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) -> Vec<Heal> {
     let seed = seed(&step);
     let over = async {
         match step.lasts {
@@ -401,7 +424,7 @@ async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) {
         }
     };
     if step.lasts == Lasts::Ever && step.until.is_none() {
-        return;
+        return Vec::new();
     }
     let outcome = tokio::select! {
         biased; // A simulation has to repeat itself.
@@ -409,12 +432,17 @@ async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) {
         outcome = ended => outcome,
     };
     let (at, unmatched) = (Instant::now(), outcome.unmatched());
+    let mut heals = Vec::new();
     for fault in step.faults.into_iter().rev() {
-        let ending = Ending { at, unmatched: unmatched.clone(), ..Ending::now() };
+        let (healed, heal) = oneshot::channel();
+        let ending =
+            Ending { at, unmatched: unmatched.clone(), healed: Some(healed), ..Ending::now() };
         if commands.send(Command::End { id: fault.id, ending }).await.is_err() {
-            return;
+            break;
         }
+        heals.push(heal);
     }
+    heals
 }
 
 fn rule_of(occurrence: &Occurrence) -> usize {

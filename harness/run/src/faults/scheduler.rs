@@ -137,6 +137,7 @@ impl Scheduler {
         let (report, reports) = mpsc::unbounded_channel();
         let (mut tasks, mut chain, mut chained) = (JoinSet::new(), Vec::new(), Vec::new());
         let mut timed = Vec::new();
+        let mut previous_ends = BTreeMap::new();
         for (number, occurrence) in schedule.occurrences.into_iter().enumerate() {
             let task = OccurrenceTask::new(number, events, commands, &report);
             if occurrence.after_recovery || occurrence.after_start {
@@ -144,7 +145,13 @@ impl Scheduler {
                 chain.push((task, occurrence));
             } else {
                 timed.extend(occurrence.faults().filter(|_| occurrence.on.is_none()).cloned());
-                tasks.spawn(task.run(occurrence));
+                let (ended, end) = oneshot::channel::<()>();
+                let previous_end =
+                    occurrence.periodic_rule.and_then(|rule| previous_ends.insert(rule, end));
+                tasks.spawn(async move {
+                    task.run(occurrence, previous_end).await;
+                    drop(ended);
+                });
             }
         }
         if !chain.is_empty() {

@@ -33,6 +33,8 @@ pub struct Occurrence {
     pub after_recovery: bool,
     /// Whether it comes before those, and waits for nothing.
     pub after_start: bool,
+    /// The number of its rule, if that is periodic. The occurrences of such a rule never overlap.
+    pub periodic_rule: Option<usize>,
     /// The rounds, each a sequence of steps. A triggered rule has one round for each time that it
     /// is triggered.
     pub rounds: Vec<Vec<Step>>,
@@ -177,6 +179,7 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             let begins: Vec<_> = (0..count).map(&mut begin).collect();
             let occurrence = |(slot, at): (usize, Duration)| Occurrence {
                 at,
+                periodic_rule: Some(rule.number),
                 rounds: vec![round(rule, slot + 1, random)],
                 ..Occurrence::default()
             };

@@ -3,6 +3,7 @@
 
 mod capabilities;
 mod command_line;
+mod continued;
 mod disk_faults;
 mod documentation;
 mod golden;

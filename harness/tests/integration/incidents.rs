@@ -129,6 +129,13 @@ fn warning_is_in_every_report_and_changes_the_exit_code_only_if_denied() {
         assert!(place.read(&format!("runs/latest/{file}")).contains(WARNING), "{file}");
     }
     check(&place, &["check", "runs/latest", "--deny-warnings", "--quiet"], 3, &[WARNING]);
+    let denied = ["simulate", "w.yaml", "--seed=1", "--deny-warnings", "--short"];
+    assert!(!check(&place, &denied, 3, &["UNKNOWN  warnings"]).contains("PASS"));
+    for (file, verdict) in
+        [("junit.xml", "<error"), ("summary.md", "## UNKNOWN"), ("report.html", "<h1>UNKNOWN")]
+    {
+        assert!(place.read(&format!("runs/latest/{file}")).contains(verdict), "{file}");
+    }
     check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 0, &[WARNING]);
     check(&place, &["merge", "campaign", "--out=all", "--deny-warnings"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));

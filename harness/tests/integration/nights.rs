@@ -113,3 +113,19 @@ fn second_crash_is_new_while_the_first_is_known() {
         assert!(place.read(&format!("nights/2/{page}")).contains("Its log, from the error on"));
     }
 }
+
+#[test]
+fn seed_that_failed_is_repeated_on_each_new_build_until_it_passes() {
+    let place = Place::new();
+    let passes = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
+                  workload: { kind: register, keys: 1 }\nduration: 1s\nfaults: none\n";
+    let resume = |seed| {
+        format!("campaign w.yaml --simulate --resume=c --seeds={seed}..{seed} --label={seed}")
+    };
+    place.file("w.yaml", &format!("{passes}expect: {{ gap_max: 1ms }}\n"));
+    faultline(&place, &resume(1), 1, &["FAIL  1 with a violation"]);
+    faultline(&place, &resume(2), 1, &["FAIL  2 with a violation"]);
+    place.file("w.yaml", passes);
+    faultline(&place, &resume(3), 0, &["PASS  3 passed"]);
+    faultline(&place, &resume(4), 0, &["PASS  1 passed"]);
+}

@@ -239,3 +239,30 @@ fn campaign_can_simulate_its_trials() {
     assert_eq!(trials.len(), 2, "{log}");
     assert!(trials.iter().all(|trial| trial.contains(r#""simulated":true"#)), "{log}");
 }
+
+#[test]
+fn occurrence_of_a_periodic_rule_waits_for_the_previous_one() {
+    let place = Place::new();
+    // Ten writes take longer than the period.
+    let workload = "system: { kind: raft, nodes: 5 }
+clients: { count: 5, rate: 10/s, routing: leader }
+workload: { kind: register, keys: 1, mix: { read: 1, write: 1 } }
+duration: 20s
+faults:
+  - every: 1s
+    sequence:
+      - inject: [partition: { isolate: leader }]
+      - on: { served: { writes: 10 } }
+";
+    place.file("w.yaml", workload);
+    let output = place.output(&["simulate", "w.yaml", "--seed=1"]);
+    assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
+
+    let verdict = place.json("verdict.json");
+    let faults = verdict["faults"].as_array().unwrap().iter();
+    let faults = Vec::from_iter(faults.filter(|fault| fault["began"].is_u64()));
+    assert!(faults.len() > 2, "{faults:?}");
+    for pair in faults.windows(2) {
+        assert!(pair[0]["ended"].as_u64() <= pair[1]["began"].as_u64(), "{pair:?}");
+    }
+}

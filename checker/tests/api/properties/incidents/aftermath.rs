@@ -90,6 +90,17 @@ fn writes_that_are_held_back_are_no_outage() {
 }
 
 #[test]
+fn outage_that_a_slow_host_explains_is_no_warning() {
+    let has_warning = |cause| {
+        let mut run = Run::new().kill("n2", 2.0..3.0).refusing("", "", 2.9..11.0).loaded(0.1, 0.9);
+        run.cause = cause;
+        run.warnings().iter().any(|name| *name == "write-outage")
+    };
+    assert!(!has_warning("timeout"));
+    assert!(has_warning("error"), "the nodes refuse at once");
+}
+
+#[test]
 fn limit_that_held_writes_keep_from_being_tested_is_a_warning() {
     let mut run = Run::new().note(24.0, "writes-held", "", json!({ "from": 19_000 * MS }));
     run.expect = json!({ "recovers_within": 2_000 * MS });

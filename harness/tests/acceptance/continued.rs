@@ -1,0 +1,101 @@
+//! Continues the work that each release has stored. Nothing that failed may pass.
+
+use serde_json::Value;
+
+use crate::installed::installed;
+use crate::old_formats::{RELEASES, copy_of};
+use crate::scheduler::concurrently;
+use crate::support::{Place, check, has_namespaces, text};
+
+const THIS_BINARY: &str = env!("CARGO_BIN_EXE_faultline");
+
+#[test]
+fn failures_of_every_release_are_continued() {
+    concurrently(RELEASES, |release| {
+        let place = copy_of(release);
+        if place.path().join(release).join("campaign").exists() {
+            continue_campaign(&place, release);
+        }
+        continue_run(&place, release);
+    });
+}
+
+#[test]
+fn crash_that_was_stored_without_a_signature_is_reproduced() {
+    if !installed("python3") || !has_namespaces() {
+        return;
+    }
+    let place = copy_of("d54aa7dd/crash");
+    let system = place.path().join("crash/system");
+    let info = place.read("crash/run.json").replace("/project", system.to_str().unwrap());
+    place.file("crash/run.json", &info);
+
+    check(&place, &["replay", "crash", "--trust"], 1, &["found the same violation"]);
+    check(&place, &["bundle", "crash", "--trust", "--no-shrink", "--tries=1"], 0, &["1 of 1"]);
+    check(&place, &["shrink", "crash", "--trust", "--times=1"], 1, &["SIGABRT reproduced"]);
+}
+
+#[test]
+fn violation_of_an_unknown_build_counts_until_its_seed_has_passed() {
+    let place = copy_of("8c82c0e");
+    place.file("small.yaml", &place.read("8c82c0e/pass/workload.yaml"));
+    // Seeds 2 to 4 have failed, with a planted bug that these runs lack.
+    for (seeds, code, words) in [
+        ("--seeds=7..7", 1, "3 with a violation"),
+        ("--seeds=2..3", 1, "1 with a violation"),
+        ("--seeds=4..4", 0, "4 passed"),
+    ] {
+        let resume = ["campaign", "small.yaml", "--simulate", "--resume=8c82c0e/campaign", seeds];
+        check(&place, &resume, code, &[words]);
+        check(&place, &["merge", "8c82c0e/campaign", "--out=whole"], code, &[words]);
+    }
+}
+
+/// Resumes a failed campaign with a new seed, and compares the result with the stored one.
+fn continue_campaign(place: &Place, release: &str) {
+    let stored = format!("{release}/campaign");
+    place.file("small.yaml", &place.read(&format!("{release}/pass/workload.yaml")));
+    check(place, &["merge", &stored, "--out=nights/first"], 1, &[]);
+    let before = runs(place, &stored);
+    let failed = Vec::from_iter(before.iter().filter(|run| run["outcome"] == "violation"));
+
+    let mut resume = vec!["campaign", "small.yaml", "--seeds=20..20", "--resume", &stored];
+    resume.extend(["--plant", failed[0]["plant"].as_str().unwrap()]);
+    if failed[0]["simulated"] == true {
+        resume.push("--simulate");
+    }
+    let output = place.output(&resume);
+
+    // A race decides whether a repetition fails again.
+    let added = runs(place, &stored).split_off(before.len());
+    let is_repeated = |run: &Value| added.iter().any(|new| new["seed"] == run["seed"]);
+    let open = failed.iter().filter(|run| !is_repeated(run)).count();
+    let violations = open + added.iter().filter(|run| run["outcome"] == "violation").count();
+    if violations == 0 {
+        return;
+    }
+    assert_eq!(output.status.code(), Some(1), "{release}: {}", text(&output));
+    let words = [&format!("{violations} with a violation"), "known: linearizable: stale read"];
+    check(place, &["merge", &stored, "--out=nights/second", "--earlier=nights"], 1, &words);
+}
+
+/// A race decides whether the stale read recurs. If it does, each command must recognize it.
+fn continue_run(place: &Place, release: &str) {
+    let run = format!("{release}/violation");
+    let replay = text(&place.output(&["replay", &run, "--node-bin", THIS_BINARY]));
+    assert!(replay.contains(" of 1 runs"), "{release}: {replay}");
+    let has_recurred = place.read("runs/latest/verdict.json").contains("stale read at");
+    assert_eq!(has_recurred, replay.contains("the same violation"), "{replay}");
+
+    check(place, &["bundle", &run, "--tries=0"], 0, &[".tar.gz"]);
+    let shrink =
+        place.output(&["shrink", &run, "--node-bin", THIS_BINARY, "--time=2s", "--times=1"]);
+    assert!(matches!(shrink.status.code(), Some(1 | 3)), "{release}: {}", text(&shrink));
+    assert!(text(&shrink).contains("linearizable: stale read"), "{release}: {}", text(&shrink));
+}
+
+fn runs(place: &Place, campaign: &str) -> Vec<Value> {
+    let log = place.read(&format!("{campaign}/trials.jsonl"));
+    let lines = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    lines.filter_map(|line| line.get("trial").cloned()).collect()
+}

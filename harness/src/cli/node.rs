@@ -92,7 +92,7 @@ struct ServeArguments {
     /// What to do about a damaged data directory
     #[arg(long, value_enum, default_value_t = OnCorruption::Refuse)]
     on_corruption: OnCorruption,
-    /// The build that the cluster last ran, aaf388e or 8c82c0e (docs/upgrading.md). Needed only if
+    /// The build that the cluster last ran, aaf388e or 8c82c0e (docs/node.md). Needed only if
     /// the node asks for it, because the two handled oversized commands differently
     #[arg(long, value_name = "COMMIT")]
     upgrade_from: Option<Predecessor>,

@@ -78,9 +78,8 @@ fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<S
     for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
         *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
     }
-    let words = |((node, status), count)| {
-        format!("{} of {node} ({status}){detail}", counted(count, "exit"))
-    };
+    let words =
+        |((node, status), count)| format!("{} of {node} ({status})", counted(count, "exit"));
     let all = Vec::from_iter(counts.into_iter().map(words)).join(", ");
     (!all.is_empty()).then(|| format!("`restart` allowed {all}"))
 }
@@ -170,7 +169,7 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     // The status has the exit code already, but only the number of a signal.
     let repeats_status = end.is_some_and(|end| end.signal().is_none());
     let summary = match signature[usize::from(repeats_status)..].join(", ") {
-        headline if headline.is_empty() => format!("{node} {what} ({status})"),
+        headline if headline.is_empty() => format!("{node} {what} ({status}){detail}"),
         headline => format!("{node} {what} ({status}): {headline}{detail}"),
     };
     let fingerprint = match signature.join(", ") {

@@ -1,10 +1,11 @@
-//! Network namespaces, packet sockets and socket options of Linux.
+//! Network namespaces, packet sockets, socket options and the limit of open files of Linux.
 //!
 //! The harness forbids `unsafe`. The few system calls for which no crate has a safe function stand
 //! here, each with the reason why it is safe.
 
 pub mod loopback;
 mod namespace;
+pub mod open_files;
 mod packet_socket;
 mod socket_option;
 

@@ -32,7 +32,7 @@ use tokio::task::block_in_place;
 use crate::disk::{hand_over, take_over};
 use crate::ledger::Ledger;
 use crate::processes::kernel::{children, trees};
-use crate::processes::{Family, OURSELVES, User, guarded_as, signal_each};
+use crate::processes::{Family, OURSELVES, User, guarded_as, open_files, signal_each};
 use crate::spawner::{Placement, Spawner};
 
 /// What a keeper starts: the user, the program and its arguments.
@@ -97,7 +97,8 @@ impl Kept {
     }
 
     fn start_program(&mut self, invocation: &Invocation) -> anyhow::Result<()> {
-        self.socket.write_all(&serde_json::to_vec(invocation)?)?;
+        let request = (open_files::original_limit(), invocation);
+        self.socket.write_all(&serde_json::to_vec(&request)?)?;
         self.socket.read_exact(&mut [0])?;
         // It reaps nothing before our reply, and orphans are listed after the program.
         let program = children(self.keeper.id()).first().copied();
@@ -167,7 +168,11 @@ pub fn keep() -> anyhow::Result<()> {
     let mut socket = UnixStream::from(io::stdout().as_fd().try_clone_to_owned()?);
     let output = take_over(&socket)?.context("the harness has exited")?;
     let mut request = serde_json::Deserializer::from_reader(io::BufReader::new(&socket));
-    let (user, path, arguments) = Invocation::deserialize(&mut request)?;
+    let (limit, invocation) = <(Option<u64>, Invocation)>::deserialize(&mut request)?;
+    if let Some(limit) = limit {
+        open_files::set_limit(limit)?;
+    }
+    let (user, path, arguments) = invocation;
     let program =
         guarded_as(user, Path::new(&path), arguments).stdout(output).process_group(0).spawn()?.id();
     socket.write_all(&[0])?;

@@ -17,6 +17,7 @@ use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::console::{err, log_errors_to};
 use faultline_os::ledger::ProcessIdentity;
+use faultline_os::processes::open_files;
 use faultline_os::session::{Stream, Streams};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, getpid, kill_process, setsid};
@@ -42,6 +43,7 @@ impl Harness {
         let (streams, [_, output, errors]) = Streams::open(false)?;
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["up", "--detached", &owner.to_string()]).args(std::env::args_os().skip(2));
+        open_files::restore_limit_at_start(&mut command);
         let child = command.stdin(OwnedFd::from(theirs)).stdout(output).stderr(errors).spawn()?;
         Ok(Self { child, socket, streams })
     }

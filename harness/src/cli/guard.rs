@@ -12,7 +12,7 @@ use std::process::Command;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::err;
-use faultline_os::processes::OURSELVES;
+use faultline_os::processes::{OURSELVES, open_files};
 use rustix::process::{
     Gid, Signal, Uid, getppid, ioctl_tiocsctty, set_parent_process_death_signal, setsid,
 };
@@ -32,6 +32,9 @@ pub(super) struct GuardArguments {
     /// Start a new session, whose terminal is standard input
     #[arg(long)]
     session: bool,
+    /// Its soft limit of open files
+    #[arg(long)]
+    open_files: Option<u64>,
     /// The program and its arguments
     #[arg(last = true, required = true)]
     program: Vec<OsString>,
@@ -41,6 +44,12 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
     if arguments.session {
         // Standard input may be no terminal, or that of another session.
         let _ = setsid().and_then(|_| ioctl_tiocsctty(std::io::stdin()));
+    }
+    if let Some(limit) = arguments.open_files
+        && let Err(error) = open_files::set_limit(limit)
+    {
+        err!("faultline guard: cannot set the limit of open files: {error}");
+        return ExitCode::RunFailed;
     }
     // The kernel forgets the signal when the user changes, so that comes first.
     if let (Some(user), Some(group)) = (arguments.user, arguments.group)

@@ -72,6 +72,7 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use faultline_base::console::{self, err};
 use faultline_base::sanitize;
+use faultline_os::processes::open_files;
 use faultline_systems::load::declare_named;
 
 /// The commit that this binary was built from, if that is known (`build.rs`).
@@ -218,6 +219,10 @@ pub(crate) fn main() -> ProcessExitCode {
         Ok(cli) => cli.command,
         Err(answer) => return explain_usage(&without_set_value(answer)),
     };
+    // The reference node is a system under test.
+    if !matches!(command, Command::Node(_)) {
+        open_files::raise_limit();
+    }
     let exit = match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::With(arguments) => with::with(&arguments),

@@ -7,6 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +41,14 @@ impl ProcessIdentity {
 
     /// Whether the process still runs. A zombie does not.
     pub fn is_alive(&self) -> bool {
-        stat(self.pid).is_ok_and(|(state, started)| state != 'Z' && started == self.started)
+        match stat(self.pid) {
+            Ok((state, started)) => state != 'Z' && started == self.started,
+            // What this process lacks says nothing about the other.
+            Err(error) => matches!(
+                Errno::from_io_error(&error),
+                Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM)
+            ),
+        }
     }
 
     /// Resumes the process if it is stopped, kills it, and waits until it is gone. The signals go

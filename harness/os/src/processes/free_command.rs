@@ -15,6 +15,7 @@ use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
 use super::kernel::signal_group;
+use super::open_files;
 
 /// How often to look whether a command has ended.
 const LOOK: Duration = Duration::from_millis(5);
@@ -57,6 +58,7 @@ impl FreeCommand {
         let mut command = Command::new(&self.program);
         command.args(&self.arguments).current_dir(&self.folder).stdin(Stdio::null());
         command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+        open_files::restore_limit_at_start(&mut command);
         // Ctrl-C is for the harness, which still has to end its faults.
         let mut child = command.process_group(0).spawn()?;
         let clock = Instant::now();

@@ -13,6 +13,8 @@ mod program;
 mod sockets;
 mod user;
 
+pub use netns::open_files;
+
 pub use self::caller::caller;
 pub use self::family::Family;
 pub(crate) use self::family::signal_each;

@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use anyhow::Context;
 use ring::digest;
 
+use super::open_files;
 use super::user::User;
 
 /// The programs that run as nodes.
@@ -140,6 +141,9 @@ fn guard(flags: &[&str], user: Option<User>, binary: &Path, arguments: Vec<Strin
     command.args(["guard", "--parent", &std::process::id().to_string()]).args(flags);
     if let Some(User { id, group }) = user {
         command.args(["--user", &id.to_string(), "--group", &group.to_string()]);
+    }
+    if let Some(limit) = open_files::original_limit() {
+        command.args(["--open-files", &limit.to_string()]);
     }
     command.arg("--");
     command.arg(binary).args(arguments);

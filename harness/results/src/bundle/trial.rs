@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use faultline_base::sanitize::{self, secrets};
+use faultline_os::processes::open_files;
 use flate2::read::GzDecoder;
 
 use super::{Bundle, Repetition};
@@ -26,6 +27,7 @@ impl Bundle {
         script.env("PATH", std::env::join_paths(search_path(&self.place, repetition)?)?);
         script.envs(&self.folder.passwords.withheld);
         script.env("FAULTLINE_CACHE", self.place.join("cache"));
+        open_files::restore_limit_at_start(&mut script);
         let output =
             script.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY").output()?;
         let errors = String::from_utf8_lossy(&output.stderr);

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use faultline_base::sanitize::secrets::MASK;
+use faultline_os::processes::open_files;
 use faultline_spec::template::{Scope, arguments};
 use faultline_spec::workload::{ObjectKind, SystemSection};
 use serde_json::json;
@@ -55,6 +56,7 @@ impl SystemFile {
         let mut command = Command::new(program);
         command.args(asked).current_dir(place.path()).stdin(Stdio::null());
         command.stderr(output.try_clone().ok()?).stdout(output);
+        open_files::restore_limit_at_start(&mut command);
         let mut child = command.spawn().ok()?;
         let clock = Instant::now();
         while child.try_wait().ok()?.is_none() {

@@ -1,7 +1,7 @@
 //! Clusters that a test owns, and their published ports.
 
 use std::io::{ErrorKind, Read, Write};
-use std::net::{Shutdown, SocketAddr, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
@@ -97,6 +97,33 @@ fn clusters_run_side_by_side_and_keep_their_ports() {
     let _idle = second.connect();
     second.ask(&["fault", PARTITION], 0, &[]);
     second.ask(&["down"], 3, &["faults not confirmed", "--allow-no-effect"]);
+}
+
+#[test]
+fn port_of_a_node_that_is_down_refuses_unless_it_is_cut_off() {
+    let Some(place) = place() else { return };
+    let cluster = Cluster::up(&place, &[]);
+    let _earlier = cluster.connect();
+    cluster.ask(&["fault", "kill: { node: n1 }"], 0, &[]);
+    let refused = TcpStream::connect(cluster.address);
+    assert_eq!(refused.unwrap_err().kind(), ErrorKind::ConnectionRefused);
+    assert_eq!(TcpListener::bind(cluster.address).unwrap_err().kind(), ErrorKind::AddrInUse);
+    cluster.ask(&["fault", PARTITION], 0, &[]);
+    let silent = TcpStream::connect_timeout(&cluster.address, Duration::from_millis(50));
+    assert_eq!(silent.unwrap_err().kind(), ErrorKind::TimedOut);
+    cluster.ask(&["heal"], 0, &[]);
+    cluster.connect();
+    cluster.ask(&["down"], 0, &["2 faults with effect"]);
+}
+
+#[test]
+fn down_names_a_published_port_on_which_nothing_listens() {
+    let Some(place) = place() else { return };
+    place.file("server.py", &SERVER.replace("8000", "8001"));
+    place.file("system.yaml", &SYSTEM.replace("8000", "8001"));
+    let cluster = Cluster::up(&place, &[]);
+    assert!(TcpStream::connect(cluster.address).and_then(std::io::read_to_string).is_err());
+    cluster.ask(&["down"], 0, &["n1 refused every connection to its published port 8000"]);
 }
 
 #[test]

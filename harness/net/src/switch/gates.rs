@@ -56,16 +56,31 @@ impl Gates {
 
     /// Lets a socket follow the links of the node, for as long as it is open.
     pub(crate) fn add(&self, socket: Weak<dyn AsFd + Send + Sync>, kind: SocketKind) {
-        self.lock().push(Gate { socket, kind, applied: None, dropped: 0 });
-        self.update();
+        let mut all = self.lock();
+        let Some(open) = socket.upgrade() else { return };
+        let mut gate = Gate { socket, kind, applied: None, dropped: 0 };
+        let _ = self.apply(&mut gate, open.as_fd(), self.drops(kind));
+        all.push(gate);
+    }
+
+    /// Whether an attempt to connect to the node gets no response at all.
+    pub(crate) fn is_silent(&self) -> bool {
+        self.drops(SocketKind::Listener).incoming.is_some()
     }
 
     /// Counts what the sockets have dropped, and applies the current state of the links.
     pub(crate) fn update(&self) {
-        self.lock().retain_mut(|gate| {
+        let mut all = self.lock();
+        let of_listeners = self.drops(SocketKind::Listener);
+        let of_connections = self.drops(SocketKind::Connection);
+        all.retain_mut(|gate| {
             let Some(socket) = gate.socket.upgrade() else { return false };
+            let drops = match gate.kind {
+                SocketKind::Listener => of_listeners,
+                SocketKind::Connection => of_connections,
+            };
             // If the kernel refuses an option, the switch still stops all data.
-            let _ = self.apply(gate, socket.as_fd());
+            let _ = self.apply(gate, socket.as_fd(), drops);
             true
         });
     }
@@ -82,12 +97,11 @@ impl Gates {
         }
     }
 
-    fn apply(&self, gate: &mut Gate, socket: BorrowedFd<'_>) -> io::Result<()> {
+    fn apply(&self, gate: &mut Gate, socket: BorrowedFd<'_>, drops: Drops) -> io::Result<()> {
         if let Some(link) = gate.applied.and_then(|drops| drops.incoming) {
             let before = std::mem::replace(&mut gate.dropped, loopback::dropped(socket)?);
             self.fabric.count_blocked(link, gate.dropped.saturating_sub(before));
         }
-        let drops = self.drops(gate.kind);
         if gate.applied.replace(drops) != Some(drops) {
             gate.dropped = loopback::dropped(socket)?;
             loopback::drop_incoming(socket, drops.incoming.is_some())?;

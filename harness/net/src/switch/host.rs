@@ -3,15 +3,18 @@
 //! An ordinary user cannot return to a network namespace, so one thread stays behind.
 
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::OnceLock;
 use std::sync::mpsc::{Sender, channel};
 
+use rustix::net::sockopt::set_socket_reuseaddr;
+use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with};
+
 static REQUESTS: OnceLock<Sender<Sender<io::Result<TcpListener>>>> = OnceLock::new();
 
-/// Listens on a free port.
-pub(crate) fn listen_on_host() -> io::Result<TcpListener> {
-    let Some(requests) = REQUESTS.get() else { return listen() };
+/// Returns a socket on a free port, which does not listen yet.
+pub(crate) fn bind_on_host() -> io::Result<TcpListener> {
+    let Some(requests) = REQUESTS.get() else { return bind() };
     let (reply, listener) = channel();
     requests.send(reply).map_err(io::Error::other)?;
     listener.recv().map_err(io::Error::other)?
@@ -21,14 +24,24 @@ pub(crate) fn listen_on_host() -> io::Result<TcpListener> {
 pub(super) fn leave_thread_behind() -> io::Result<()> {
     let (requests, queue) = channel();
     if REQUESTS.set(requests).is_ok() {
-        let serve = move || queue.iter().for_each(|reply| drop(reply.send(listen())));
+        let serve = move || queue.iter().for_each(|reply| drop(reply.send(bind())));
         std::thread::Builder::new().name("host".into()).spawn(serve)?;
     }
     Ok(())
 }
 
-fn listen() -> io::Result<TcpListener> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+/// A socket that stops listening keeps its port only if it has asked for that number. So another
+/// one finds a free port first.
+fn bind() -> io::Result<TcpListener> {
+    let finder = bind_to((Ipv4Addr::LOCALHOST, 0).into())?;
+    bind_to(finder.local_addr()?)
+}
+
+fn bind_to(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
+    set_socket_reuseaddr(&socket, true)?;
+    rustix::net::bind(&socket, &address)?;
+    let listener = TcpListener::from(socket);
     listener.set_nonblocking(true)?;
     Ok(listener)
 }

@@ -45,7 +45,7 @@ pub use self::cabling::enter_network_namespace;
 pub use self::connections::Break;
 use self::fabric::Fabric;
 pub(crate) use self::gates::{Gates, SocketKind};
-pub(crate) use self::host::listen_on_host;
+pub(crate) use self::host::bind_on_host;
 use self::port::Port;
 use self::relayed::RelayedPort;
 pub use self::responses::{Replacement, Selector, Turn};

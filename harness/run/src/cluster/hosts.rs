@@ -30,6 +30,11 @@ impl Hosts {
         Some(self.lock().get(node)?.family.clone())
     }
 
+    /// Whether all processes of a node have ended. One that shuts down may still serve.
+    pub(crate) fn is_down(&self, node: &str) -> bool {
+        self.family(node).is_some_and(|it| it.ending().is_some() && it.pids().is_empty())
+    }
+
     /// Whether no node is down or paused.
     pub(crate) fn are_all_running(&self) -> bool {
         self.lock().values().all(|host| host.family.is_running())

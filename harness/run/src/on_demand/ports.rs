@@ -14,6 +14,8 @@ use faultline_net::{Links, PublishedPort};
 use faultline_spec::workload::{LinkKind, Workload};
 use faultline_systems::system_file::file::SystemFile;
 
+use crate::cluster::Hosts;
+
 /// A value of `--publish`.
 #[derive(Clone, Debug)]
 pub struct Publication {
@@ -75,15 +77,22 @@ impl Ports {
     }
 
     /// Opens those that are not open yet, and says where all are.
-    pub(crate) fn open(&self, workload: &Workload, links: &dyn Links) -> anyhow::Result<()> {
+    pub(crate) fn open(
+        &self,
+        workload: &Workload,
+        links: &dyn Links,
+        hosts: &Hosts,
+    ) -> anyhow::Result<()> {
         let mut open = self.lock();
         for wanted in &self.wanted {
             let failed = || format!("cannot publish {wanted}");
             for node in wanted.nodes(workload).with_context(failed)? {
                 if let Entry::Vacant(entry) = open.entry((node.clone(), wanted.port)) {
-                    entry.insert(
-                        PublishedPort::open(links, &node, wanted.port).with_context(failed)?,
-                    );
+                    let hosts = hosts.clone();
+                    let name = node.clone();
+                    let is_down = move || hosts.is_down(&name);
+                    let port = PublishedPort::open(links, &node, wanted.port, is_down);
+                    entry.insert(port.with_context(failed)?);
                 }
             }
         }
@@ -91,6 +100,21 @@ impl Ports {
             err!("faultline: {node}:{port} is published at {}", published.address);
         }
         Ok(())
+    }
+
+    /// Lets the ports follow the state of their nodes now.
+    pub(super) fn update(&self) {
+        self.lock().values().for_each(PublishedPort::update);
+    }
+
+    /// Names the ports that are probably mistyped. Only the end shows that, because a server may
+    /// open a port long after it is ready.
+    pub(super) fn report_refused(&self) {
+        for ((node, port), published) in self.lock().iter() {
+            if published.was_always_refused() {
+                err!("faultline: {node} refused every connection to its published port {port}");
+            }
+        }
     }
 
     /// Returns the addresses on the host, by the ports of a node.

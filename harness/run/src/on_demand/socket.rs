@@ -56,6 +56,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        self.handler.ports.report_refused();
         let _ = fs::remove_dir_all(&self.directory);
     }
 }
@@ -91,11 +92,13 @@ async fn accept(listener: &UnixListener, handler: Arc<Handler>, access: Access) 
         // Without a buffer, which would swallow the descriptors that follow.
         let mut reader = Deserializer::from_reader((&stream).take(REQUEST_BYTES_MAX));
         let reply = match Request::deserialize(&mut reader) {
-            Ok(request) => handler.handle(request, &stream, &access, &runtime),
+            Ok(request) => handler.clone().handle(request, &stream, &access, &runtime),
             Err(error) => {
                 Err(Refusal::Invalid(format!("the run cannot read the request: {error}")))
             }
         };
+        // A test connects as soon as it has the reply.
+        handler.ports.update();
         let _ = (&stream).write_all(for_output(&json!(reply).to_string()).as_bytes());
     })?;
     Ok(())

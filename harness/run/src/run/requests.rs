@@ -63,8 +63,8 @@ impl TestBed {
     /// Opens the published ports, unless they are open, and says where they are.
     pub(super) fn publish(&self) -> anyhow::Result<()> {
         let Some(server) = &self.server else { return Ok(()) };
-        let Handler { ports, workload, links, .. } = &*server.handler;
-        ports.open(workload, &**links)
+        let Handler { ports, workload, links, hosts, .. } = &*server.handler;
+        ports.open(workload, &**links, hosts)
     }
 
     /// Lets `faultline down` cancel this token.

@@ -13,6 +13,7 @@ mod installed;
 pub mod keeper;
 pub mod ledger;
 pub mod processes;
+pub mod resources;
 pub mod session;
 pub mod sink;
 pub mod spawner;

@@ -8,6 +8,7 @@ use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_os::disk::can_shorten_writes;
+use faultline_os::resources;
 use faultline_results::report::table;
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::fault::Requirement;
@@ -105,6 +106,8 @@ pub(super) fn refuse<'a>(
 ) -> Result<(), Refused> {
     let mut refused = Vec::new();
     for (file, workload) in workloads {
+        // Any probe could fail of that, and would give the wrong advice.
+        resources::check(out).map_err(|it| Refused::for_lack(file, workload, &it))?;
         let system = &workload.system;
         let probes = assumed.probes(out, system.node_names().len() as u32, SystemFile::of(system));
         if let Some(objections) = refusal(file, workload, &probes) {

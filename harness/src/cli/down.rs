@@ -64,5 +64,6 @@ fn stored(run: &Path) -> anyhow::Result<RunRecord> {
         earlier: Vec::new(),
         denies_warnings: false,
         reproduction: None,
+        shortage: None,
     })
 }

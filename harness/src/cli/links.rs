@@ -1,6 +1,7 @@
 //! Chooses other links where the switch is unavailable, as in a default Docker container.
 
 use faultline_base::console::err;
+use faultline_os::resources;
 use faultline_search::runner::default_jobs;
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::{LinkKind, Workload};
@@ -18,6 +19,10 @@ pub(super) fn adapt_links<E>(
     assumed: &AssumedMissing,
     load: impl Fn(&[Setting]) -> Result<Workload, E>,
 ) -> Vec<Setting> {
+    // The probe of the switch would fail for another reason, which `refuse` names.
+    if resources::check_limits().is_err() {
+        return settings.to_vec();
+    }
     let is_default = workload.system.links.is_none() && workload.needs_switch();
     let file = SystemFile::of(&workload.system).filter(|_| is_default && !assumed.has_switch());
     let Some(file) = file else { return settings.to_vec() };

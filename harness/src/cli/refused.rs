@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 use checker::verdict::ExitCode;
 use faultline_base::console::err;
 use faultline_base::sanitize;
+use faultline_os::resources::Shortage;
 use faultline_results::report::{GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_search::campaign::is_campaign;
 use faultline_search::search::is_search;
@@ -21,6 +22,13 @@ impl Refused {
         Self(vec![Self::run(file, workload, reason)])
     }
 
+    /// Prints what the host lacks for a workload.
+    pub(super) fn for_lack(file: &Path, workload: &Workload, shortage: &Shortage) -> Self {
+        super::run_failed(shortage);
+        let run = Self::run(file, workload, &shortage.to_string());
+        Self(vec![RunRecord { shortage: Some(shortage.resource()), ..run }])
+    }
+
     pub(super) fn run(file: &Path, workload: &Workload, reason: &str) -> RunRecord {
         RunRecord {
             workload: workload.name.clone(),
@@ -33,6 +41,7 @@ impl Refused {
             earlier: Vec::new(),
             denies_warnings: false,
             reproduction: None,
+            shortage: None,
         }
     }
 

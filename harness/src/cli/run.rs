@@ -16,6 +16,7 @@ use faultline_base::sanitize;
 use faultline_net::enter_network_namespace;
 use faultline_os::processes::namespace::own_user_namespace;
 use faultline_os::processes::{Programs, set_own_fingerprint};
+use faultline_os::resources::{self, Shortage};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
@@ -182,6 +183,7 @@ pub(super) fn own_namespaces<'a>(
     }
     // Registries cannot be reached from the network namespace.
     for (file, workload) in &local {
+        resources::check_limits().map_err(|it| Refused::for_lack(file, workload, &it))?;
         load::images(workload)
             .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
     }
@@ -257,6 +259,7 @@ pub(super) async fn perform(
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let clock = Instant::now();
     let outcome = faultline_run::run(workload, seed, options, interrupt, held).await;
+    let shortage = outcome.as_ref().err().and_then(|it| it.downcast_ref()).map(Shortage::resource);
     let outcome = match outcome.and_then(|finished| store(finished, options)) {
         Ok(Finished { directory, info, judgement }) => {
             Outcome::Judged { directory: directory.path().into(), info: info.into(), judgement }
@@ -264,7 +267,9 @@ pub(super) async fn perform(
         Err(error) => {
             explain_failure(&error, &options.command);
             let is_start_failure = error.chain().any(|cause| cause.is::<StartError>());
-            super::links::explain_shared_network(workload, is_start_failure);
+            if shortage.is_none() {
+                super::links::explain_shared_network(workload, is_start_failure);
+            }
             Outcome::Failed(sanitize::line(&format!("{error:#}")))
         }
     };
@@ -281,6 +286,7 @@ pub(super) async fn perform(
         earlier: Vec::new(),
         denies_warnings: false,
         reproduction: None,
+        shortage,
     };
     match report::write_junit_of_run(&run) {
         Ok(()) => run,
@@ -417,6 +423,9 @@ impl RunOptions {
                         "faultline: nothing is held, because no check failed while the cluster ran"
                     );
                 }
+                if run.shortage.is_some() {
+                    interrupt.cancel();
+                }
                 let pushed = invocation.push(run);
                 if let Some(held) = held {
                     hold(held, &interrupt).await;
@@ -529,7 +538,8 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
         err!("{log}");
     }
     err!("faultline: the run failed; again with: {}", sanitize::line(&command));
-    let culprit = if unready.is_some() { "a node did not start" } else { "the run failed" };
+    let is_of_node = unready.is_some() && !error.is::<Shortage>();
+    let culprit = if is_of_node { "a node did not start" } else { "the run failed" };
     err!("verdict      none: {culprit}, and nothing was checked");
 }
 

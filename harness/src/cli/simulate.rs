@@ -144,6 +144,7 @@ impl SimulateArguments {
             earlier: Vec::new(),
             denies_warnings: false,
             reproduction: None,
+            shortage: None,
             outcome: Outcome::Judged {
                 directory: directory.path().into(),
                 info: info.into(),

@@ -8,6 +8,7 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::caller;
+use faultline_os::resources;
 use faultline_run::on_demand::Publication;
 use faultline_spec::workload::Workload;
 use serde_json::json;
@@ -50,6 +51,7 @@ pub(super) struct UpArguments {
 }
 
 pub(super) fn up(arguments: &UpArguments) -> Exit {
+    resources::check(&arguments.out).map_err(run_failed)?;
     let pid = arguments.detached.or(arguments.owner).or_else(|| caller("up"));
     let owner = pid.and_then(|pid| Some((pid, ProcessIdentity::of(pid).ok()?)));
     let Some((pid, owner)) = owner.filter(|(_, owner)| owner.is_alive()) else {

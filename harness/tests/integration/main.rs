@@ -35,6 +35,7 @@ mod protocols;
 mod recovery;
 mod regressions;
 mod renames;
+mod resources;
 mod responses;
 mod restart_policy;
 mod roles;

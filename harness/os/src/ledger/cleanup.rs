@@ -63,6 +63,18 @@ pub fn open_repairs(run: &Path) -> anyhow::Result<Vec<OpenRepair>> {
     Ok(Entries::read(run)?.map_or_else(Vec::new, |entries| entries.repairs(run)))
 }
 
+/// Ends the processes of a run that this harness has given up.
+///
+/// # Errors
+///
+/// If the ledger cannot be read.
+pub fn end_processes(run: &Path) -> anyhow::Result<()> {
+    if let Some(entries) = Entries::read(run)? {
+        RunMark::new(entries.header.mark, run)?.end_processes();
+    }
+    Ok(())
+}
+
 /// Ends the processes and removes the keys that killed runs in a directory left behind. Idempotent.
 ///
 /// # Errors

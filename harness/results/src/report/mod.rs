@@ -97,6 +97,7 @@ fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecor
         earlier: Vec::new(),
         denies_warnings: false,
         reproduction: None,
+        shortage: None,
         outcome: Outcome::Judged {
             directory: directory.to_path_buf(),
             info: Box::new(info),

@@ -9,6 +9,7 @@ use checker::verdict::{ExitCode, Verdict};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
+use faultline_os::resources::Resource;
 use faultline_search::runner::{Conclusion, may_repeat};
 use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
@@ -39,6 +40,8 @@ pub struct RunRecord {
     pub denies_warnings: bool,
     /// What it found, if it was meant to reproduce a violation.
     pub reproduction: Option<Reproduction>,
+    /// What the host lacked, if the run failed for that reason.
+    pub shortage: Option<Resource>,
 }
 
 /// How a run ended.
@@ -174,6 +177,9 @@ impl RunRecord {
         if let Some(reproduction) = &self.reproduction {
             record["reproduction"] = json!(reproduction);
         }
+        if let Some(resource) = self.shortage {
+            record["shortage"] = json!(resource);
+        }
         if !self.earlier.is_empty() {
             record["flaky"] = self.is_flaky().into();
             record["earlier"] = self.earlier.iter().map(Self::json).collect();
@@ -228,6 +234,7 @@ pub(super) mod tests {
             earlier: Vec::new(),
             denies_warnings: false,
             reproduction: None,
+            shortage: None,
         }
     }
 

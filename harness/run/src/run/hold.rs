@@ -13,6 +13,7 @@ use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::sanitize;
+use faultline_os::resources::ResourceWatch;
 use faultline_spec::objects;
 use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
@@ -38,15 +39,20 @@ impl Held {
         self.directory.path()
     }
 
-    /// Serves requests until `release` or `faultline down`, and then stops the cluster.
+    /// Serves requests until `release`, `faultline down` or a shortage, and then stops the cluster.
     pub async fn keep_until(mut self, release: &CancellationToken) {
         self.bed.injector.accept_requests();
         self.bed.accept_down(release);
         if let Err(error) = self.bed.publish() {
             err!("faultline: {}", sanitize::line(&format!("{error:#}")));
         }
-        while !release.is_cancelled() {
+        let stop = release.clone();
+        let resources = ResourceWatch::start(self.directory(), move || stop.cancel());
+        while resources.is_ok() && !release.is_cancelled() {
             self.bed.injector.serve_requests(Duration::from_secs(3_600), release).await;
+        }
+        if let Err(error) = resources.and_then(|resources| Ok(resources.check()?)) {
+            err!("faultline: {}", sanitize::line(&format!("{error:#}")));
         }
         // The verdict needs no control any more.
         if let Some(suite) = self.bed.suite.take() {

@@ -15,6 +15,7 @@ mod progress;
 mod readiness;
 mod requests;
 mod secrets;
+mod shortage;
 mod simulate;
 mod test_bed;
 mod throughput;
@@ -49,6 +50,7 @@ pub use self::hold::Held;
 use self::inputs::keep_inputs;
 use self::limits::{deadline, slow_host_limit};
 use self::prepared::Preparation;
+use self::shortage::Stops;
 pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
 use crate::cluster::OptionalDisks;
@@ -156,7 +158,14 @@ async fn run_on(
     interrupt: &CancellationToken,
     held: &mut Option<Held>,
 ) -> anyhow::Result<Finished> {
-    let (directory, mut info) = record_run(disks, workload, seed, options, interrupt, held).await?;
+    let out = &options.out;
+    std::fs::create_dir_all(out)
+        .with_context(|| format!("cannot write to the output directory {}", out.display()))?;
+    let stops = Stops { interrupt: interrupt.child_token(), abort: CancellationToken::new() };
+    let resources = shortage::watch(workload, out, stops.clone())?;
+    let recorded = record_run(disks, workload, seed, options, &stops, held).await;
+    resources.check()?;
+    let (directory, mut info) = recorded.map_err(|error| shortage::explain(error, &resources))?;
     let path = directory.path().to_path_buf();
     let (limits, measure_power) = (options.limits, options.tests_mutants);
     let question = JudgeOptions { limits, measure_power, ..JudgeOptions::default() };
@@ -165,7 +174,7 @@ async fn run_on(
         anyhow::Ok((info, judgement))
     });
     let (info, judgement) = judged.await.context("the checker panicked")??;
-    Ok(Finished { directory, info, judgement })
+    shortage::confirm(Finished { directory, info, judgement }, &resources)
 }
 
 /// Runs a workload and records it, without a judgement.
@@ -174,26 +183,32 @@ pub(crate) async fn record_run(
     workload: &Workload,
     seed: u64,
     options: &Options,
-    interrupt: &CancellationToken,
+    stops: &Stops,
     held: &mut Option<Held>,
 ) -> anyhow::Result<(RunDirectory, RunInfo)> {
+    let interrupt = &stops.interrupt;
     let workload = &for_seed(workload, seed).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
     secrets::hide(workload)?;
     let directory = RunDirectory::create(&options.out, &workload.name, seed)?;
     let info = describe(workload, seed, options)?;
     keep_inputs(workload, &info, &directory)?;
-    Preparation { workload, options, info: &info, directory: &directory, interrupt }
-        .provide()
-        .await?;
+    let preparation =
+        Preparation { workload, options, info: &info, directory: &directory, interrupt };
+    stops.unless_aborted(Box::pin(preparation.provide())).await?;
     let deadline =
         deadline(workload) + if options.hold { hold::CHECK_LIMIT } else { Duration::ZERO };
     let recorded = record(workload, seed, options, &directory, disks, interrupt);
+    let recorded = stops.unless_aborted(Box::pin(recorded));
     let recorded = tokio::time::timeout(deadline, recorded).await.unwrap_or_else(|_| {
         Err(anyhow::anyhow!("the run exceeded its deadline of {} s", deadline.as_secs()))
     });
     if let Ok(Some(bed)) = recorded {
         *held = Some(Held { bed, workload: workload.clone(), directory: directory.clone() });
         return Ok((directory, info));
+    }
+    if stops.abort.is_cancelled() {
+        // What this misses ends with the harness, which starts no further run.
+        let _ = ledger::end_processes(directory.path());
     }
     clean_up(workload, &directory).await;
     recorded

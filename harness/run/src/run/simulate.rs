@@ -8,7 +8,7 @@ use faultline_spec::workload::Workload;
 use rustix::time::{ClockId, clock_gettime};
 use tokio_util::sync::CancellationToken;
 
-use super::{Finished, Options, judge_run, record_run};
+use super::{Finished, Options, Stops, judge_run, record_run};
 use crate::cluster::OptionalDisks;
 
 /// A simulated run, and what it took.
@@ -28,8 +28,8 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let start = thread_time();
     let (recorded, virtual_time) = runtime.block_on(async {
         let start = tokio::time::Instant::now();
-        let (disks, never) =
-            (OptionalDisks::Mount(CancellationToken::new()), CancellationToken::new());
+        let disks = OptionalDisks::Mount(CancellationToken::new());
+        let never = Stops::default();
         let recorded = record_run(&disks, workload, seed, options, &never, &mut None).await;
         (recorded, start.elapsed())
     });

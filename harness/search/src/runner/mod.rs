@@ -20,7 +20,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use anyhow::Context;
 use faultline_base::console::err;
+use faultline_os::resources::Shortage;
 use faultline_spec::workload::{LinkKind, Workload};
 use tokio_util::sync::CancellationToken;
 
@@ -119,8 +121,14 @@ impl Runner {
                 while running < self.jobs && !stop.is_cancelled() && !self.is_past_deadline() {
                     let Some(plan) = planner.next() else { break };
                     let (sender, job) = (sender.clone(), move || execute(plan, stop));
-                    scope.spawn(move || drop(sender.send(catch_unwind(AssertUnwindSafe(job)))));
-                    running += 1;
+                    let report = move || drop(sender.send(catch_unwind(AssertUnwindSafe(job))));
+                    match std::thread::Builder::new().spawn_scoped(scope, report) {
+                        Ok(_) => running += 1,
+                        Err(error) => {
+                            result = Err(error).context(Shortage::Processes { left: 0 });
+                            stop.cancel();
+                        }
+                    }
                 }
                 if running == 0 {
                     return result;

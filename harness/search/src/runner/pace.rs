@@ -34,8 +34,8 @@ impl Runner {
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
         forget_clusters();
-        let ran = self
-            .run(&mut paced, |plan: RunPlan, stop| Ok(plan.execute(out, tests_mutants, stop)?));
+        let ran =
+            self.run(&mut paced, |plan: RunPlan, stop| plan.execute(out, tests_mutants, stop));
         forget_clusters();
         // The runner has stopped before it repeated these.
         let recorded = paced.pending.into_values().try_for_each(|run| paced.planner.record(run));

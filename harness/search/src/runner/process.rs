@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use checker::judge::{RunVerdict, Unknown};
 use checker::properties::host;
 use checker::verdict::ExitCode;
@@ -18,6 +18,7 @@ use faultline_base::run_directory::logs::kinds;
 use faultline_base::sanitize;
 use faultline_os::ledger::cleanup;
 use faultline_os::processes::{OURSELVES, fingerprint, guarded};
+use faultline_os::resources::{self, Resource};
 use rustix::process::{Pid, Signal, kill_process};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -78,19 +79,27 @@ pub struct RunResult {
     pub judgement: RunVerdict,
 }
 
+/// What it says of a run that failed.
+#[derive(Deserialize)]
+struct FailedRun {
+    error: String,
+    shortage: Option<Resource>,
+}
+
 impl RunPlan {
     /// Executes the run in `<out>/<id>`, and waits for its end. The caller has found out that
     /// this machine can run the workload.
     ///
     /// When `stop` is cancelled, the run heals its faults and is judged on what it has. If this
     /// process is killed, the run and its nodes end with it. Errors are those of starting the
-    /// process and of its files.
+    /// process, of its files, and a shortage of the host, which says nothing about the plan.
     pub(crate) fn execute(
         self,
         out: &Path,
         tests_mutants: bool,
         stop: &CancellationToken,
-    ) -> io::Result<Run> {
+    ) -> anyhow::Result<Run> {
+        resources::check(out)?;
         let folder = out.join(self.id());
         std::fs::create_dir_all(&folder)?;
         let [output, messages] = ["result.json", MESSAGES].map(|name| folder.join(name));
@@ -105,7 +114,10 @@ impl RunPlan {
         let error = match result {
             Some(_) => None,
             None => {
-                let message = run_error(&output).map_or_else(|| last_message(&messages), Ok)?;
+                let reported = run_error(&output)?;
+                // It may have lacked the means to say so.
+                resources::check(out)?;
+                let message = reported.map_or_else(|| last_message(&messages), Ok)?;
                 Some(format!("{status}: {}", without_directory(&message, &folder)))
             }
         };
@@ -238,10 +250,14 @@ fn last_line<T: DeserializeOwned>(output: &Path) -> Option<T> {
     serde_json::from_str(text.lines().last()?).ok()
 }
 
-/// Reads why the run failed from the output of `faultline run --json`.
-fn run_error(output: &Path) -> Option<String> {
-    let record: serde_json::Value = last_line(output)?;
-    Some(sanitize::line(&record["error"].as_str()?))
+/// Reads why the run failed from the output of `faultline run --json`. Fails if it was a shortage.
+fn run_error(output: &Path) -> anyhow::Result<Option<String>> {
+    let Some(FailedRun { error, shortage }) = last_line(output) else { return Ok(None) };
+    let error = sanitize::line(&error);
+    if shortage.is_some() {
+        bail!(error);
+    }
+    Ok(Some(error))
 }
 
 /// Removes `run DIRECTORY: ` from an error, so that the same error of two runs is the same text.

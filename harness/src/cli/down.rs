@@ -13,7 +13,7 @@ use faultline_results::report::{Outcome, RunRecord};
 use faultline_results::stored::read_verdict;
 
 use super::detached::show_messages;
-use super::live::end_cluster;
+use super::live::{default_run, end_cluster};
 use super::output::{ReportOutput, WarningArguments};
 use super::{Exit, run_failed};
 
@@ -21,9 +21,10 @@ use super::{Exit, run_failed};
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct DownArguments {
-    /// The directory of the run, which `faultline up` has printed
-    #[arg(long, value_name = "RUN_DIR", default_value = "runs/latest")]
-    run: PathBuf,
+    /// The directory of the run, which `faultline up` has printed [default: runs/latest, unless
+    /// several clusters are up]
+    #[arg(long, value_name = "RUN_DIR")]
+    run: Option<PathBuf>,
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
@@ -31,6 +32,7 @@ pub(super) struct DownArguments {
 }
 
 pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> Exit {
+    let run = run.clone().map_or_else(default_run, Ok)?;
     // Another cluster may become the latest meanwhile.
     let run = run.read_link().map_or_else(|_| run.clone(), |name| run.with_file_name(name));
     end_cluster(&run)?;

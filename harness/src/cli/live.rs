@@ -1,5 +1,6 @@
 //! `faultline fault`, `heal`, `status` and `exec`: requests to a running cluster.
 
+use std::collections::BTreeSet;
 use std::io::{self, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
@@ -32,7 +33,8 @@ const BROKEN_PIPE: u8 = 141;
 /// Which run to ask, and how to print its reply.
 #[derive(Debug, Args)]
 pub(super) struct LiveArguments {
-    /// The directory of the run [default: the run that started this command, or runs/latest]
+    /// The directory of the run [default: the run that started this command, or runs/latest
+    /// unless several clusters are up]
     #[arg(long, value_name = "RUN_DIR")]
     run: Option<PathBuf>,
     /// Print the result as JSON (docs/on-demand.md)
@@ -178,6 +180,18 @@ pub(super) fn status_of(run: &Path) -> Result<Status, ExitCode> {
     receive(&LiveArguments { run: Some(run.into()), json: false }.send(&Request::Status)?)
 }
 
+/// Returns the run that a command without `--run` means. Among several clusters, the latest may be
+/// that of another test.
+pub(super) fn default_run() -> Result<PathBuf, ExitCode> {
+    let latest = PathBuf::from("runs/latest");
+    let live = live_clusters(&latest);
+    if live.len() <= 1 {
+        return Ok(latest);
+    }
+    let names = Vec::from_iter(live.iter().map(|run| run.display().to_string())).join(", ");
+    Err(usage(format!("several clusters are up, so name one with --run, before any `--`: {names}")))
+}
+
 /// Ends a cluster, and waits until its harness has exited. One of `up` may have ended already.
 pub(super) fn end_cluster(run: &Path) -> Result<(), ExitCode> {
     let mut stream = match send(&socket_of(run), &Request::Down) {
@@ -200,7 +214,10 @@ impl LiveArguments {
     fn send(&self, request: &Request) -> Result<UnixStream, ExitCode> {
         let inherited = || std::env::var_os(SOCKET_VARIABLE).map(PathBuf::from);
         let socket = self.run.as_deref().map(socket_of).or_else(inherited);
-        let socket = socket.unwrap_or_else(|| socket_of(Path::new("runs/latest")));
+        let socket = match socket {
+            Some(socket) => socket,
+            None => socket_of(&default_run()?),
+        };
         let run = socket.ancestors().nth(2).unwrap_or(&socket);
         send(&socket, request).map_err(|error| unreachable(run, &error))
     }
@@ -228,12 +245,16 @@ fn unreachable(run: &Path, error: &io::Error) -> ExitCode {
 
 /// Names the clusters beside a run that are up, because the user may have meant one of them.
 fn name_live_clusters(run: &Path) {
-    let siblings = run.parent().and_then(|runs| runs.read_dir().ok()).into_iter().flatten();
-    for other in siblings.flatten().map(|entry| entry.path()).filter(|path| !path.is_symlink()) {
-        if is_detached(&other) && connect(&socket_of(&other)).is_ok() {
-            err!("faultline: another cluster is up: --run {}", sanitize::line(&other.display()));
-        }
+    for other in live_clusters(run).iter().filter(|other| is_detached(other)) {
+        err!("faultline: another cluster is up: --run {}", sanitize::line(&other.display()));
     }
+}
+
+/// Returns the runs that take requests, in the directory that has this run.
+fn live_clusters(run: &Path) -> BTreeSet<PathBuf> {
+    let siblings = run.parent().and_then(|runs| runs.read_dir().ok()).into_iter().flatten();
+    let runs = siblings.flatten().map(|entry| entry.path()).filter(|path| !path.is_symlink());
+    runs.filter(|run| connect(&socket_of(run)).is_ok()).collect()
 }
 
 fn receive<T: DeserializeOwned>(socket: &UnixStream) -> Result<T, ExitCode> {

@@ -81,6 +81,9 @@ fn send(mut stream: &TcpStream, request: &[u8]) -> Result<u8, ErrorKind> {
 fn clusters_run_side_by_side_and_keep_their_ports() {
     let Some(place) = place() else { return };
     let [first, second] = [(); 2].map(|()| Cluster::up(&place, &[]));
+    for words in [&["exec", "n1", "--", "true", "--run", &first.run][..], &["down"]] {
+        check(&place, words, 2, &["several clusters are up", &first.run, &second.run]);
+    }
     assert!(first.address.ip().is_loopback());
     assert_eq!([&first, &second].map(|it| send(&it.connect(), b"+")), [Ok(1), Ok(1)]);
     first.ask(&["fault", "kill: { node: n1 }"], 0, &[]);

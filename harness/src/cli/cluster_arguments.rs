@@ -61,6 +61,13 @@ impl ClusterArguments {
         if ["raft", "maelstrom"].contains(&self.system.as_str()) {
             return Err(usage("a test needs a system file, or a built-in system such as `etcd`"));
         }
+        if !load::is_file(&self.system) && self.system.contains(':') {
+            return Err(usage(format!(
+                "to run the image `{}`, name it in a Compose file \
+                 (docs/fixtures.md#an-image-or-a-compose-file)",
+                self.system
+            )));
+        }
         // Loading the workload reports a file that cannot be read.
         let file = Draft::system_file(&self.system, NAME.as_ref());
         let scalable =

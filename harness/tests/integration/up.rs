@@ -227,6 +227,7 @@ fn up_says_why_there_is_no_cluster() {
     check(&place, &["up", "system.yaml", "--publish", "8080:80"], 2, &["chooses the host's port"]);
     check(&place, &["up", "system.yaml", "--owner", "0"], 2, &["needs an owner"]);
     check(&place, &["up", "absent.yaml"], 2, &["absent.yaml"]);
+    check(&place, &["up", "postgres:17"], 2, &["name it in a Compose file"]);
     check(&place, &["down"], 2, &["no cluster takes requests"]);
     place.file("server.py", "raise SystemExit('no licence')");
     check(&place, &["up", "system.yaml"], 4, &["no licence"]);

@@ -4,7 +4,7 @@ use rustix::process::Signal;
 
 use crate::installed::installed;
 use crate::scheduler::{CLUSTER, Permit};
-use crate::support::{Place, check, has_namespaces, signal, unwrapped};
+use crate::support::{Place, check, expect, has_namespaces, signal, unwrapped};
 
 const SYSTEM: &str = "with: { client: naive }
 node: { program: python3, arguments: ['{{ here }}/own_commit.py', store] }
@@ -55,6 +55,7 @@ fn pattern_without_a_match_has_no_effect_and_links_without_the_switch_are_refuse
     place.run(&workload("", "request: COMMIT"), 3, &[seen]);
     place.run(&workload("links: loopback", ""), 2, &["need the switch"]);
     place.run(&workload("", "request: '('"), 2, &["invalid regular expression"]);
+    place.run(&workload("", "nth: 2..1"), 2, &["ascending range"]);
     place.run(&workload("", "instead: 200"), 2, &["status from 400 to 599"]);
 }
 
@@ -121,4 +122,46 @@ leader: none
         0,
         &["3 faults with effect"],
     );
+}
+
+/// Runs Python against a server of HTTP, and expects this code and these words.
+fn with_http(script: &str, code: i32, words: &[&str]) -> Option<Place> {
+    let place = has_namespaces().then(Place::new)?;
+    place.file(
+        "system.yaml",
+        "with: { token: { secret_env: TOKEN } }
+node: { program: python3, arguments: ['{{ here }}/server.py'] }
+ready: { tcp: { port: 8000 } }\nleader: none\n",
+    );
+    place.file(
+        "server.py",
+        r"import socket
+server = socket.create_server(('', 8000))
+while True:
+    with server.accept()[0] as client:
+        while client.recv(999):
+            client.send(b'HTTP/1.1 204 OK\r\n\r\n')",
+    );
+    let prelude = r"import os, socket, subprocess
+def fault(keys):
+    subprocess.check_call(['faultline', 'fault', 'responses: { %s }' % keys])
+def send(*requests):
+    with socket.create_connection(('n1', 8000)) as server:
+        return [server.send(it.encode()) and int(server.recv(999)[9:12]) for it in requests]
+def get(path):
+    return f'GET {path} HTTP/1.1\r\n\r\n'
+";
+    place.file("test.py", &format!("{prelude}{script}"));
+    let mut with =
+        place.faultline(&["with", "system.yaml", "--nodes=1", "--", "python3", "test.py"]);
+    let output = with.env("TOKEN", "FIRSTPART/B07/x9secret").output().unwrap();
+    let text = unwrapped(&expect(&place, &output, code, &[]));
+    assert!(words.iter().all(|word| text.contains(word)), "{text}");
+    Some(place)
+}
+
+#[test]
+fn range_hits_consecutive_requests() {
+    let script = "fault('nth: 2..3, instead: 503')\nprint([send(get('/'))[0] for _ in range(4)])";
+    with_http(script, 0, &["[204, 503, 503, 204]", "responses 2 to 3"]);
 }

@@ -86,7 +86,7 @@ impl Selector for ResponseFault {
             return None;
         }
         counts.matches += 1;
-        if nth.is_some_and(|nth| nth != counts.matches) || !counts.random.chance(share) {
+        if nth.is_some_and(|nth| !nth.contains(counts.matches)) || !counts.random.chance(share) {
             return None;
         }
         let name = sanitize::shortened(&name, NAME_CHARS_MAX);

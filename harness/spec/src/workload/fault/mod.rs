@@ -347,6 +347,7 @@ mod tests {
             r#"{"connections":{"limit":"64kB"}}"#,
             r#"{"responses":{"request":"^PUT","instead":500,"delay":"500ms","share":"10%"}}"#,
             r#"{"responses":{"from":"n1","to":"all","instead":"reset","nth":2}}"#,
+            r#"{"responses":{"instead":"reset","nth":"1..2"}}"#,
             r#"{"messages":{"type":["append_entries"],"from":"leader","duplicate":"20%","behind":"1s"}}"#,
             r#"{"messages":{"to":"n1","nth":3,"drop":"100%"}}"#,
             r#"{"messages":{"hold":true,"delay":"40ms","jitter":"20ms","reorder":"5%"}}"#,

@@ -36,9 +36,18 @@ pub struct Responses {
     /// The fraction of matching requests that are hit; default 100%.
     #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
     pub share: f64,
-    /// Hits only the n-th matching request, counted from 1 since the fault began.
+    /// Hits only the n-th matching request, or a range such as `1..2`, counted from 1 since the
+    /// fault began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nth: Option<u64>,
+    pub nth: Option<Positions>,
+}
+
+/// The numbers of consecutive requests. Both ends are included.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "Value", into = "Value")]
+pub struct Positions {
+    first: u64,
+    last: u64,
 }
 
 /// What a client gets instead of its response.
@@ -85,7 +94,8 @@ impl Responses {
     /// Describes the fault in words: `500 instead of 10% of responses after 1s`.
     pub fn describe(&self) -> String {
         let which = match self.nth {
-            Some(nth) => format!("response number {nth}"),
+            Some(Positions { first, last }) if first == last => format!("response number {first}"),
+            Some(Positions { first, last }) => format!("responses {first} to {last}"),
             None if is_certain(&self.share) => "responses".into(),
             None => format!("{} of responses", share_words(self.share)),
         };
@@ -115,7 +125,11 @@ impl FaultSpec for Responses {
             let cause = error.rsplit("error: ").next().unwrap_or_default();
             errors.add("request", format!("invalid regular expression: {cause}"));
         }
-        errors.require(self.nth != Some(0), &["nth"], "requests are counted from 1");
+        errors.require(
+            self.nth.is_none_or(|nth| nth.first > 0),
+            &["nth"],
+            "requests are counted from 1",
+        );
         errors.require(self.share > 0.0, &["share"], "a share of 0% hits no request");
         let has_one_choice = self.nth.is_none() || is_certain(&self.share);
         errors.require(has_one_choice, &[], "expected `nth` or `share`, but not both");
@@ -131,6 +145,38 @@ impl FaultSpec for Responses {
         }
     }
 }
+
+impl Positions {
+    pub fn contains(self, number: u64) -> bool {
+        (self.first..=self.last).contains(&number)
+    }
+}
+
+impl TryFrom<Value> for Positions {
+    type Error = &'static str;
+
+    fn try_from(written: Value) -> Result<Self, Self::Error> {
+        let text = written.as_str().map_or_else(|| written.to_string(), String::from);
+        let (first, last) = text.split_once("..").unwrap_or((&text, &text));
+        match (first.trim().parse(), last.trim().parse()) {
+            (Ok(first), Ok(last)) if first <= last => Ok(Self { first, last }),
+            _ => Err("expected a number, or an ascending range such as `1..2`"),
+        }
+    }
+}
+
+impl From<Positions> for Value {
+    fn from(Positions { first, last }: Positions) -> Self {
+        if first == last { first.into() } else { format!("{first}..{last}").into() }
+    }
+}
+
+faultline_base::schema!(Positions, |_| json_schema!({
+    "anyOf": [
+        { "type": "integer", "minimum": 1 },
+        { "type": "string", "pattern": r"^[0-9]+ *\.\. *[0-9]+$" },
+    ],
+}));
 
 impl TryFrom<Value> for Instead {
     type Error = &'static str;

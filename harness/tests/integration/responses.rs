@@ -165,3 +165,10 @@ fn range_hits_consecutive_requests() {
     let script = "fault('nth: 2..3, instead: 503')\nprint([send(get('/'))[0] for _ in range(4)])";
     with_http(script, 0, &["[204, 503, 503, 204]", "responses 2 to 3"]);
 }
+
+#[test]
+fn secret_with_slashes_is_masked_in_the_list_of_requests() {
+    let script = "fault('request: absent')\nsend(get('/hooks/' + os.environ['TOKEN']))";
+    let Some(place) = with_http(script, 3, &["/hooks/***"]) else { return };
+    assert!(!place.history().contains("FIRSTPART"));
+}

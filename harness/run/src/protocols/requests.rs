@@ -3,6 +3,7 @@
 //! A name has only the verb, and the path of HTTP. Arguments, headers, queries and bodies are left
 //! out, because they may hold passwords.
 
+use faultline_base::sanitize::secrets::{MASK, masked};
 use faultline_spec::workload::{RequestKind, RequestPurpose};
 use regex::escape;
 
@@ -65,6 +66,8 @@ fn http(request: &[u8]) -> Option<Request> {
     let line = head.next()?;
     let (method, target) = line.split_once(" HTTP/1.")?.0.split_once(' ')?;
     let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
+    // First of all, because a secret that is cut or generalised is no longer recognised.
+    let target = masked(target);
     let target = is_verb.then(|| target.split(['?', ';']).next())??;
     // A request to a proxy has a whole URL, perhaps with a password.
     let path = match target.starts_with('/') {
@@ -72,7 +75,7 @@ fn http(request: &[u8]) -> Option<Request> {
         false => target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..]),
     };
     let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
-    let paths = escape(&general).replace(r"\*", "[^/ ?;]*");
+    let paths = escape(&general).replace(&escape(MASK), "[^ ]*").replace(r"\*", "[^/ ?;]*");
     let host = if path == target { "" } else { "[^ ]*" };
     let mut kind =
         kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?;]")));
@@ -90,6 +93,7 @@ fn http(request: &[u8]) -> Option<Request> {
 /// A part of a path with a digit is a key or a number: `0007.json` is like `*.json`.
 fn generalised(part: &str) -> String {
     match part.rsplit_once('.') {
+        _ if part.contains(MASK) => MASK.into(),
         _ if !part.contains(char::is_numeric) => part.into(),
         Some((_, ending)) if !ending.contains(char::is_numeric) => format!("*.{ending}"),
         _ => "*".into(),

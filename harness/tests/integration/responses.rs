@@ -172,3 +172,10 @@ fn secret_with_slashes_is_masked_in_the_list_of_requests() {
     let Some(place) = with_http(script, 3, &["/hooks/***"]) else { return };
     assert!(!place.history().contains("FIRSTPART"));
 }
+
+#[test]
+fn empty_line_between_requests_is_no_request() {
+    let script = r"fault('request: /b, instead: 503')
+print(send(get('/a') + '\r\n', get('/b')))";
+    with_http(script, 0, &["[204, 503]"]);
+}

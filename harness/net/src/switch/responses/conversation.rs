@@ -120,6 +120,12 @@ impl Conversation {
 impl Pipeline {
     fn read_client(&mut self, mut data: &[u8], mut position: Sequence) -> Result<(), NotHttp> {
         while !data.is_empty() {
+            // Servers ignore empty lines before a request (RFC 9112, section 2.2).
+            if self.request.is_none() && matches!(data[0], b'\r' | b'\n') {
+                data = &data[1..];
+                position = position.plus(1);
+                continue;
+            }
             let message = self.request.get_or_insert_with(|| {
                 self.waiting.push_back((Vec::new(), None));
                 Message::request()

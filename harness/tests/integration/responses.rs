@@ -179,3 +179,14 @@ fn empty_line_between_requests_is_no_request() {
 print(send(get('/a') + '\r\n', get('/b')))";
     with_http(script, 0, &["[204, 503]"]);
 }
+
+#[test]
+fn only_tls_gets_the_advice_that_no_pattern_can_match() {
+    let script = r"for request in 'insert', '\x17\x03\x03\x00\x01x':
+    fault('request: absent')
+    send(request)
+    subprocess.check_call(['faultline', 'heal'])";
+    let Some(place) = with_http(script, 3, &[]) else { return };
+    let has_advice = |fault| place.end_of(fault).to_string().contains("under TLS");
+    assert_eq!(["r1", "r2"].map(has_advice), [false, true]);
+}

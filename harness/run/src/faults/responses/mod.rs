@@ -27,6 +27,8 @@ const NO_PANIC: &str = "no thread panics while it counts requests";
 /// The most requests, or kinds of them, that the effect names.
 const NAMED_MAX: usize = 3;
 const NAME_CHARS_MAX: usize = 200;
+/// How a record of application data begins in TLS.
+const TLS_DATA: [u8; 2] = [23, 3];
 
 /// An active fault of responses.
 struct ResponseFault {
@@ -43,6 +45,8 @@ struct Counts {
     matches: u64,
     /// Matches that cannot get the status, because their response is not HTTP.
     not_http: u64,
+    /// Whether a request that did not match was encrypted.
+    has_seen_tls: bool,
     hits: u64,
     /// The first different names of the requests that were hit, and how many had those.
     names: Vec<String>,
@@ -56,7 +60,15 @@ impl Inject for Responses {
         let switch = system.network.switch().context("only the switch sees TCP connections")?;
         let links = links_of_responses(self, &roles.view(&system.layout, planned.seed))?;
         let random = stream(planned.seed, "responses");
-        let counts = Counts { random, matches: 0, not_http: 0, hits: 0, names: vec![], named: 0 };
+        let counts = Counts {
+            random,
+            matches: 0,
+            not_http: 0,
+            has_seen_tls: false,
+            hits: 0,
+            names: vec![],
+            named: 0,
+        };
         let fault = Arc::new(ResponseFault {
             id: planned.id.clone(),
             fault: self.clone(),
@@ -78,6 +90,7 @@ impl Selector for ResponseFault {
         let Responses { instead, delay, share, nth, .. } = self.fault;
         let name = self.census.count(link, turn);
         if self.pattern.as_ref().is_some_and(|pattern| !pattern.is_match(turn.request)) {
+            self.counts.lock().expect(NO_PANIC).has_seen_tls |= turn.request.starts_with(&TLS_DATA);
             return None;
         }
         let mut counts = self.counts.lock().expect(NO_PANIC);
@@ -131,18 +144,17 @@ impl ResponseFault {
                 "{requests} matched, but a status needs HTTP/1 without TLS: use `instead: close`"
             )
         } else {
-            self.without_match()
+            self.without_match(counts)
         }
     }
 
     /// Says what there was instead, so that the user can correct the pattern.
-    fn without_match(&self) -> String {
+    fn without_match(&self, counts: &Counts) -> String {
         let kinds = self.census.kinds();
         let seen = kinds.iter().take(NAMED_MAX).map(|(kind, count)| {
             format!("{} ({count})", sanitize::shortened(&kind.name, NAME_CHARS_MAX))
         });
-        let is_unreadable = kinds.iter().all(|(kind, _)| kind.pattern.is_none());
-        let advice = if is_unreadable { "; under TLS, no `request` can match" } else { "" };
+        let advice = if counts.has_seen_tls { "; under TLS, no `request` can match" } else { "" };
         match Vec::from_iter(seen).join(", ") {
             seen if seen.is_empty() => "no whole request got a response".into(),
             seen => format!("no request matched; there were {seen}{advice}"),

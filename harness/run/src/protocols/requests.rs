@@ -13,8 +13,8 @@ use super::{PREPARED, after_value, first_word, sql_verb};
 const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
 /// The most commands of a pipeline that are read.
 const COMMANDS_MAX: usize = 100;
-/// The requests of Kafka's producers, consumers and replicas, by their API keys.
-const KAFKA_APIS: [(u8, &str, RequestPurpose); 12] = [
+/// The requests of Kafka's producers, consumers, replicas and controllers, by their API keys.
+const KAFKA_APIS: [(u8, &str, RequestPurpose); 17] = [
     (0, "Produce", RequestPurpose::Commit),
     (1, "Fetch", RequestPurpose::Read),
     (3, "Metadata", RequestPurpose::Read),
@@ -22,11 +22,16 @@ const KAFKA_APIS: [(u8, &str, RequestPurpose); 12] = [
     (11, "JoinGroup", RequestPurpose::Write),
     (12, "Heartbeat", RequestPurpose::Read),
     (14, "SyncGroup", RequestPurpose::Write),
+    (22, "InitProducerId", RequestPurpose::Write),
     (24, "AddPartitionsToTxn", RequestPurpose::Write),
+    (25, "AddOffsetsToTxn", RequestPurpose::Write),
     (26, "EndTxn", RequestPurpose::Commit),
     (27, "WriteTxnMarkers", RequestPurpose::Commit),
     (28, "TxnOffsetCommit", RequestPurpose::Write),
+    (52, "Vote", RequestPurpose::Write),
+    (56, "AlterPartition", RequestPurpose::Write),
     (63, "BrokerHeartbeat", RequestPurpose::Read),
+    (68, "ConsumerGroupHeartbeat", RequestPurpose::Write),
 ];
 
 /// A request in words.
@@ -183,7 +188,7 @@ mod tests {
 
     use super::*;
 
-    const REQUESTS: [(&[u8], &str, &str); 15] = [
+    const REQUESTS: [(&[u8], &str, &str); 16] = [
         (
             b"PUT /b/k0/07.json?sig=secret HTTP/1.1\r\nIf-None-Match: *\r\nKey: secret\r\n\r\nsecret",
             "PUT /b/k0/07.json (if-none-match)",
@@ -206,6 +211,7 @@ mod tests {
         (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
         (b"\0\0\0\x17\0\0\0\x0a\0\0\0\x05\0\x07rdkafkasecret", "Produce", "Produce: Commit"),
         (b"\0\0\0\x11\0\x1a\0\x01\0\0\0\x06\0\x07rdkafka", "EndTxn", "EndTxn: Commit"),
+        (b"\0\0\0\x0b\0\x38\0\x03\0\0\0\x06\0\x011", "AlterPartition", "AlterPartition: Write"),
         // ZooKeeper also begins with a length.
         (b"\0\0\0\x0f\0\x01\0\x02\0\0\0\x04\0\0\0\x02/a\0", "an unreadable request", "unreadable requests: Write"),
     ];

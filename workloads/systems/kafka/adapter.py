@@ -14,6 +14,7 @@ import time
 from functools import partial
 from typing import Any
 
+import client_settings
 import confluent_kafka as kafka  # type: ignore
 
 Body = dict[str, Any]
@@ -24,26 +25,10 @@ POLL_MAX = 500  # entries
 POLL_WAIT = 0.1  # seconds
 RECORD_KEYS = 8  # a compacted topic keeps the last record of each
 
-COMMON = {"bootstrap.servers": sys.argv[1], "reconnect.backoff.max.ms": 1000}
+BROKERS = {"bootstrap.servers": sys.argv[1]}
 SETTINGS = json.loads(sys.argv[2])
-PRODUCER = {
-    **COMMON,
-    # As in the Java client, idempotence is on unless `acks` rules it out.
-    "enable.idempotence": str(SETTINGS["producer"].get("acks", "all")) in ("all", "-1"),
-    "linger.ms": 0,
-    "transaction.timeout.ms": 10000,
-    **SETTINGS["producer"],
-}
-CONSUMER = {
-    **COMMON,
-    "group.id": "faultline",
-    "enable.auto.commit": False,
-    "auto.offset.reset": "earliest",
-    "isolation.level": "read_committed",
-    "session.timeout.ms": 4000,
-    "heartbeat.interval.ms": 500,
-    **SETTINGS["consumer"],
-}
+PRODUCER = {**BROKERS, **client_settings.of_producer(SETTINGS["producer"])}
+CONSUMER = {**BROKERS, **client_settings.of_consumer(SETTINGS["consumer"])}
 output = threading.Lock()
 
 

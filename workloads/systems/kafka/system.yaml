@@ -78,7 +78,7 @@ ready: { log: Kafka Server started, within: 2m }
 setup:
   - run:
       program: python3
-      arguments: ["{{ here }}/topics.py", "{{ node.address }}", "{{ with | tojson }}",
+      arguments: [-B, "{{ here }}/topics.py", "{{ node.address }}", "{{ with | tojson }}",
                   "{{ keys | join(',') }}"]
 
 # The target `leader` is the active controller, and `leader of k0` leads that topic's partition.
@@ -89,7 +89,7 @@ clients:
   stream:
     stdio:
       program: python3
-      arguments: ["{{ here }}/adapter.py", "{{ nodes | map(attribute='address') | join(',') }}",
+      arguments: [-B, "{{ here }}/adapter.py", "{{ nodes | map(attribute='address') | join(',') }}",
                   "{{ with | tojson }}"]
       all_nodes: true
 

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 
 try:
+    import client_settings
     from confluent_kafka import Consumer, KafkaException, Producer  # type: ignore
     from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore
 except ImportError:
@@ -26,9 +27,9 @@ def settings(name: str) -> Iterator[dict[str, Any]]:
 
 
 with settings("producer") as own:
-    Producer({**CONNECTION, **own})
+    Producer({**CONNECTION, **client_settings.of_producer(own)})
 with settings("consumer") as own:
-    Consumer({"group.id": "faultline", "log_level": 0, **own})
+    Consumer({"log_level": 0, **client_settings.of_consumer(own)})
 with settings("topic") as own:
     admin, config = AdminClient(CONNECTION), {name: str(value) for name, value in own.items()}
     for key in KEYS:

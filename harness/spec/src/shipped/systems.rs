@@ -30,7 +30,7 @@ pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("consul", "locks.py"),
     ready_made!("etcd", "leases.py", "transactions.py", "watch.py"),
     ready_made!("galera"),
-    ready_made!("kafka", "adapter.py", "topics.py"),
+    ready_made!("kafka", "adapter.py", "client_settings.py", "topics.py"),
     ready_made!("minio"),
     ready_made!("mongodb", "bridge.py"),
     ready_made!("mysql"),

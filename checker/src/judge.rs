@@ -1,8 +1,13 @@
 //! Checks a history or a run directory: runs all checks that apply, and merges their verdicts.
+//!
+//! [`analyze`] is the entry. `run.rs` reads a run directory, which names its model and its checks.
+//! `bare.rs` reads a history file, whose model may have to be guessed. Both go on to `evaluate.rs`,
+//! which runs the checks. `outcome.rs` explains the types of the result.
 
 mod active_faults;
 mod ambiguity;
 mod bare;
+mod certify;
 mod error;
 mod evaluate;
 mod outcome;
@@ -11,6 +16,7 @@ mod readings;
 mod run;
 mod run_file;
 mod run_verdict;
+mod run_warnings;
 mod unknown;
 
 use std::path::Path;
@@ -46,10 +52,7 @@ pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
 
 /// Checks a run directory or a history file.
 pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
-    match path.is_dir() {
-        true => run::check(path, settings),
-        false => bare::analyze(path, &settings.merged()),
-    }
+    if path.is_dir() { run::check(path, settings) } else { bare::analyze(path, &settings.merged()) }
 }
 
 /// Checks a history against a model, within the limits of [`Limits::default`].
@@ -102,7 +105,8 @@ pub fn check(history: &History, model: Model) -> CheckReport {
 /// assert_eq!(report.verdict, Verdict::Invalid);
 /// ```
 pub fn check_object<S: Specification + Sync>(history: &History, specification: &S) -> CheckReport {
-    let (consistency, limits) = (ObjectConsistency::default(), Limits::default());
+    let consistency = ObjectConsistency::default();
+    let limits = Limits::default();
     let check = || match prepare::read_results(history, specification, &[]) {
         Ok(history) => {
             linearizability::check_custom(&history, specification, consistency, &limits, false).0

@@ -45,6 +45,11 @@ impl Settings {
         options
     }
 
+    /// Returns the custom object, if `model` is the one that reads it.
+    pub(crate) fn object_of(&self, model: Model) -> Option<&CustomObject> {
+        if model == Model::Described { self.object.as_deref() } else { None }
+    }
+
     /// Moves `base.options` into `options`, where the checks read them.
     pub(crate) fn merged(&self) -> Self {
         let mut merged = self.clone();

@@ -38,9 +38,11 @@ pub(crate) fn compose(tasks: &[Task<'_>], input: &Input<'_>) -> Result<Results, 
     let mut results = Results::default();
     for task in tasks {
         let begun = Instant::now();
-        let Results { reports: ref earlier, spent, .. } = results;
-        let output = task.check(&Input { tasks, earlier, spent, ..*input })?;
+        let input = Input { tasks, earlier: &results.reports, spent: results.spent, ..*input };
+        let output = task.check(&input)?;
         results.add(task, output);
+
+        // Mutation testing derives its budget from the time that the checks took.
         results.spent.all += begun.elapsed();
         if task.is_of_model() {
             results.spent.on_history += begun.elapsed();
@@ -65,18 +67,27 @@ impl Task<'_> {
         self.check.detects(&mutant.of(self))
     }
 
+    /// Calls a method of the check, under the rules that hold for all checks.
     fn run(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
+        // A missing write would make a correct read look wrong.
         if self.is_of_model()
             && let Some(report) = guard::truncated(input.history, self.model)
         {
             return Ok(report.into());
         }
+
+        // A panic makes only this check unknown.
         let input = &input.of(self);
         let check = || self.despite_truncation(input, |input| method(self.check, input));
-        let output = guard::isolated(self.check.name(input), check);
-        let mut output = output.unwrap_or_else(|report| Ok((*report).into()))?;
+        let mut output = match guard::isolated(self.check.name(input), check) {
+            Ok(result) => result?,
+            Err(report_of_panic) => Output::from(*report_of_panic),
+        };
         output.report = output.report.map(guard::without_initial);
-        if let (Some(report), Some(run)) = (&mut output.report, input.run)
+
+        // The system is not to blame for an outage that the test setup can have caused.
+        if let Some(run) = input.run
+            && let Some(report) = &mut output.report
             && report.verdict != Verdict::Valid
             && let Some(shown) = self.unavailability(report, input)
         {
@@ -86,6 +97,7 @@ impl Task<'_> {
     }
 }
 
+/// [`Check::check`] or [`Check::check_so_far`].
 type Method = fn(&(dyn Check + 'static), &Input<'_>) -> Result<Output, Error>;
 
 impl Results {
@@ -96,8 +108,8 @@ impl Results {
             report.detail += &format!("; {remark}");
         }
         if let Some(objects) = output.proofs {
-            let (report, consistency) = (self.reports.len(), task.consistency);
-            self.proofs = Some(Proofs { report, consistency, objects });
+            let report = self.reports.len();
+            self.proofs = Some(Proofs { report, consistency: task.consistency, objects });
             self.drawings = output.drawings;
         }
         self.reports.extend(output.report);

@@ -27,9 +27,9 @@ use checker_base::trace;
 use checker_base::verdict::Verdict;
 
 pub use self::class::Class;
-pub(crate) use self::compose::{Proofs, compose};
+pub(crate) use self::compose::{Results, compose};
 pub(crate) use self::input::{Input, Run};
-pub(crate) use self::select::{check_model, of_history, of_model, of_plan, of_run};
+pub(crate) use self::select::{check_model, of_history, of_model, of_run};
 use self::table::{CHECKS, Row};
 
 /// Lists the names of the checks in the table, except those of models.

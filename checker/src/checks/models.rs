@@ -33,8 +33,10 @@ impl Check for Linearizable {
 
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let mut output = self.check_so_far(input)?;
-        let first = output.report.as_mut().and_then(|report| report.violations.first_mut());
-        if let Some(violation) = first.filter(|_| may_be_broker(input)) {
+        if let Some(report) = &mut output.report
+            && let Some(violation) = report.violations.first_mut()
+            && may_be_broker(input)
+        {
             violation.explanation.push(BROKER_ADVICE.into());
         }
         Ok(output)

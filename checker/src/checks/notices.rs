@@ -25,6 +25,7 @@ impl Check for Notices {
         if !is_wanted || is_violated || input.is_running() {
             return Ok(Output::default());
         }
+
         // The speed of the host must decide no expectation, and change no report of a simulation.
         let is_exact = !expected.is_empty() || input.run.is_some_and(|run| run.is_simulated);
         let budget = match is_exact {
@@ -36,12 +37,12 @@ impl Check for Notices {
 }
 
 fn measure(input: &Input<'_>, budget: &Budget) -> Scores {
-    let [of_history, of_traces] =
-        [Reads::Operations, Reads::Traces].map(|reads| Detectors::new(input.tasks, reads, budget));
+    let of_history = Detectors::new(input.tasks, Reads::Operations, budget);
+    let of_traces = Detectors::new(input.tasks, Reads::Traces, budget);
     let own = input.tasks.iter().rfind(|task| task.is_of_model() && task.model == input.model);
     let subject = Subject {
         // Only the end shows what nodes have permanently, and a mutant is a short part.
-        history: Some(input.prepared).filter(|_| !input.settings.options.eventual),
+        history: if input.settings.options.eventual { None } else { Some(input.prepared) },
         model: input.model,
         consistency: own.map_or(input.consistency, |task| task.consistency),
         traces: input.traces,
@@ -70,11 +71,16 @@ impl<'a> Detectors<'a> {
     fn detect(&self, mutant: &Input<'_>) -> bool {
         let (first, others): (Vec<_>, Vec<_>) =
             self.tasks.iter().partition(|(_, has_detected)| has_detected.load(Relaxed));
-        let mut in_time = first.into_iter().chain(others).take_while(|_| !self.budget.is_over());
-        let detector = in_time.find(|(task, _)| {
+        for (task, has_detected) in first.into_iter().chain(others) {
+            if self.budget.is_over() {
+                break;
+            }
             let limits = Limits { time: self.budget.left(), ..mutant.limits };
-            task.detects(&Input { limits, ..*mutant })
-        });
-        detector.inspect(|(_, has_detected)| has_detected.store(true, Relaxed)).is_some()
+            if task.detects(&Input { limits, ..*mutant }) {
+                has_detected.store(true, Relaxed);
+                return true;
+            }
+        }
+        false
     }
 }

@@ -44,15 +44,20 @@ pub(super) struct Progress;
 
 impl Check for Progress {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
-        let limit = input.run.and_then(|run| Some((run.plan.expect.progress?, run)));
-        let report = match limit {
-            Some((limit, run)) => progress::check(input.history, limit, &run.demands, &run.host),
-            None => Err("the run sets no limit for it".to_string()),
+        let result = if let Some(run) = input.run
+            && let Some(limit) = run.plan.expect.progress
+        {
+            progress::check(input.history, limit, &run.demands, &run.host)
+        } else {
+            Err("the run sets no limit for it".to_string())
         };
-        Ok(report.map(Output::from).unwrap_or_else(|reason| {
-            let remark = format!("{} was not checked: {reason}", progress::NAME);
-            Output { remark: Some((availability::NAME, remark)), ..Output::default() }
-        }))
+        match result {
+            Ok(report) => Ok(report.into()),
+            Err(reason) => {
+                let remark = format!("{} was not checked: {reason}", progress::NAME);
+                Ok(Output { remark: Some((availability::NAME, remark)), ..Output::default() })
+            }
+        }
     }
 }
 
@@ -68,11 +73,15 @@ impl Check for Recovery {
             let remark = comparison.map(|it| (availability::NAME, it.text));
             return Ok(Output { remark, ..Output::default() });
         };
-        let served = served_in_time(input, run, within);
-        Ok(match comparison.filter(|_| served.verdict == Verdict::Valid) {
-            Some(comparison) => comparison.add_to(served, &run.demands, within).into(),
-            None => served.into(),
-        })
+
+        // The rate matters only if the system served again in time.
+        let mut report = served_in_time(input, run, within);
+        if report.verdict == Verdict::Valid
+            && let Some(comparison) = comparison
+        {
+            report = comparison.add_to(report, &run.demands, within);
+        }
+        Ok(report.into())
     }
 }
 
@@ -97,7 +106,10 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
     }
     let report = availability::check(input.history, &run.plan.options);
     // Where nothing succeeded `operations` says so already.
-    (report.verdict != Verdict::Unknown || run.plan.options.limits_availability()).then_some(report)
+    if report.verdict == Verdict::Unknown && !run.plan.options.limits_availability() {
+        return None;
+    }
+    Some(report)
 }
 
 fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> Report {
@@ -114,7 +126,7 @@ fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> Report {
 pub(super) fn operations(input: &Input<'_>) -> Option<Report> {
     let none = BTreeMap::new();
     let expected = input.run.map_or(&none, |run| &run.plan.expect.ok);
-    let object = input.settings.object.as_deref().filter(|_| input.model == Model::Described);
+    let object = input.settings.object_of(input.model);
     let initial = &input.settings.options.initial;
     let writes = Writes { history: input.prepared, model: input.model, object, initial };
     Some(operations::check_with_writes(input.history, expected, &writes))
@@ -167,15 +179,21 @@ pub(super) fn run_complete(input: &Input<'_>) -> Option<Report> {
     let history = input.history;
     let applies =
         input.run.is_some() || history.phase("drive").is_some() || history.cut_off().is_some();
+    if !applies {
+        return None;
+    }
     let nodes = input.run.map_or(&[][..], |run| &run.plan.nodes);
-    applies.then(|| run_complete::check_files(history, untraced(nodes, input.traces)))
+    Some(run_complete::check_files(history, untraced(nodes, input.traces)))
 }
 
 /// Names the nodes without a trace in a run whose other nodes have one. Without any trace, the
 /// checks of traces are unknown anyway.
 fn untraced(nodes: &[String], traces: &[Trace]) -> Vec<String> {
+    if traces.is_empty() {
+        return Vec::new();
+    }
     let has_trace = |node: &&String| traces.iter().any(|trace| trace.node == **node);
-    let missing = nodes.iter().filter(|node| !traces.is_empty() && !has_trace(node));
+    let missing = nodes.iter().filter(|node| !has_trace(node));
     missing.map(|node| format!("the trace of {node} is missing")).collect()
 }
 

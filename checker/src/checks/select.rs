@@ -11,9 +11,35 @@ use checker_run_checks::skipped_checks;
 
 use super::input::{Input, Run};
 use super::plan::JudgePlan;
-use super::table::{CHECKS, Row, When};
+use super::table::{CHECKS, When};
 use super::{Check, Error, Output, Reads, Task};
-use crate::settings::Settings;
+use crate::settings::{JudgeOptions, Settings};
+
+impl JudgePlan {
+    /// The models by which the history is checked, and the consistency that transactions must have.
+    ///
+    /// # Errors
+    ///
+    /// If the model is not one of this version.
+    pub fn models(&self, settings: &JudgeOptions) -> Result<(Vec<Model>, Consistency), String> {
+        let model = self.model.parse()?;
+        let mut models = Vec::new();
+        let mut consistency = settings.consistency;
+        for task in of_plan(self, model, settings.consistency) {
+            if !task.is_of_model() {
+                continue;
+            }
+            // The model of the history comes before the single properties.
+            if task.model == model {
+                consistency = task.consistency;
+                models.insert(0, model);
+            } else {
+                models.push(task.model);
+            }
+        }
+        Ok((models, consistency))
+    }
+}
 
 /// Checks a history by one model, whose names its operations have.
 pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> Report {
@@ -33,14 +59,14 @@ pub(crate) fn of_model(model: Model, consistency: Consistency) -> Task<'static> 
 
 /// Lists all checks of a history that stands alone.
 pub(crate) fn of_history(model: Model, consistency: Consistency) -> Vec<Task<'static>> {
-    let first = of_model(model, consistency);
-    let others = CHECKS.iter().filter_map(|row| match row.when {
-        When::Alone(name) | When::Always(name) => {
-            Some(Task { name, check: row.check, reads: Reads::Run, ..first })
+    let own = of_model(model, consistency);
+    let mut tasks = vec![own];
+    for row in CHECKS {
+        if let When::Alone(name) | When::Always(name) = row.when {
+            tasks.push(Task { name, check: row.check, reads: Reads::Run, ..own });
         }
-        _ => None,
-    });
-    [first].into_iter().chain(others).collect()
+    }
+    tasks
 }
 
 /// Lists the checks that the plan of a run names. Its history has this model.
@@ -50,28 +76,37 @@ pub(crate) fn of_plan(plan: &JudgePlan, model: Model, consistency: Consistency) 
 
 /// Lists all checks of a run.
 pub(crate) fn of_run(run: &Run, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
-    let plan = &run.plan;
-    let (mut tasks, of_model) = (of_plan(plan, model, consistency), of_model(model, consistency));
-    for Row { when, check, .. } in CHECKS {
-        let names = match when {
-            When::OptionalRule => plan.optional_checks.iter().map(String::as_str).collect(),
+    // The checks that the workload names come first in the report.
+    let mut tasks = of_plan(&run.plan, model, consistency);
+
+    // Every run gets the others without asking, so that it cannot pass by testing nothing.
+    let own = of_model(model, consistency);
+    for row in CHECKS {
+        let names = match row.when {
+            When::OptionalRule => run.plan.optional_checks.iter().map(String::as_str).collect(),
             When::Run(names) => names.to_vec(),
-            When::Always(name) => vec![*name],
+            When::Always(name) => vec![name],
             _ => continue,
         };
-        let task = |name| Task { name, check: *check, reads: Reads::Run, ..of_model };
-        let counts = |name: &&str| !run.skipped.checks.iter().any(|skipped| skipped == name);
-        tasks.extend(names.into_iter().filter(counts).map(task));
+        for name in names {
+            let is_skipped = run.skipped.checks.iter().any(|skipped| skipped == name);
+            if !is_skipped {
+                tasks.push(Task { name, check: row.check, reads: Reads::Run, ..own });
+            }
+        }
     }
+
+    // Skipped checks run too, inside one report, so that the user sees what a pass leaves out.
     if !run.skipped.is_empty() {
-        let (name, check) = (skipped_checks::NAME, &SkippedChecks);
-        tasks.push(Task { name, check, reads: Reads::Run, ..of_model });
+        let name = skipped_checks::NAME;
+        tasks.push(Task { name, check: &SkippedChecks, reads: Reads::Run, ..own });
     }
     tasks
 }
 
 /// Returns the check with a name. `own` is that of the model of the run.
 fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
+    // A workload names the check of its model by the consistency that it expects.
     if name == linearizability::NAME {
         return own;
     }
@@ -80,6 +115,8 @@ fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
     {
         return Task { consistency, ..own };
     }
+
+    // Any other name is that of a property, of a row of the table, or of a rule of Raft.
     if let Ok(property) = name.parse::<Model>()
         && property.family() == Family::Property
     {
@@ -88,10 +125,12 @@ fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
     if let Some(row) = CHECKS.iter().find(|it| matches!(it.when, When::Named(own) if own == name)) {
         return Task { name, check: row.check, reads: Reads::Run, ..own };
     }
-    match row(When::NamedRule).filter(|_| raft::INVARIANTS.iter().any(|rule| rule.0 == name)) {
-        Some(check) => Task { name, check, reads: Reads::Traces, ..own },
-        None => Task { name, check: &Missing, reads: Reads::Run, ..own },
+    let is_rule = raft::INVARIANTS.iter().any(|(rule, _)| *rule == name);
+    if is_rule && let Some(check) = row(When::NamedRule) {
+        return Task { name, check, reads: Reads::Traces, ..own };
     }
+
+    Task { name, check: &Missing, reads: Reads::Run, ..own }
 }
 
 fn row(wanted: When) -> Option<&'static dyn Check> {
@@ -105,15 +144,23 @@ impl Check for SkippedChecks {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Some(Run { skipped, .. }) = input.run else { return Ok(Output::default()) };
         let own = of_model(input.model, input.consistency);
+        let mut tasks = Vec::from_iter(skipped.checks.iter().map(|name| named(name, own)));
         let check = row(When::OptionalRule).unwrap_or(&Missing);
-        let optional = skipped.optional_checks.iter();
-        let optional = optional.map(|name| Task { name, check, reads: Reads::Run, ..own });
-        let report = |task: Task<'_>| match task.check(input) {
-            Ok(output) => output.report,
-            Err(error) => Some(Report::new(task.name, Verdict::Unknown, error.to_string())),
-        };
-        let tasks = skipped.checks.iter().map(|name| named(name, own)).chain(optional);
-        Ok(skipped_checks::wrap(&tasks.filter_map(report).collect::<Vec<_>>()).into())
+        for name in &skipped.optional_checks {
+            tasks.push(Task { name, check, reads: Reads::Run, ..own });
+        }
+
+        let mut reports = Vec::new();
+        for task in tasks {
+            match task.check(input) {
+                Ok(output) => reports.extend(output.report),
+                // Input that only a skipped check rejects must not end the others.
+                Err(error) => {
+                    reports.push(Report::new(task.name, Verdict::Unknown, error.to_string()))
+                }
+            }
+        }
+        Ok(skipped_checks::wrap(&reports).into())
     }
 }
 

@@ -26,25 +26,39 @@ impl Task<'_> {
         if !reads_results || !input.history.errors().any(|it| strip_unframed(it).is_some()) {
             return Ok(recorded);
         }
-        let model = input.run.and_then(|run| run.plan.model.parse().ok()).unwrap_or(self.model);
-        let check_other = |history: History| {
-            let prepared = prepare::for_model(&history, model, &input.settings.options).ok()?;
-            let input = Input { history: &history, prepared: &prepared, ..*input };
-            check(&input).ok()
-        };
-        if !recorded.is_invalid() {
-            let Some(all) = input.history.with_unframed_mismatches() else { return Ok(recorded) };
-            return Ok(match check_other(all) {
-                Some(output) if output.is_invalid() => unknown(output),
-                Some(output) => Output { proofs: recorded.proofs, ..output },
-                None => unknown(recorded),
+
+        // A violation counts only if it remains without these responses. The proofs are always
+        // those of the recorded history, because a certificate is verified against the file.
+        if recorded.is_invalid() {
+            let without = input.history.without_unframed();
+            return Ok(match self.check_variant(&without, input, check) {
+                Some(output) if output.is_invalid() => Output { proofs: recorded.proofs, ..output },
+                _ => unknown(recorded),
             });
         }
-        Ok(match check_other(input.history.without_unframed()).filter(Output::is_invalid) {
-            // A certificate is verified against the file.
-            Some(certain) => Output { proofs: recorded.proofs, ..certain },
+
+        // A pass counts only if it remains with all of them.
+        let Some(all) = input.history.with_unframed_mismatches() else { return Ok(recorded) };
+        Ok(match self.check_variant(&all, input, check) {
+            Some(output) if output.is_invalid() => unknown(output),
+            Some(output) => Output { proofs: recorded.proofs, ..output },
             None => unknown(recorded),
         })
+    }
+
+    /// Runs `check` on a variant of the history. Returns nothing if the model cannot read that.
+    fn check_variant(
+        &self,
+        history: &History,
+        input: &Input<'_>,
+        check: impl Fn(&Input<'_>) -> Result<Output, Error>,
+    ) -> Option<Output> {
+        let model = match input.run {
+            Some(run) => run.plan.model.parse().unwrap_or(self.model),
+            None => self.model,
+        };
+        let prepared = prepare::for_model(history, model, &input.settings.options).ok()?;
+        check(&Input { history, prepared: &prepared, ..*input }).ok()
     }
 }
 

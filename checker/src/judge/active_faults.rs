@@ -31,20 +31,26 @@ fn is_acknowledged_write(operation: &OperationReport) -> bool {
 
 /// Names the faults that overlap a write, or else the first one after it.
 fn describe(write: &OperationReport, faults: &[FaultReport]) -> Option<String> {
-    let (completed, name) = (write.completed?, &write.operation);
-    let begun = faults.iter().filter_map(|fault| Some((fault.began?, fault)));
-    let overlaps = |(began, fault): &(u64, &FaultReport)| {
-        *began <= completed && fault.ended.is_none_or(|ended| ended >= write.invoked)
-    };
-    let active: Vec<_> = begun.clone().filter(overlaps).collect();
-    if active.is_empty() {
-        let next = begun.filter(|(began, _)| *began > completed).min_by_key(|(began, _)| *began)?;
-        return Some(format!(
-            "No fault was active during {name}. The next one was {}.",
-            label(next)
-        ));
+    let completed = write.completed?;
+    let name = &write.operation;
+    let mut active = Vec::new();
+    let mut later = Vec::new();
+    for fault in faults {
+        let Some(began) = fault.began else { continue };
+        if began > completed {
+            later.push((began, fault));
+        } else if fault.ended.is_none_or(|ended| ended >= write.invoked) {
+            active.push(label(fault, began));
+        }
     }
-    let named: Vec<_> = active.iter().copied().take(FAULTS_MAX).map(label).collect();
+
+    if active.is_empty() {
+        let (began, fault) = later.into_iter().min_by_key(|(began, _)| *began)?;
+        let next = label(fault, began);
+        return Some(format!("No fault was active during {name}. The next one was {next}."));
+    }
+
+    let named = &active[..active.len().min(FAULTS_MAX)];
     let more = match active.len() - named.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -53,7 +59,7 @@ fn describe(write: &OperationReport, faults: &[FaultReport]) -> Option<String> {
     Some(format!("Active during {name}: {faults} {}{more}.", named.join(", ")))
 }
 
-fn label((began, fault): (u64, &FaultReport)) -> String {
+fn label(fault: &FaultReport, began: u64) -> String {
     format!("{} ({}, from {})", fault.id, fault.action, seconds(began))
 }
 

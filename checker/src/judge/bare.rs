@@ -26,40 +26,77 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
         Some(model) => Choice::given(model, &settings.options),
         None => Choice::of(&history, &settings.options),
     };
-    // Another model reads outputs in its own way.
-    let spare = (choice.rival.is_some() || choice.stronger.is_some()).then(|| history.clone());
-    let analysis = check(history, path, &choice, settings)?;
-    let (Some(history), report) = (spare, report(&analysis)) else { return Ok(analysis) };
-    let guessed = choice.model;
-    let reason = match (report.verdict, choice.rival, choice.stronger) {
-        (Verdict::Invalid, Some(Rival { model, options, evidence, flags }), _) => {
-            let settings = Settings { options, ..settings.clone() };
-            match check_history(&history, path, model, &settings) {
-                Ok(other) if other.of_model().verdict != Verdict::Invalid => {
-                    format!(
-                        "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
-                    )
-                }
-                _ => return Ok(analysis),
-            }
+    if choice.rival.is_none() && choice.stronger.is_none() {
+        return check(history, path, &choice, settings);
+    }
+
+    // The model is a guess, on which no verdict may depend. Another model reads outputs in its
+    // own way, so it needs the history as it was read.
+    let analysis = check(history.clone(), path, &choice, settings)?;
+    match (report(&analysis).verdict, choice.rival, choice.stronger) {
+        (Verdict::Invalid, Some(rival), _) => {
+            confirm_by_rival(analysis, rival, &history, path, settings)
         }
-        (Verdict::Unknown, _, Some(model)) => {
-            match check(history, path, &Choice::given(model, &settings.options), settings) {
-                Ok(other) if self::report(&other).verdict == Verdict::Valid => return Ok(other),
-                Ok(other) if self::report(&other).verdict == Verdict::Invalid => format!(
-                    "The history is not a valid {model}, and as {guessed} its verdict is unknown \
-                     ({}). Choose --model {model} or --model {guessed}",
-                    report.detail
-                ),
-                _ => return Ok(analysis),
-            }
+        (Verdict::Unknown, _, Some(stronger)) => {
+            decide_by_stronger(analysis, stronger, history, path, settings)
         }
-        _ => return Ok(analysis),
+        _ => Ok(analysis),
+    }
+}
+
+/// Keeps a violation, unless a weaker model that the user may mean does not find one.
+fn confirm_by_rival(
+    analysis: Analysis,
+    rival: Rival,
+    history: &History,
+    path: &Path,
+    settings: &Settings,
+) -> Result<Analysis, Error> {
+    let Rival { model, options, evidence, flags } = rival;
+    let settings = Settings { options, ..settings.clone() };
+    let Ok(other) = check_history(history, path, model, &settings) else {
+        return Ok(analysis); // A model that cannot read the history is not meant.
     };
-    Err(Error::Operation {
-        path: path.into(),
-        reason: format!("the verdict depends on the model. {reason}"),
-    })
+    if other.of_model().verdict == Verdict::Invalid {
+        return Ok(analysis);
+    }
+
+    let guessed = analysis.judged.model;
+    let reason = format!(
+        "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
+    );
+    Err(depends_on_model(path, &reason))
+}
+
+/// Tries a stronger model after an unknown verdict. Its pass counts, but its violation need not be
+/// one of the guessed model.
+fn decide_by_stronger(
+    analysis: Analysis,
+    model: Model,
+    history: History,
+    path: &Path,
+    settings: &Settings,
+) -> Result<Analysis, Error> {
+    let choice = Choice::given(model, &settings.options);
+    let Ok(other) = check(history, path, &choice, settings) else { return Ok(analysis) };
+    match report(&other).verdict {
+        Verdict::Valid => Ok(other),
+        Verdict::Unknown => Ok(analysis),
+        Verdict::Invalid => {
+            let guessed = analysis.judged.model;
+            let reason = format!(
+                "The history is not a valid {model}, and as {guessed} its verdict is unknown \
+                 ({}). Choose --model {model} or --model {guessed}",
+                report(&analysis).detail
+            );
+            Err(depends_on_model(path, &reason))
+        }
+    }
+}
+
+fn depends_on_model(path: &Path, reason: &str) -> Error {
+    let reason = format!("the verdict depends on the model. {reason}");
+    Error::Operation { path: path.into(), reason }
 }
 
 /// Checks a history by one model.
@@ -74,16 +111,25 @@ fn check(
     read_outputs(&mut history, choice.model, settings).map_err(wrong)?;
     let chosen = Settings { options: choice.options.clone(), ..settings.clone() };
     let mut checked = check_history(&history, path, choice.model, &chosen)?;
-    let with_advice = |cause: String| match mapping::unused_fields(&history).is_empty() {
-        true => wrong(cause),
-        false => wrong(cause + "; if an unused field does not matter, list it under `ignore`"),
+
+    // A file that may have been misread gets an error instead of a verdict.
+    let with_advice = |mut cause: String| {
+        if !mapping::unused_fields(&history).is_empty() {
+            cause += "; if an unused field does not matter, list it under `ignore`";
+        }
+        wrong(cause)
     };
-    misread_results(&history, &checked).map_or(Ok(()), Err).map_err(with_advice)?;
+    if let Some(cause) = misread_results(&history, &checked) {
+        return Err(with_advice(cause));
+    }
     ambiguity::rule_out(&history, rows.as_deref(), &checked, &chosen).map_err(with_advice)?;
+
+    // The user must learn what was assumed, and what no check has read.
     let mut warnings = Vec::from_iter(choice.assumption.clone());
     warnings.extend(history.origin.warnings.iter().cloned());
     warnings.extend(prepare::unused_fields(&history, choice.model));
     warnings.extend(prepare::unused_options(&settings.options, choice.model));
+
     checked.verdict.incidents = incidents(&history, &Demands::of(&history));
     Ok(Analysis::new(checked, warnings, readings::samples(&history)))
 }
@@ -107,7 +153,7 @@ fn report(analysis: &Analysis) -> &Report {
 }
 
 fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Result<(), String> {
-    let Some(object) = settings.object.as_ref().filter(|_| model == Model::Described) else {
+    let Some(object) = settings.object_of(model) else {
         prepare::read_outputs(history, model);
         return Ok(());
     };

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use checker_base::history::{self, History};
+use checker_base::history::History;
 use checker_base::models::{Family, InitialValues, Model};
 use checker_base::report::Report;
 use checker_base::verdict::Verdict;
@@ -13,9 +13,8 @@ use checker_timeline::faults::faults;
 use super::error::Error;
 use super::outcome::Checked;
 use super::run_verdict::RunVerdict;
-use super::{active_faults, proof_errors};
-use crate::certificate::{Certificate, Fingerprint, consistency_of};
-use crate::checks::{self, Input, Proofs, Run};
+use super::{active_faults, certify, proof_errors};
+use crate::checks::{self, Input, Run};
 use crate::prepare;
 use crate::settings::Settings;
 
@@ -26,10 +25,10 @@ pub(super) fn check_history(
     model: Model,
     settings: &Settings,
 ) -> Result<Checked, Error> {
-    match settings.options.initial.unknown_key(history, model) {
-        Some(reason) => Err(Error::Operation { path: path.into(), reason }),
-        None => evaluate(history, path, model, settings, None),
+    if let Some(reason) = settings.options.initial.unknown_key(history, model) {
+        return Err(Error::Operation { path: path.into(), reason });
     }
+    evaluate(history, path, model, settings, None)
 }
 
 /// Checks the history that was read from `path`, alone or as that of a run.
@@ -40,28 +39,38 @@ pub(super) fn evaluate(
     settings: &Settings,
     run: Option<&Run>,
 ) -> Result<Checked, Error> {
-    let prepared = &*prepare(history, path, model, settings)?;
-    let input = Input::new(history, prepared, settings);
-    let (tasks, input) = match run {
-        Some(run) => (checks::of_run(run, model, settings.consistency), input.in_run(run)),
-        None => (checks::of_history(model, settings.consistency), input),
+    // Readers keep what a line says. Only the model decides what it means.
+    let prepared = prepare(history, path, model, settings)?;
+    let mut input = Input::new(history, &prepared, settings);
+
+    // A run names its checks, and has more for them to read, such as traces.
+    let tasks = match run {
+        Some(run) => {
+            input = input.in_run(run);
+            checks::of_run(run, model, settings.consistency)
+        }
+        None => checks::of_history(model, settings.consistency),
     };
     let results = checks::compose(&tasks, &input).map_err(|error| malformed(path, error))?;
-    let certificate = results.proofs.filter(|_| settings.certify).map(|proofs| {
-        certificate(prepared, path, model, settings, (&results.reports[proofs.report], &proofs))
-    });
-    let is_violated = results.reports.first().is_some_and(|r| r.verdict == Verdict::Invalid);
-    let may_have_begun = is_violated && run.is_none() && settings.options.initial.is_empty();
+    let certificate = certify::certificate(&prepared, path, model, settings, &results)?;
+
+    // A history file may begin with objects that are not empty. That looks like a violation of
+    // the model, whose report is the first, so the user learns what they seem to have held.
+    let violates_model = results.reports.first().is_some_and(|it| it.verdict == Verdict::Invalid);
+    let may_lack_initial_values = run.is_none() && settings.options.initial.is_empty();
+    let initial = if violates_model && may_lack_initial_values {
+        InitialValues::seen(&prepared, model)
+    } else {
+        InitialValues::default()
+    };
+
     Ok(Checked {
         model,
-        verdict: verdict(history, results.reports),
-        certificate: certificate.transpose()?,
+        verdict: merge(history, results.reports),
+        certificate,
         drawings: results.drawings,
         coverage: BTreeSet::new(),
-        initial: match may_have_begun {
-            true => InitialValues::seen(prepared, model),
-            false => InitialValues::default(),
-        },
+        initial,
     })
 }
 
@@ -74,7 +83,7 @@ fn prepare<'a>(
 ) -> Result<Cow<'a, History>, Error> {
     let wrong = |reason| Error::Operation { path: path.into(), reason };
     let prepared = prepare::for_model(history, model, &settings.options).map_err(wrong)?;
-    if let Some(object) = settings.object.as_ref().filter(|_| model == Model::Described) {
+    if let Some(object) = settings.object_of(model) {
         object.check_operations(history).map_err(wrong)?;
     }
     if settings.certify && model.family() == Family::Property {
@@ -90,41 +99,17 @@ fn malformed(path: &Path, error: checks::Error) -> Error {
     }
 }
 
-fn certificate(
-    prepared: &History,
-    path: &Path,
-    model: Model,
-    settings: &Settings,
-    (report, proofs): (&Report, &Proofs),
-) -> Result<Certificate, Error> {
-    let file =
-        Fingerprint::of(path).map_err(|source| history::Error::Io { path: path.into(), source })?;
-    let object = settings.object.as_ref().filter(|_| model == Model::Described);
-    let consistency = match (model.family(), object) {
-        (Family::Transactions, _) => proofs.consistency.name(),
-        (_, Some(object)) => object.consistency.name(),
-        (_, None) => consistency_of(model),
-    };
-    Ok(Certificate {
-        initial: settings.options.initial.clone(),
-        object: object.map(|object| object.text.clone()),
-        ..Certificate::new(
-            prepared,
-            file,
-            (model, consistency),
-            &report.clone().into(),
-            &proofs.objects,
-        )
-    })
-}
-
-fn verdict(history: &History, checks: Vec<Report>) -> RunVerdict {
+/// Merges the reports into one verdict: a violation outweighs unknown, which outweighs a pass.
+fn merge(history: &History, checks: Vec<Report>) -> RunVerdict {
     let mut verdict = RunVerdict {
         faults: faults(history),
         operations: history.counts(),
         failures: history.failures(),
         ..RunVerdict::of_checks(checks)
     };
+
+    // A check explains a violation in terms of its model. To debug it, a user also needs the
+    // errors and the faults around it.
     proof_errors::explain(&mut verdict.checks, history);
     active_faults::explain(&mut verdict);
     verdict

@@ -1,4 +1,8 @@
 //! The results of [`analyze`](super::analyze).
+//!
+//! The checker and the harness work on a [`RunVerdict`], which is `verdict.json`. [`Checked`] adds
+//! what that file does not hold, such as a certificate. [`Judgement`] and [`Judged`] are the
+//! released forms of these two, and cannot grow. An [`Analysis`] offers both forms to the caller.
 
 use std::collections::BTreeSet;
 

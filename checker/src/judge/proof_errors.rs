@@ -42,13 +42,20 @@ fn errors<'a, 'b>(
 /// Quotes each distinct error once, unless the explanation has it.
 fn steps(violation: &Violation, errors: &Errors<'_>) -> Vec<String> {
     let mut seen = BTreeSet::new();
-    let step = |OperationReport { process, operation, outcome, invoked, .. }: &OperationReport| {
-        let error = printable(errors.get(&(*process, *invoked))?);
+    let mut steps = Vec::new();
+    for OperationReport { process, operation, outcome, invoked, .. } in &violation.operations {
+        let Some(error) = errors.get(&(*process, *invoked)) else { continue };
+        let error = printable(error);
         let is_quoted = violation.explanation.iter().any(|step| step.contains(&error));
-        let step = format!("The error of {operation} by process {process} ({outcome}): {error}");
-        (!is_quoted && seen.insert(error)).then_some(step)
-    };
-    violation.operations.iter().filter_map(step).take(ERRORS_MAX).collect()
+        if is_quoted || !seen.insert(error.clone()) {
+            continue;
+        }
+        steps.push(format!("The error of {operation} by process {process} ({outcome}): {error}"));
+        if steps.len() == ERRORS_MAX {
+            break;
+        }
+    }
+    steps
 }
 
 #[cfg(test)]

@@ -22,9 +22,10 @@ pub(super) fn samples(history: &History) -> Vec<String> {
     });
     let mut lines: Vec<_> =
         firsts.by_ref().take(SAMPLES_MAX).map(|it| describe(history, it)).collect();
-    lines.extend(
-        Some(firsts.count()).filter(|more| *more > 0).map(|more| format!("and {more} more")),
-    );
+    let more = firsts.count();
+    if more > 0 {
+        lines.push(format!("and {more} more"));
+    }
     lines
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use checker_base::input::{self, InputLimits};
+use checker_base::options::CheckOptions;
 use checker_run_checks::skipped_checks::Skipped;
 use checker_timeline::demands::Demands;
 use serde::Deserialize;
@@ -42,47 +43,62 @@ pub(super) struct RunFile {
 
 impl RunFile {
     pub(super) fn read(dir: &Path) -> Result<Self, Error> {
-        read_file(&dir.join("run.json"))
+        let path = dir.join("run.json");
+        read_file(&path).map_err(|reason| Error::Run { path, reason })
+    }
+
+    /// Returns the options that the workload has set for the checks.
+    pub(super) fn options(&self) -> CheckOptions {
+        self.demands.clone().unwrap_or_default().options(&self.plan.options)
     }
 }
 
 /// The largest `run.json` that is read, in bytes.
 const PLAN_BYTES_MAX: u64 = 64 << 20;
 
-fn read_file(path: &Path) -> Result<RunFile, Error> {
-    #[derive(Deserialize)]
-    struct Head {
-        #[serde(default)]
-        format: u32,
-    }
-    #[derive(Deserialize)]
-    struct Run {
-        #[serde(default)]
-        nodes: Vec<String>,
-        judge: JudgePlan,
-        demands: Option<Demands>,
-        #[serde(default)]
-        skipped: Skipped,
-        #[serde(default)]
-        node_binary: Value,
-        #[serde(default)]
-        folder: Value,
-    }
-    let wrong = |reason| Error::Run { path: path.to_path_buf(), reason };
+/// The one field that `run.json` has in every format.
+#[derive(Deserialize)]
+struct Head {
+    #[serde(default)]
+    format: u32,
+}
+
+/// The fields of `run.json` as they are stored.
+#[derive(Deserialize)]
+struct Run {
+    #[serde(default)]
+    nodes: Vec<String>,
+    judge: JudgePlan,
+    demands: Option<Demands>,
+    #[serde(default)]
+    skipped: Skipped,
+    #[serde(default)]
+    node_binary: Value,
+    #[serde(default)]
+    folder: Value,
+}
+
+fn read_file(path: &Path) -> Result<RunFile, String> {
     let limits = InputLimits { bytes_in_memory: PLAN_BYTES_MAX, ..InputLimits::default() };
     let text = input::read(path, &limits).map_err(|error| {
-        wrong(format!("cannot be read: {error} (a run directory has a run.json; a bare history is given as a file)"))
+        format!(
+            "cannot be read: {error} (a run directory has a run.json; a bare history is given as \
+             a file)"
+        )
     })?;
+
+    // The format comes first, because the other fields of a newer run may not parse.
     if let Ok(Head { format }) = serde_json::from_slice(&text)
         && format > RUN_FORMAT
     {
-        return Err(wrong(format!(
+        return Err(format!(
             "the run has format {format}, and this version reads up to {RUN_FORMAT}: use a newer \
              faultline"
-        )));
+        ));
     }
     let run: Run = serde_json::from_slice(&text)
-        .map_err(|error| wrong(format!("not a valid run description: {error}")))?;
+        .map_err(|error| format!("not a valid run description: {error}"))?;
+
     // Every other run has a program or a system file.
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.folder.is_null();

@@ -44,9 +44,9 @@ pub struct Judge {
 impl Judge {
     /// Creates a judge for a history that begins with the next event. The history is judged by all
     /// of these models, or by a guessed one if there is none. The model and the certificate in
-    /// `question` are ignored.
-    pub fn new(models: &[Model], question: &JudgeOptions) -> Self {
-        Self::with_settings(models, &question.clone().into())
+    /// `base_options` are ignored.
+    pub fn new(models: &[Model], base_options: &JudgeOptions) -> Self {
+        Self::with_settings(models, &base_options.clone().into())
     }
 
     /// Like [`Self::new`], with all options.
@@ -77,9 +77,9 @@ impl Judge {
     pub fn of_run(
         plan: &JudgePlan,
         traces: &Path,
-        question: &JudgeOptions,
+        base_options: &JudgeOptions,
     ) -> Result<Self, String> {
-        Self::with_demands(plan, &Demands::default(), traces, question)
+        Self::with_demands(plan, &Demands::default(), traces, base_options)
     }
 
     /// Like [`Self::of_run`], with the options that a plan cannot hold.
@@ -92,10 +92,10 @@ impl Judge {
         plan: &JudgePlan,
         demands: &Demands,
         traces: &Path,
-        question: &JudgeOptions,
+        base_options: &JudgeOptions,
     ) -> Result<Self, String> {
-        let (models, consistency) = plan.models(question)?;
-        let base = Settings::from(JudgeOptions { consistency, ..question.clone() });
+        let (models, consistency) = plan.models(base_options)?;
+        let base = Settings::from(JudgeOptions { consistency, ..base_options.clone() });
         let options = demands.options(&plan.options);
         let judge = Self::with_settings(&models, &Settings { options, ..base });
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());

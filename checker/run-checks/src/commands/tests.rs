@@ -248,7 +248,7 @@ fn warnings_of_pass(outline: &Value, steps: Value) -> String {
         &Default::default(),
         &Default::default(),
         &[],
-        [None; 2],
+        Default::default(),
     );
     warnings.into_iter().map(|it| it.kind.name()).collect()
 }

@@ -43,7 +43,7 @@ pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
 pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     let held = writes_held(run.history);
     let length = held.end.saturating_sub(held.start);
-    let limit = run.write_limit.filter(|limit| *limit < length)?;
+    let limit = run.limits.of_writes.filter(|limit| *limit < length)?;
     let resumed =
         run.history.views().any(|it| it.invoked_time() >= held.end && run.demands.is_write(&it));
     resumed.then(|| {
@@ -88,7 +88,7 @@ pub(super) fn zero_as_missing(run: &Run<'_>) -> Option<String> {
 }
 
 fn limits_write_outages(run: &Run<'_>) -> bool {
-    run.demands.progress == ProgressOf::Writes && run.outage_limit.is_some()
+    run.demands.progress == ProgressOf::Writes && run.limits.tolerated.is_some()
 }
 
 fn write_outage(run: &Run<'_>) -> Option<String> {
@@ -106,7 +106,7 @@ fn write_outage(run: &Run<'_>) -> Option<String> {
 /// Returns the longest time without a write in which a majority was healthy for longer than is
 /// allowed, and for how long it was healthy.
 fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
-    let allowed = run.outage_limit.unwrap_or_default().max(OUTAGE_MAX);
+    let allowed = run.limits.tolerated.unwrap_or_default().max(OUTAGE_MAX);
     let mut gaps = gaps::among_writes(run.history, |it| run.demands.tests_writing(it), is_served);
     gaps.retain(|gap| gap.length() > allowed);
     if gaps.is_empty() {

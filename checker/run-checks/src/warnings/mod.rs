@@ -131,10 +131,16 @@ struct Run<'a> {
     host: &'a Host,
     incidents: &'a [Incident],
     periods: Vec<Period>,
-    /// The longest outage that needs no warning, in nanoseconds.
-    outage_limit: Option<u64>,
+    limits: OutageLimits,
+}
+
+/// The limits that a workload sets on outages, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct OutageLimits {
+    /// The longest outage that needs no warning.
+    pub tolerated: Option<u64>,
     /// The shortest limit within which writes must return.
-    write_limit: Option<u64>,
+    pub of_writes: Option<u64>,
 }
 
 /// Returns the warnings of a run, given the limits of its workload.
@@ -143,17 +149,9 @@ pub fn warnings(
     demands: &Demands,
     host: &Host,
     incidents: &[Incident],
-    [outage_limit, write_limit]: [Option<u64>; 2],
+    limits: OutageLimits,
 ) -> Vec<Warning> {
-    let run = Run {
-        history,
-        demands,
-        host,
-        incidents,
-        periods: periods(history),
-        outage_limit,
-        write_limit,
-    };
+    let run = Run { history, demands, host, incidents, periods: periods(history), limits };
     let has_commands = Outline::of(history).is_some();
     let suite = if has_commands { Suite::read(history).ok() } else { None };
     let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));

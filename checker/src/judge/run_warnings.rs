@@ -1,0 +1,56 @@
+//! Adds the warnings of a run to its verdict, given the limits that its workload sets on outages.
+
+use checker_base::history::{Access, History};
+use checker_base::verdict::Verdict;
+use checker_run_checks::warnings::{OutageLimits, warnings};
+use checker_run_checks::{availability, progress};
+use checker_timeline::demands::ProgressOf;
+
+use super::run_verdict::RunVerdict;
+use crate::checks::Run;
+
+/// Adds the warnings to a verdict that has its reports and its incidents.
+pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
+    let limits =
+        OutageLimits { tolerated: tolerated_outage(run, verdict), of_writes: write_limit(run) };
+    for warning in warnings(history, &run.demands, &run.host, &verdict.incidents, limits) {
+        if run.demands.allowed_warnings.contains(&warning.kind) {
+            verdict.allowed_warnings.push(warning);
+        } else {
+            verdict.warnings.push(warning);
+        }
+    }
+}
+
+/// Returns the longest outage that needs no warning: the workload allows it, or a check reports it.
+fn tolerated_outage(run: &Run, verdict: &RunVerdict) -> Option<u64> {
+    let has_failed = |name| verdict.check(name).is_some_and(|it| it.verdict != Verdict::Valid);
+    if has_failed(progress::NAME) || has_failed(availability::NAME) {
+        return Some(u64::MAX);
+    }
+
+    let mut limits = write_gap_limits(run);
+    limits.extend(run.plan.options.gap_max);
+    if let Some(progress) = run.plan.expect.progress {
+        limits.push(progress.within_ns);
+    }
+    limits.into_iter().max()
+}
+
+/// Returns the shortest limit within which writes must return.
+fn write_limit(run: &Run) -> Option<u64> {
+    let mut limits = write_gap_limits(run);
+    limits.extend(run.plan.expect.recovers_within);
+    if let Some(progress) = run.plan.expect.progress
+        && run.demands.progress == ProgressOf::Writes
+    {
+        limits.push(progress.within_ns);
+    }
+    limits.into_iter().min()
+}
+
+/// Lists the `gap_max` of each kind of operation that may write.
+fn write_gap_limits(run: &Run) -> Vec<u64> {
+    let by_operation = run.plan.options.gap_max_by_operation.iter();
+    by_operation.filter(|(f, _)| Access::of(f).may_write()).map(|(_, limit)| *limit).collect()
+}

@@ -4,11 +4,11 @@ use checker_base::models::Model;
 use checker_base::report::Report;
 use checker_base::verdict::Verdict;
 use checker_run_checks::excuses::outages::Unavailability;
-use checker_run_checks::{operations, state_digests};
+use checker_run_checks::state_digests;
 
-use super::Task;
 use super::class::Class;
 use super::input::Input;
+use super::{Tag, Task, has_tag};
 
 impl Task<'_> {
     /// Returns what a report that is not valid may only mean.
@@ -25,7 +25,7 @@ impl Task<'_> {
                 });
             }
             // Too few successes may be an outage that lasted the whole run.
-            Class::Evidence if report.name == operations::NAME => {
+            Class::Evidence if has_tag(report, Tag::CountsSuccesses) => {
                 return Some(Unavailability::Outage { may_be_misaddressed: false });
             }
             Class::Lag => true,
@@ -43,8 +43,10 @@ impl Task<'_> {
 
     /// Whether the check requires that changes reach every node in the end.
     fn requires_spreading(&self, input: &Input<'_>) -> bool {
+        if !self.is_of_model() {
+            return false;
+        }
         match self.model {
-            _ if !self.is_of_model() => false,
             Model::EventualCounter => true,
             Model::SetFull => input.settings.options.eventual,
             _ => false,

@@ -14,6 +14,7 @@ pub(crate) mod plan;
 mod runs;
 mod select;
 mod table;
+mod tag;
 #[cfg(test)]
 mod tests;
 mod traces;
@@ -31,6 +32,7 @@ pub(crate) use self::compose::{Results, compose};
 pub(crate) use self::input::{Input, Run};
 pub(crate) use self::select::{check_model, of_history, of_model, of_run};
 use self::table::{CHECKS, Row};
+pub(crate) use self::tag::Tag;
 
 /// Lists the names of the checks in the table, except those of models.
 pub fn check_names() -> impl Iterator<Item = &'static str> {
@@ -48,6 +50,11 @@ impl Class {
 /// that its summary names.
 pub fn violation_groups(report: &Report, nodes: &[String]) -> Vec<ViolationGroup> {
     ViolationGroup::all(report, nodes, Row::of(&report.name).stops_early)
+}
+
+/// Whether the check that made a report has a tag.
+pub(crate) fn has_tag(report: &Report, tag: Tag) -> bool {
+    Row::of(&report.name).tags.contains(&tag)
 }
 
 /// Says what to do if a check is unknown.

@@ -17,6 +17,7 @@ use super::class::Class;
 use super::models::{Custom, Linearizable, Property, Transactions};
 use super::notices::Notices;
 use super::runs::{self, Always, OfRun, Progress, Recovery};
+use super::tag::Tag;
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
 use crate::mutation;
 
@@ -35,6 +36,8 @@ pub(super) struct Row {
     pub(super) cause: Option<u8>,
     /// Whether it finds only the first violation of each key, command or rule.
     pub(super) stops_early: bool,
+    /// What sets it apart from the others of its class.
+    pub(super) tags: &'static [Tag],
 }
 
 /// When a check runs.
@@ -74,7 +77,8 @@ pub(super) static CHECKS: &[Row] = &[
 
     row(When::Named(commands::NAME), &OfRun(|i, _| Some(commands::check(i.history))),
         Class::Safety, "read the output of the commands in the report (docs/own-tests.md)")
-        .cause(2).stops_early(),
+        .cause(2).stops_early()
+        .tags(&[Tag::QuotesErrors, Tag::QuotesOutput, Tag::ExplainsTotalFailure]),
     row(When::NamedRule, &Rule, Class::Protocol, RUN_LONGER),
     row(When::OptionalRule, &OptionalRule, Class::Protocol, RUN_LONGER),
     row(When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces)),
@@ -104,11 +108,11 @@ pub(super) static CHECKS: &[Row] = &[
     row(When::Run(&[final_reads::NAME]), &OfRun(runs::final_reads),
         Class::Completeness,
         "read the logs of the nodes; to fail if a key stays unreadable, set `expect.recovers_within`")
-        .cause(7),
+        .cause(7).tags(&[Tag::NeedsResponses]),
     // Above all, it notices a system that does not serve at the end.
     row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
         Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
-        .cause(4),
+        .cause(4).tags(&[Tag::QuotesErrors]),
     row(When::Always(mutation::NAME), &Notices, Class::Evidence, RUN_LONGER),
     operations_row(When::Alone(operations::NAME)),
     row(When::Run(&[split_votes::NAME]), &OfRun(runs::split_votes), Class::Evidence, RUN_LONGER),
@@ -120,18 +124,29 @@ pub(super) static CHECKS: &[Row] = &[
         Class::Safety, LOOK_UP),
     row(When::Run(&[host::NAME]), &OfRun(runs::host), Class::Host, LOOK_UP),
     row(When::Always(run_complete::NAME), &Always(runs::run_complete),
-        Class::Completeness, "read the logs of the nodes, and repeat the run"),
+        Class::Completeness, "read the logs of the nodes, and repeat the run")
+        .tags(&[Tag::ReportsIncompleteRun]),
 ];
 
 const fn row(when: When, check: &'static dyn Check, class: Class, next_step: &'static str) -> Row {
     let next_step_if_suspect = "this may be a bug: remove the other cause, and repeat the run";
-    Row { when, check, class, next_step, next_step_if_suspect, cause: None, stops_early: false }
+    Row {
+        when,
+        check,
+        class,
+        next_step,
+        next_step_if_suspect,
+        cause: None,
+        stops_early: false,
+        tags: &[],
+    }
 }
 
 /// `operations` has two places in the order of reports.
 const fn operations_row(when: When) -> Row {
     let next_step = "fix the most common error of the clients, or run longer";
-    row(when, &Always(runs::operations), Class::Evidence, next_step).cause(5)
+    let tags = &[Tag::QuotesErrors, Tag::ExplainsTotalFailure, Tag::CountsSuccesses];
+    row(when, &Always(runs::operations), Class::Evidence, next_step).cause(5).tags(tags)
 }
 
 impl Row {
@@ -163,6 +178,10 @@ impl Row {
 
     const fn if_suspect(self, next_step_if_suspect: &'static str) -> Self {
         Self { next_step_if_suspect, ..self }
+    }
+
+    const fn tags(self, tags: &'static [Tag]) -> Self {
+        Self { tags, ..self }
     }
 
     const fn stops_early(self) -> Self {

@@ -6,7 +6,8 @@ use checker_base::history::History;
 use checker_base::report::{Report, Violation};
 use checker_base::text::printable;
 use checker_base::verdict::OperationReport;
-use checker_run_checks::commands;
+
+use crate::checks::{Tag, has_tag};
 
 /// The most errors that one proof quotes.
 const ERRORS_MAX: usize = 3;
@@ -16,7 +17,7 @@ type Errors<'a> = BTreeMap<(u64, u64), &'a str>;
 
 /// Extends the explanations. Those of commands quote the output already.
 pub(super) fn explain(checks: &mut [Report], history: &History) {
-    let checks = checks.iter_mut().filter(|check| check.name != commands::NAME);
+    let checks = checks.iter_mut().filter(|check| !has_tag(check, Tag::QuotesOutput));
     let violations = Vec::from_iter(checks.flat_map(|check| &mut check.violations));
     let errors = errors(violations.iter().flat_map(|it| &it.operations), history);
     for violation in violations {

@@ -4,11 +4,9 @@ use std::fmt;
 
 use checker_base::report::Report;
 use checker_base::verdict::{FailureReason, Verdict};
-use checker_run_checks::{commands, evidence, final_reads, operations, run_complete};
-use checker_timeline::host;
 
 use super::run_verdict::RunVerdict;
-use crate::checks::{self, Class};
+use crate::checks::{self, Class, Tag, has_tag};
 
 /// The most specific reason for an unknown verdict.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +59,7 @@ impl<'a> Unknown<'a> {
     }
 
     fn host_has_affected(&self, check: &Report) -> bool {
-        let Some(host) = unknown_checks(self.run).find(|check| check.name == host::NAME) else {
+        let Some(host) = unknown_checks(self.run).find(|it| Class::of(it) == Class::Host) else {
             return false;
         };
         match &host.affected {
@@ -92,20 +90,22 @@ impl<'a> Unknown<'a> {
     /// Returns the most common error, if the check is unknown because operations did not succeed.
     /// Errors of a kind of operation that never succeeded come first.
     pub fn common_error(&self) -> Option<&'a FailureReason> {
-        // These quote the error themselves, if it matters.
-        if matches!(self.check.name.as_str(), commands::NAME | evidence::NAME | operations::NAME) {
+        if has_tag(self.check, Tag::QuotesErrors) {
             return None;
         }
+
         let never_succeeded = |f: &String| self.run.operations.get(f).is_some_and(|it| it.ok == 0);
         let mut errors = self.run.failures.iter().filter(|it| !it.reason.is_empty());
         let of_whole_kind = errors.clone().find(|it| it.operations.keys().any(never_succeeded));
-        match Class::of(self.check) {
-            Class::Safety => of_whole_kind,
-            class if class == Class::Outage || self.check.name == final_reads::NAME => {
-                of_whole_kind.or_else(|| errors.next())
-            }
-            _ => None,
+
+        let class = Class::of(self.check);
+        if class == Class::Safety {
+            return of_whole_kind; // Occasional errors leave it enough to check.
         }
+        if class == Class::Outage || has_tag(self.check, Tag::NeedsResponses) {
+            return of_whole_kind.or_else(|| errors.next());
+        }
+        None
     }
 
     fn is_bad_luck(&self, check: &Report) -> bool {
@@ -120,7 +120,7 @@ impl<'a> Unknown<'a> {
         }
         // A server that rejects every write has not merely been unlucky.
         let has_kind_without_success = self.run.operations.values().any(|counts| counts.ok == 0);
-        if check.name == operations::NAME && has_kind_without_success {
+        if has_tag(check, Tag::CountsSuccesses) && has_kind_without_success {
             return self.is_due_to_host();
         }
         Class::of(check).is_unknown_by_chance()
@@ -135,14 +135,13 @@ impl fmt::Display for Unknown<'_> {
 
 impl Explanation {
     fn of(check: &Report, run: &RunVerdict) -> Self {
-        if check.name == run_complete::NAME {
+        if has_tag(check, Tag::ReportsIncompleteRun) {
             return Self::IncompleteRun;
         }
         let has_successes = run.operations.values().any(|counts| counts.ok > 0);
         let has_only_errors = !has_successes && !run.failures.is_empty();
         let is_symptom = if has_only_errors {
-            // These quote the error, such as a wrong password.
-            matches!(check.name.as_str(), commands::NAME | operations::NAME)
+            has_tag(check, Tag::ExplainsTotalFailure)
         } else {
             check.has_possible_violation
         };

@@ -17,7 +17,8 @@ use super::{collections, parts};
 
 /// The most steps of a search that only improves an explanation: so many, and more for each
 /// operation.
-const BLAME_STEPS: (u64, u64) = (200_000, 32);
+const BLAME_STEPS: u64 = 200_000;
+const BLAME_STEPS_PER_OPERATION: u64 = 32;
 
 /// Checks objects of one history and model.
 pub(super) struct Judge<'a> {
@@ -91,6 +92,8 @@ impl<'a> Judge<'a> {
         let Some(parts) = parts::split(history, model, object) else {
             return search.test(object, budget);
         };
+
+        // An unknown part does not end the test, because a later one may be violated.
         let mut all = Some(true);
         for places in &parts {
             match search.test(&object.part(places), budget) {
@@ -102,6 +105,7 @@ impl<'a> Judge<'a> {
         all
     }
 
+    /// Decides an object with the fastest algorithm that applies.
     fn decide(
         &self,
         object: &Object<'_>,
@@ -109,24 +113,32 @@ impl<'a> Judge<'a> {
         with_order: bool,
     ) -> Result<Decision<Contradiction>, Exhausted> {
         let Self { history, model, .. } = *self;
-        match &self.algorithm {
-            Algorithm::Register(judge) => judge.judge(object, budget, with_order),
-            Algorithm::Object(search) => {
-                let decided = collections::decide(history, model, object, with_order);
-                let judge = |part: &Object<'_>| search.judge(part, budget, with_order);
-                decided.map_or_else(|| parts::judge_parts(history, model, object, judge), Ok)
-            }
+        let search = match &self.algorithm {
+            Algorithm::Register(registers) => return registers.judge(object, budget, with_order),
+            Algorithm::Object(search) => search,
+        };
+
+        // Many collections need no search, above all those with unique values.
+        if let Some(decision) = collections::decide(history, model, object, with_order) {
+            return Ok(decision);
         }
+
+        // A search can take exponential time, so each independent part gets its own.
+        let search_part = |part: &Object<'_>| search.judge(part, budget, with_order);
+        parts::judge_parts(history, model, object, search_part)
     }
 
+    /// Turns a contradiction into a violation that names the operation at fault.
     fn refute(&self, object: &Object<'_>, mut found: Contradiction, budget: &Budget) -> Refutation {
         let Self { history, model, .. } = *self;
-        let budget = budget.with_steps(BLAME_STEPS.0 + BLAME_STEPS.1 * object.len() as u64);
+        let budget =
+            budget.with_steps(BLAME_STEPS + BLAME_STEPS_PER_OPERATION * object.len() as u64);
         let test = |history: &History, object: &Object<'_>| {
             Judge::new(history, model).test(object, &budget)
         };
         let blame = Blame::new(history, object, &test);
         let is_register = matches!(self.algorithm, Algorithm::Register(_));
+
         // Any other argument about a register shows that its culprit contradicts what was known.
         if !is_register || found.argument.kind == IMPOSSIBLE {
             blame.assign(&mut found);
@@ -135,6 +147,9 @@ impl<'a> Judge<'a> {
         if !is_register || !is_proof_for_register(history, object, found.argument.listed()) {
             blame.complete_list(&mut found);
         }
+
+        // Earlier releases gave some stale reads a general fingerprint, which users may have in
+        // `--allow-known`.
         let general = found.argument.fingerprint(history, model);
         let core = object.part(&found.core);
         let is_renamed =

@@ -6,7 +6,7 @@ use super::super::budget::{Budget, Exhausted};
 use super::super::timeline::timeline;
 use super::calls::Calls;
 use super::object::States;
-use super::sweep::{End, Pass, Question, Search};
+use super::sweep::{End, Pass, Problem, Search};
 
 /// The most info operations of one kind that can be counted.
 const CLASS_MAX: usize = u16::MAX as usize - 1;
@@ -92,12 +92,12 @@ pub(super) fn run<S: SequentialSpecification>(
 ) -> Result<Option<SearchResult<S>>, Exhausted> {
     let mut states = States::of(whole);
     let (events, open) = timeline(whole.calls.iter().map(|call| (call.invoked, call.completed)));
-    let question = Question { calls: &whole.calls, events: &events, pass, budget, with_order };
+    let problem = Problem { calls: &whole.calls, events: &events, pass, budget, with_order };
     let end = match open {
-        0..=64 => Search::<1>::new(&mut states, question).run(),
-        65..=128 => Search::<2>::new(&mut states, question).run(),
-        129..=512 => Search::<8>::new(&mut states, question).run(),
-        513..=4096 => Search::<64>::new(&mut states, question).run(),
+        0..=64 => Search::<1>::new(&mut states, problem).run(),
+        65..=128 => Search::<2>::new(&mut states, problem).run(),
+        129..=512 => Search::<8>::new(&mut states, problem).run(),
+        513..=4096 => Search::<64>::new(&mut states, problem).run(),
         _ => Err(Exhausted::Concurrency { limit: 4096, decided: 0 }),
     };
     Ok(match end? {

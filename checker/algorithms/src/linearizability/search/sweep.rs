@@ -56,8 +56,9 @@ impl Pass {
     }
 }
 
+/// The operations for which a pass seeks an order, and its limits.
 #[derive(Clone, Copy)]
-pub(super) struct Question<'a> {
+pub(super) struct Problem<'a> {
     pub(super) calls: &'a [Call],
     pub(super) events: &'a [Event],
     pub(super) pass: Pass,
@@ -78,7 +79,7 @@ pub(super) enum End {
 
 /// One pass, for at most `64 * W` open operations.
 pub(super) struct Search<'a, const W: usize> {
-    question: Question<'a>,
+    problem: Problem<'a>,
     moves: Moves<'a, W>,
     /// The next event.
     next_event: usize,
@@ -116,12 +117,12 @@ struct Checkpoint<const W: usize> {
 }
 
 impl<'a, const W: usize> Search<'a, W> {
-    pub(super) fn new(object: &'a mut dyn Object, question: Question<'a>) -> Self {
-        let Question { calls, pass, with_order, .. } = question;
+    pub(super) fn new(object: &'a mut dyn Object, problem: Problem<'a>) -> Self {
+        let Problem { calls, pass, with_order, .. } = problem;
         let beam = if let Pass::Beam { narrow, .. } = pass { narrow } else { usize::MAX };
         let frontier = vec![Reached::start(object.initial())];
         Self {
-            question,
+            problem,
             moves: Moves::new(object, calls, with_order && pass != Pass::Over, pass == Pass::Over),
             next_event: 0,
             frontier,
@@ -141,7 +142,7 @@ impl<'a, const W: usize> Search<'a, W> {
     }
 
     pub(super) fn run(mut self) -> Result<End, Exhausted> {
-        while let Some(event) = self.question.events.get(self.next_event).copied() {
+        while let Some(event) = self.problem.events.get(self.next_event).copied() {
             self.remember();
             self.next_event += 1;
             if !event.completes {
@@ -149,7 +150,7 @@ impl<'a, const W: usize> Search<'a, W> {
                 continue;
             }
             self.complete(event)?;
-            let is_useless = self.question.pass == Pass::Over && !self.is_exact;
+            let is_useless = self.problem.pass == Pass::Over && !self.is_exact;
             if is_useless || self.frontier.is_empty() && !self.is_exact && !self.rewind() {
                 return Ok(End::Unsure);
             }
@@ -157,10 +158,10 @@ impl<'a, const W: usize> Search<'a, W> {
                 return Ok(End::Dead { at: event.call, possible: self.possible() });
             }
         }
-        if self.question.pass == Pass::Over {
+        if self.problem.pass == Pass::Over {
             return Ok(End::Unsure);
         }
-        let Self { moves, question: Question { calls, .. }, .. } = self;
+        let Self { moves, problem: Problem { calls, .. }, .. } = self;
         let kind = |call: u32| calls[call as usize].kind;
         let hides = |later, earlier| moves.object.hides(kind(later), kind(earlier));
         Ok(End::Alive(moves.linearizations.order(self.frontier[0].linearization, hides)))
@@ -168,7 +169,7 @@ impl<'a, const W: usize> Search<'a, W> {
 
     /// Keeps a checkpoint from time to time.
     fn remember(&mut self) {
-        let Pass::Beam { narrow, .. } = self.question.pass else { return };
+        let Pass::Beam { narrow, .. } = self.problem.pass else { return };
         let at = self.next_event;
         if at >= self.wide_until {
             self.beam = narrow;
@@ -191,7 +192,7 @@ impl<'a, const W: usize> Search<'a, W> {
     /// Returns to a checkpoint with a wider beam, after no configuration survived. Returns false if
     /// the beam cannot be wider.
     fn rewind(&mut self) -> bool {
-        let Pass::Beam { narrow, widest, .. } = self.question.pass else { return false };
+        let Pass::Beam { narrow, widest, .. } = self.problem.pass else { return false };
         let is_wide = self.next_event <= self.wide_until;
         self.beam = 4 * if is_wide { self.beam } else { narrow };
         if self.beam > widest {
@@ -258,8 +259,8 @@ impl<'a, const W: usize> Search<'a, W> {
             return self.explore_open(event);
         }
         let Self { queue, moves, .. } = self;
-        let is_blocked = !self.question.pass.is_greedy()
-            && queue.iter().any(|reached| moves.is_blocked(reached));
+        let is_blocked =
+            !self.problem.pass.is_greedy() && queue.iter().any(|reached| moves.is_blocked(reached));
         // The number of configurations in `seen` from which info operations have been tried.
         let mut spent = 0;
         for depth in 0.. {
@@ -267,7 +268,7 @@ impl<'a, const W: usize> Search<'a, W> {
             if spent == self.seen.len() {
                 return Ok(());
             }
-            let is_enough = match self.question.pass {
+            let is_enough = match self.problem.pass {
                 Pass::Beam { narrow, .. } => {
                     // Only a wide beam takes info operations that it does not need now. But one may
                     // have to come before this operation to make another possible.
@@ -354,6 +355,6 @@ impl<'a, const W: usize> Search<'a, W> {
         let held = self.next.len() + self.seen.len() + self.queue.len() + self.further.len();
         let configurations = (held * 2 * (size_of::<Reached<W>>() + 16)) as u64;
         let bytes = configurations + self.moves.bytes();
-        self.question.budget.check(self.steps, bytes, event.position as usize)
+        self.problem.budget.check(self.steps, bytes, event.position as usize)
     }
 }

@@ -1,0 +1,96 @@
+//! Merges the decisions on the objects of a history into one report.
+
+use std::collections::BTreeMap;
+
+use checker_base::history::{History, Outcome, ValueId};
+use checker_base::proof::{ObjectProof, Proof};
+use checker_base::report::{Fingerprint, Report, Violation};
+use checker_base::sort::SharedSort;
+use checker_base::text::counted;
+use checker_base::verdict::Verdict;
+
+use super::{Decision, NAME, Refutation};
+
+/// What is known about the objects of a history.
+#[derive(Default)]
+pub(super) struct Summary {
+    objects: usize,
+    violations: Vec<Violation>,
+    /// The present and the former fingerprint of each violation.
+    fingerprints: Vec<(Fingerprint, Option<Fingerprint>)>,
+    /// The reason of each object that is unknown.
+    unknown: Vec<String>,
+    proofs: Vec<ObjectProof>,
+}
+
+impl Summary {
+    /// Begins with so many objects, which are valid unless a decision says otherwise.
+    pub(super) fn new(objects: usize) -> Self {
+        Self { objects, ..Self::default() }
+    }
+
+    pub(super) fn add(&mut self, key: ValueId, decision: Decision) {
+        match decision {
+            Decision::Valid { order: None } => {}
+            Decision::Valid { order: Some(order) } => {
+                self.proofs.push(ObjectProof { key, proof: Proof::Order(order) });
+            }
+            Decision::Invalid(refutation) => {
+                let Refutation { core, violation, former_fingerprint } = *refutation;
+                self.fingerprints.push((violation.fingerprint.clone(), former_fingerprint));
+                self.proofs.push(ObjectProof { key, proof: Proof::Core(core) });
+                self.violations.push(violation);
+            }
+            Decision::Undecided(reason) => self.unknown.push(reason),
+        }
+    }
+
+    /// Returns the report of the history, and the proofs of its objects.
+    pub(super) fn conclude(mut self, history: &History) -> (Report, Vec<ObjectProof>) {
+        let operations = history.operations();
+        let scope = format!("{} operations on {}", operations.len(), counted(self.objects, "key"));
+
+        // One violation decides the verdict, however many other objects are unknown.
+        if !self.violations.is_empty() {
+            let violated = counted(self.violations.len(), "key");
+            let mut detail = format!("{scope}; {violated} not linearizable");
+            if !self.unknown.is_empty() {
+                detail += &format!(", {} unknown", counted(self.unknown.len(), "key"));
+            }
+            self.violations.shared_sort_by_key(|violation| violation.time);
+            let mut report = Report::invalid(NAME, detail, self.violations);
+            report.former_fingerprints = former_fingerprints(&self.fingerprints);
+            return (report, self.proofs);
+        }
+
+        if let Some(first) = self.unknown.first() {
+            let unknown = counted(self.unknown.len(), "key");
+            let detail = format!("{scope}; {unknown} unknown, first {first}");
+            return (Report::new(NAME, Verdict::Unknown, detail), self.proofs);
+        }
+
+        // A system that rejects every request is linearizable, but that proves nothing.
+        let has_success = operations.iter().any(|operation| operation.outcome == Outcome::Ok);
+        if !has_success {
+            let detail = "no operation succeeded, so the result is unknown";
+            return (Report::new(NAME, Verdict::Unknown, detail), Vec::new());
+        }
+
+        (Report::new(NAME, Verdict::Valid, scope), self.proofs)
+    }
+}
+
+/// Takes the present and the former fingerprint of each violation, and keeps those pairs that hold
+/// for all violations with that fingerprint. A former name must not accept more than it did.
+fn former_fingerprints(names: &[(Fingerprint, Option<Fingerprint>)]) -> BTreeMap<String, String> {
+    let mut renamed = BTreeMap::new();
+    for (present, former) in names {
+        if let Some(former) = former {
+            renamed.insert(format!("{NAME}: {present}"), format!("{NAME}: {former}"));
+        }
+    }
+    for (present, _) in names.iter().filter(|(_, former)| former.is_none()) {
+        renamed.remove(&format!("{NAME}: {present}"));
+    }
+    renamed
+}

@@ -40,7 +40,9 @@ pub fn check(history: &History) -> Report {
 
 /// Judges a history. `rules` says how often each rule of the fault schedule must have struck.
 pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
-    Report { damaged_files: damaged_files(history), ..confirm(history, rules) }
+    let mut report = confirm(history, rules);
+    report.attachments.damaged_files = damaged_files(history);
+    report
 }
 
 /// Returns the files that each power loss damaged, as `on n1, vote is missing`.
@@ -116,7 +118,9 @@ fn not_confirmed(history: &History, doubts: Vec<String>) -> Report {
     let [what, node, error] =
         [hook.what(), hook.node(), hook.error()].map(Option::unwrap_or_default);
     let detail = format!("{what} failed for {node} ({error}); {detail}");
-    Report { failed_hook: Some(what.into()), ..Report::new(NAME, Verdict::Unknown, detail) }
+    let mut report = Report::new(NAME, Verdict::Unknown, detail);
+    report.attachments.failed_hook = Some(what.into());
+    report
 }
 
 /// The most items of a list that are named.

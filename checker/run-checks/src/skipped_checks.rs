@@ -12,15 +12,23 @@ pub const NAME: &str = "skipped-checks";
 
 /// Wraps the reports of skipped checks into one. Returns nothing if there are none.
 pub fn wrap(reports: &[Report]) -> Option<Report> {
-    let with = |(verdict, words): (Verdict, &str)| {
+    if reports.is_empty() {
+        return None;
+    }
+
+    let labels =
+        [(Verdict::Invalid, "violated"), (Verdict::Unknown, "unknown"), (Verdict::Valid, "valid")];
+    let mut groups = Vec::new();
+    for (verdict, label) in labels {
         let own = reports.iter().filter(|report| report.verdict == verdict);
         let names: Vec<_> = own.map(|report| report.name.as_str()).collect();
-        (!names.is_empty()).then(|| format!("{words}: {}", names.join(", ")))
-    };
-    let groups =
-        [(Verdict::Invalid, "violated"), (Verdict::Unknown, "unknown"), (Verdict::Valid, "valid")];
-    let groups: Vec<_> = groups.into_iter().filter_map(with).collect();
+        if !names.is_empty() {
+            groups.push(format!("{label}: {}", names.join(", ")));
+        }
+    }
+
     let detail = format!("left out by `checks`, so they do not count; {}", groups.join("; "));
-    let report = Report { skipped: reports.to_vec(), ..Report::new(NAME, Verdict::Valid, detail) };
-    (!reports.is_empty()).then_some(report)
+    let mut report = Report::new(NAME, Verdict::Valid, detail);
+    report.attachments.skipped = reports.to_vec();
+    Some(report)
 }

@@ -55,7 +55,7 @@ impl RunVerdict {
 
     /// Lists the reports of the checks that the workload leaves out.
     pub fn skipped(&self) -> impl Iterator<Item = &Report> {
-        self.checks.iter().flat_map(|check| &check.skipped)
+        self.checks.iter().flat_map(|check| &check.attachments.skipped)
     }
 
     /// Returns the fingerprints of all violations.
@@ -70,7 +70,7 @@ impl RunVerdict {
 
     /// Returns the fingerprints that earlier releases wrote, by those that replace them.
     pub fn former_fingerprints(&self) -> BTreeMap<String, String> {
-        self.checks.iter().flat_map(|check| check.former_fingerprints.clone()).collect()
+        self.checks.iter().flat_map(|check| check.attachments.former_fingerprints.clone()).collect()
     }
 
     /// Returns the fingerprint of the first violation, by which reports group failures.

@@ -62,7 +62,7 @@ impl<'a> Unknown<'a> {
         let Some(host) = unknown_checks(self.run).find(|it| Class::of(it) == Class::Host) else {
             return false;
         };
-        match &host.affected {
+        match &host.attachments.affected {
             Some(checks) => checks.contains(&check.name),
             // Older verdicts blame the host for all checks.
             None => true,
@@ -76,7 +76,7 @@ impl<'a> Unknown<'a> {
 
     /// Says what to do.
     pub fn next_step(&self) -> String {
-        match &self.check.failed_hook {
+        match &self.check.attachments.failed_hook {
             Some(hook) => {
                 format!(
                     "find out why {hook} failed, make sure that its fault is over, and repeat the run"
@@ -148,7 +148,7 @@ impl Explanation {
         if is_symptom {
             return Self::Symptom;
         }
-        if check.failed_hook.is_some() {
+        if check.attachments.failed_hook.is_some() {
             return Self::FailedHook;
         }
         if check.is_excused() {
@@ -174,7 +174,7 @@ mod tests {
     fn failed_hook_is_named_before_the_node_that_it_left_down() {
         let alive = Report::new("nodes-alive", Verdict::Unknown, "db-3 was down");
         let mut faults = Report::new("faults-effective", Verdict::Unknown, "the hook failed");
-        faults.failed_hook = Some("`ssh db-3 heal`".into());
+        faults.attachments.failed_hook = Some("`ssh db-3 heal`".into());
         let run = RunVerdict::of_checks(vec![alive, faults]);
 
         let unknown = Unknown::of(&run).unwrap();
@@ -186,7 +186,8 @@ mod tests {
     fn slow_host_does_not_explain_a_check_that_it_has_not_affected() {
         let unknown = |name| Report::new(name, Verdict::Unknown, "");
         let late = Report { excused_ns: Some(1), ..unknown("recovery") };
-        let host = Report { affected: Some(vec!["recovery".into()]), ..unknown("host") };
+        let mut host = unknown("host");
+        host.attachments.affected = Some(vec!["recovery".into()]);
         let mut run = RunVerdict::of_checks(vec![late, host]);
         run.operations.insert("read".into(), Default::default());
         assert!(Unknown::of(&run).unwrap().is_only_due_to_host());

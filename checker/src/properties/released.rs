@@ -104,7 +104,7 @@ pub mod skipped_checks {
         let Some(own) = judgement.checks.iter().find(|check| check.name == NAME) else {
             return Vec::new();
         };
-        Report::from(own.clone()).skipped.into_iter().map(CheckReport::from).collect()
+        Report::from(own.clone()).attachments.skipped.into_iter().map(CheckReport::from).collect()
     }
 
     /// Wraps the reports of skipped checks into one. Returns nothing if there are none.

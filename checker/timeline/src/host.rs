@@ -151,7 +151,9 @@ impl Host {
         };
         let mut figures = self.figures();
         figures.insert(LOST.into(), json!(slow));
-        Some(Report { figures, affected: Some(excused), ..Report::new(NAME, verdict, detail) })
+        let mut report = Report { figures, ..Report::new(NAME, verdict, detail) };
+        report.attachments.affected = Some(excused);
+        Some(report)
     }
 
     fn worst(&self) -> String {

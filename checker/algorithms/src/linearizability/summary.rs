@@ -59,7 +59,7 @@ impl Summary {
             }
             self.violations.shared_sort_by_key(|violation| violation.time);
             let mut report = Report::invalid(NAME, detail, self.violations);
-            report.former_fingerprints = former_fingerprints(&self.fingerprints);
+            report.attachments.former_fingerprints = former_fingerprints(&self.fingerprints);
             return (report, self.proofs);
         }
 

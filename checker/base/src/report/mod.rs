@@ -46,12 +46,20 @@ pub struct Report {
     pub excused_ns: Option<u64>,
     /// Whether it is unknown although its situation arose. Only a new report says that.
     pub has_undecided_case: bool,
+    /// Of `nodes-alive`: the crashes that `node-logs` reports too.
+    pub logged_crashes: BTreeSet<LoggedCrash>,
+    /// What only this check reports.
+    pub attachments: Attachments,
+}
+
+/// The data that single checks attach to their reports. Each field is empty in the reports of all
+/// other checks, so that its readers need not ask for the name of a check.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Attachments {
     /// Of the check `host`: the checks that a slow host made unknown. Older runs do not say.
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
-    pub skipped: Vec<Self>,
-    /// Of `nodes-alive`: the crashes that `node-logs` reports too.
-    pub logged_crashes: BTreeSet<LoggedCrash>,
+    pub skipped: Vec<Report>,
     /// Of `linearizable`: the fingerprints that releases up to 2852b448 wrote, by those that
     /// replace them. Users have them in `--allow-known` and in reproducers.
     pub former_fingerprints: BTreeMap<String, String>,
@@ -98,13 +106,8 @@ impl Report {
             has_possible_violation: false,
             excused_ns: None,
             has_undecided_case: false,
-            affected: None,
-            skipped: Vec::new(),
             logged_crashes: BTreeSet::new(),
-            former_fingerprints: BTreeMap::new(),
-            allowed_errors: Vec::new(),
-            failed_hook: None,
-            damaged_files: BTreeMap::new(),
+            attachments: Attachments::default(),
         }
     }
 

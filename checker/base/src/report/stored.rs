@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Fingerprint, Report, Violation};
+use super::{Attachments, Fingerprint, Report, Violation};
 use crate::text::name;
 use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
 
@@ -37,14 +37,18 @@ impl From<Report> for CheckReport {
             has_possible_violation,
             excused_ns,
             has_undecided_case: _,
+            logged_crashes,
+            attachments,
+        } = report;
+        let Attachments {
             affected,
             skipped,
-            logged_crashes,
             former_fingerprints,
             allowed_errors,
             failed_hook,
             damaged_files,
-        } = report;
+        } = attachments;
+
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
         let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
@@ -85,13 +89,15 @@ impl From<CheckReport> for Report {
             has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
             excused_ns: take(&mut figures, EXCUSED),
             has_undecided_case: false,
-            affected: take(&mut figures, AFFECTED),
-            skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
-            former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
-            allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
-            failed_hook: take(&mut figures, FAILED_HOOK),
-            damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
+            attachments: Attachments {
+                affected: take(&mut figures, AFFECTED),
+                skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
+                former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
+                allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
+                failed_hook: take(&mut figures, FAILED_HOOK),
+                damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
+            },
             figures,
         }
     }
@@ -178,7 +184,7 @@ mod tests {
         let old = stored(json!({ "summary": "lost", "explanation": [] }), figures);
         let report = read(&old);
         assert!(report.has_possible_violation && report.is_excused());
-        assert_eq!(report.skipped[0].name, "bank");
+        assert_eq!(report.attachments.skipped[0].name, "bank");
         assert_eq!(Vec::from_iter(report.figures.keys()), ["count"]);
         assert_eq!(json!(report), old);
     }

@@ -157,7 +157,8 @@ impl<'a> Suite<'a> {
         if report.verdict == Verdict::Valid && !errors.is_empty() {
             report.detail += &format!("; allowed errors: {}", errors.join("; "));
         }
-        report.allowed_errors = distinct_errors(self.ended_as(End::Excused), ALLOWED_MAX);
+        report.attachments.allowed_errors =
+            distinct_errors(self.ended_as(End::Excused), ALLOWED_MAX);
         report
     }
 

@@ -304,6 +304,6 @@ fn rare_allowed_error_is_listed_beside_the_common_ones() {
     let errors = ["refused", "refused", "reset", "reset", "closed", "closed", "went back"];
     let mut run = Vec::from(errors.map(|error| json!({ "end": "excused", "error": error })));
     run.extend([json!("heal"), json!({})]);
-    let allowed = report(json!({}), run.into()).allowed_errors;
+    let allowed = report(json!({}), run.into()).attachments.allowed_errors;
     assert_eq!(allowed, ["2 × closed", "2 × refused", "2 × reset", "1 × went back"]);
 }

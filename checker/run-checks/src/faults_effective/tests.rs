@@ -171,7 +171,7 @@ fn a_run_without_faults_has_nothing_to_prove_here() {
 #[test]
 fn report_has_the_files_that_a_power_loss_damaged() {
     let end = r#"{"nodes":[{"node":"n1"},{"node":"n2","damaged_files":"vote is empty"}]}"#;
-    assert_eq!(check_end(end).damaged_files["f1"], "on n2, vote is empty");
+    assert_eq!(check_end(end).attachments.damaged_files["f1"], "on n2, vote is empty");
 }
 
 #[test]
@@ -181,5 +181,5 @@ fn failed_hook_is_named() {
     assert_eq!(report.verdict, Verdict::Unknown);
     let detail = "`ssh db-3 heal` failed for db-3 (exit status: 255); ";
     assert!(report.detail.starts_with(detail), "{}", report.detail);
-    assert_eq!(report.failed_hook.as_deref(), Some("`ssh db-3 heal`"));
+    assert_eq!(report.attachments.failed_hook.as_deref(), Some("`ssh db-3 heal`"));
 }

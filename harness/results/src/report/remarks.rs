@@ -24,7 +24,7 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
 
 /// Describes a hook that failed, unless the headline does. It may explain a violation.
 fn failed_hook(verdict: &RunVerdict) -> Option<&String> {
-    let check = verdict.checks.iter().find(|check| check.failed_hook.is_some())?;
+    let check = verdict.checks.iter().find(|check| check.attachments.failed_hook.is_some())?;
     (decisive(verdict)?.name != check.name).then_some(&check.detail)
 }
 
@@ -36,7 +36,7 @@ fn damaged_files(verdict: &RunVerdict) -> Option<String> {
     let violations = verdict.checks.iter().flat_map(|check| &check.violations);
     let first = violations.filter_map(|violation| violation.time).min().unwrap_or(u64::MAX);
     verdict.faults.iter().rev().find_map(|fault| {
-        let (began, files) = (fault.began?, check.damaged_files.get(&fault.id)?);
+        let (began, files) = (fault.began?, check.attachments.damaged_files.get(&fault.id)?);
         (began <= first).then(|| format!("by the power loss at {} s: {files}", seconds(began)))
     })
 }
@@ -51,7 +51,7 @@ fn common_error(verdict: &RunVerdict) -> Option<String> {
 /// An allowed error may be a bug, which matters unless the run has found one.
 fn allowed_errors(verdict: &RunVerdict) -> impl Iterator<Item = &String> {
     let checks = verdict.checks.iter().filter(|_| verdict.verdict != Verdict::Invalid);
-    checks.flat_map(|check| &check.allowed_errors)
+    checks.flat_map(|check| &check.attachments.allowed_errors)
 }
 
 #[cfg(test)]
@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn pass_shows_the_errors_that_it_allowed() {
         let mut pass = judgement(Verdict::Valid);
-        pass.checks[0].allowed_errors = vec!["1 × the counter went back".into()];
+        pass.checks[0].attachments.allowed_errors = vec!["1 × the counter went back".into()];
         assert!(shown(&pass).contains("\nallowed  1 × the counter went back\n"));
     }
 
@@ -90,7 +90,8 @@ mod tests {
     fn failed_hook_is_shown_beside_a_violation() {
         let mut failure = judgement(Verdict::Invalid);
         let faults = &mut failure.checks[1];
-        (faults.failed_hook, faults.detail) = (Some("`heal`".into()), "`heal` failed".into());
+        (faults.attachments.failed_hook, faults.detail) =
+            (Some("`heal`".into()), "`heal` failed".into());
         assert!(shown(&failure).contains("\nhook     `heal` failed\n"));
     }
 
@@ -98,7 +99,10 @@ mod tests {
     fn failure_names_the_files_that_an_earlier_power_loss_damaged() {
         let mut failure = judgement(Verdict::Invalid);
         failure.checks[1].name = faults_effective::NAME.into();
-        failure.checks[1].damaged_files.insert("f1".into(), "on n1, vote is empty".into());
+        failure.checks[1]
+            .attachments
+            .damaged_files
+            .insert("f1".into(), "on n1, vote is empty".into());
         let line = "\ndamaged  by the power loss at 1.000 s: on n1, vote is empty\n";
         assert!(shown(&failure).contains(line));
         failure.faults[0].began = Some(u64::MAX);

@@ -38,7 +38,7 @@ pub(super) fn sightings(
             let mut sighting = sighting(job, check, violation, spans);
             let alias =
                 judgement.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
-            let former = check.former_fingerprints.get(&sighting.fingerprint);
+            let former = check.attachments.former_fingerprints.get(&sighting.fingerprint);
             sighting.alias = alias.map(String::from).or_else(|| former.cloned());
             let key = (place, sighting.fingerprint.clone(), sighting.needs.clone());
             found.entry(key).or_insert(sighting);

@@ -105,7 +105,7 @@ impl<'a> RegisterJudge<'a> {
         if let Some(first) = first {
             report.violations.push(first.argument.violation(self.history, Model::CasRegister));
             // This one always had the name of a stale read.
-            report.former_fingerprints.clear();
+            report.attachments.former_fingerprints.clear();
         }
         let mut groups = ViolationGroup::by_fingerprint(&report.violations);
         let Some(proven) = groups.iter_mut().find(|it| it.kind.ends_with(STALE_READ)) else {

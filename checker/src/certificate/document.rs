@@ -13,7 +13,7 @@ use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
 use checker_base::specification::CustomObject;
 use checker_base::verdict::{CheckReport, Verdict, Violation};
 use checker_verifier::{
-    Accepted, Claim, Refusal, VerifyLimits, consistency_of, keys, verify_within,
+    Accepted, Claim, Failure, Refusal, VerifyLimits, consistency_of, keys, verify_within,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -254,6 +254,18 @@ impl Certificate {
         object: Option<&Arc<CustomObject>>,
         limits: VerifyLimits,
     ) -> Result<Accepted, Refusal> {
+        self.verify_in_detail(history, file, object, limits).map_err(|failure| failure.refusal)
+    }
+
+    /// Like [`Certificate::verify_within`], but also says which limit was reached.
+    #[doc(hidden)]
+    pub fn verify_in_detail(
+        &self,
+        history: &History,
+        file: &Fingerprint,
+        object: Option<&Arc<CustomObject>>,
+        limits: VerifyLimits,
+    ) -> Result<Accepted, Failure> {
         let model = self.model.parse::<Model>().map_err(Refusal::Undecided)?;
         let history = match object {
             Some(object) => {

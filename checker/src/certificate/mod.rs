@@ -9,7 +9,8 @@ mod fingerprint;
 
 pub use checker_base::proof::{Dependency, Edge, ObjectProof, Proof};
 pub use checker_verifier::{
-    Accepted, Claim, Refusal, VerifyLimits, consistency_of, verify, verify_all, verify_described,
+    Accepted, Claim, Failure, Limit, Refusal, VerifyLimits, consistency_of, verify, verify_all,
+    verify_described,
 };
 
 pub use self::document::{

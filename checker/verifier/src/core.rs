@@ -16,7 +16,7 @@ use super::relaxed::{RelaxedCore, with_repeats};
 use super::search::{CoreOperation, Window, stuck_at};
 use super::sequential;
 use super::specification::{Action, State};
-use super::verifier::{Refusal, Verifier, refuse, too_large};
+use super::verifier::{Failure, Verifier, too_large};
 
 /// Refuses a core that proves nothing.
 const POSSIBLE: &str = "some order of the core explains every result";
@@ -60,7 +60,7 @@ impl Verifier<'_> {
         key: ValueId,
         places: &[u32],
         core: &[u32],
-    ) -> Result<u32, Refusal> {
+    ) -> Result<u32, Failure> {
         core.iter().try_for_each(|place| self.name(key, *place))?;
         if let Some(end) = self.end_despite_repeats(places, core)? {
             return Ok(end);
@@ -78,7 +78,7 @@ impl Verifier<'_> {
         key: ValueId,
         places: &[u32],
         core: &[u32],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Failure> {
         let mut items = Vec::with_capacity(core.len());
         for place in core {
             self.name(key, *place)?;
@@ -89,7 +89,7 @@ impl Verifier<'_> {
             return self.refuse_without(change.place);
         }
         match sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
-            true => refuse(POSSIBLE.into()),
+            true => Err(Failure::unproved(POSSIBLE.into())),
             false => Ok(()),
         }
     }
@@ -101,7 +101,7 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         core: &[u32],
-    ) -> Result<Option<u32>, Refusal> {
+    ) -> Result<Option<u32>, Failure> {
         if self.custom.is_none() {
             return Ok(None);
         }
@@ -123,19 +123,21 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         items: &[CoreOperation],
-    ) -> Result<u32, Refusal> {
+    ) -> Result<u32, Failure> {
         let alone = self.stuck_at(vec![self.initial()], items, &[])?;
-        let Some(end) = alone else { return refuse(POSSIBLE.into()) };
+        let Some(end) = alone else { return Err(Failure::unproved(POSSIBLE.into())) };
         if self.omitted(places, end)?.is_empty() {
             return Ok(end);
         }
         let omitted = self.omitted(places, NEVER)?;
         let Some(relaxed) = RelaxedCore::of(self.model, items, &omitted) else {
-            return refuse("the omitted adds have both signs, so they may matter".into());
+            return Err(Failure::unproved(
+                "the omitted adds have both signs, so they may matter".into(),
+            ));
         };
         match self.stuck_at(relaxed.initial, &relaxed.items, &relaxed.windows)? {
             Some(end) => Ok(end),
-            None => refuse(format!("with the omitted operations, {POSSIBLE}")),
+            None => Err(Failure::unproved(format!("with the omitted operations, {POSSIBLE}"))),
         }
     }
 
@@ -144,11 +146,11 @@ impl Verifier<'_> {
         &mut self,
         places: &[u32],
         items: &[CoreOperation],
-    ) -> Result<u32, Refusal> {
+    ) -> Result<u32, Failure> {
         let mut part = items.to_vec();
         let (end, omitted) = loop {
             let Some(end) = self.stuck_at(vec![self.initial()], &part, &[])? else {
-                return refuse(POSSIBLE.into());
+                return Err(Failure::unproved(POSSIBLE.into()));
             };
             let omitted = self.omitted(places, end)?;
             let projected = without(items, &omitted);
@@ -163,8 +165,11 @@ impl Verifier<'_> {
         }
     }
 
-    fn refuse_without<T>(&self, place: u32) -> Result<T, Refusal> {
-        refuse(format!("{} may matter and must be in the core", self.describe(place)))
+    fn refuse_without<T>(&self, place: u32) -> Result<T, Failure> {
+        Err(Failure::unproved(format!(
+            "{} may matter and must be in the core",
+            self.describe(place)
+        )))
     }
 
     fn stuck_at(
@@ -172,16 +177,16 @@ impl Verifier<'_> {
         initial: Vec<State>,
         items: &[CoreOperation],
         windows: &[Window],
-    ) -> Result<Option<u32>, Refusal> {
+    ) -> Result<Option<u32>, Failure> {
         stuck_at(initial, items, windows, &self.budget).map_err(too_large)
     }
 
-    fn items(&mut self, core: &[u32]) -> Result<Vec<CoreOperation>, Refusal> {
+    fn items(&mut self, core: &[u32]) -> Result<Vec<CoreOperation>, Failure> {
         core.iter().filter_map(|place| self.item(*place).transpose()).collect()
     }
 
     /// Reads an operation of the core. Returns nothing if it has no consequence.
-    fn item(&mut self, place: u32) -> Result<Option<CoreOperation>, Refusal> {
+    fn item(&mut self, place: u32) -> Result<Option<CoreOperation>, Failure> {
         let operation = &self.history.operations()[place as usize];
         let certain = matches!(operation.outcome, Outcome::Ok | Outcome::Fail);
         let completed = if certain { operation.completed } else { NEVER };
@@ -190,7 +195,7 @@ impl Verifier<'_> {
     }
 
     /// Returns the changes outside of the core that began before its end.
-    fn omitted(&mut self, places: &[u32], end: u32) -> Result<Vec<OmittedChange>, Refusal> {
+    fn omitted(&mut self, places: &[u32], end: u32) -> Result<Vec<OmittedChange>, Failure> {
         let mut omitted = Vec::new();
         for place in places.iter().copied() {
             let invoked = self.history.operations()[place as usize].invoked;

@@ -8,7 +8,7 @@ use checker_base::history::{Ending, Exchanges, History, Operation};
 use checker_base::specification::{Approximation, Call, CustomObject};
 use serde_json::Value;
 
-use super::limits::{Budget, TooLarge};
+use super::limits::{Budget, GaveUp};
 
 /// More states than this are more than a proof needs.
 const STATES_MAX: usize = 1_000;
@@ -32,7 +32,7 @@ struct Context {
     approximation: Approximation,
     budget: Budget,
     /// Why some next states are missing.
-    trouble: OnceLock<String>,
+    trouble: OnceLock<GaveUp>,
 }
 
 impl CustomCall {
@@ -50,7 +50,7 @@ impl CustomCall {
     /// Applies the operation to all states in which the object may be. If it is possible in none,
     /// returns false and leaves them as they are.
     pub(super) fn apply(&self, states: &mut Vec<Value>) -> bool {
-        let next = self.next(states).unwrap_or_else(|TooLarge(reason)| self.give_up(reason));
+        let next = self.next(states).unwrap_or_else(|reason| self.give_up(reason));
         let is_possible = !next.is_empty();
         if is_possible {
             *states = next;
@@ -58,16 +58,17 @@ impl CustomCall {
         is_possible
     }
 
-    fn next(&self, states: &[Value]) -> Result<Vec<Value>, TooLarge> {
+    fn next(&self, states: &[Value]) -> Result<Vec<Value>, GaveUp> {
         let mut next = Vec::new();
         for state in states {
             self.context.budget.check_time()?;
-            next.extend(self.step(state).unwrap_or_else(|reason| self.give_up(reason)));
+            let after = self.step(state).map_err(GaveUp::because);
+            next.extend(after.unwrap_or_else(|reason| self.give_up(reason)));
             if next.len() > STATES_MAX {
                 sort_and_dedup(&mut next);
             }
             if next.len() > STATES_MAX {
-                return Err(TooLarge(format!("{} leads to too many states", self.f)));
+                return Err(GaveUp::because(format!("{} leads to too many states", self.f)));
             }
         }
         sort_and_dedup(&mut next);
@@ -84,7 +85,7 @@ impl CustomCall {
         })
     }
 
-    fn give_up(&self, reason: String) -> Vec<Value> {
+    fn give_up(&self, reason: GaveUp) -> Vec<Value> {
         self.context.trouble.get_or_init(|| reason);
         Vec::new()
     }
@@ -152,7 +153,7 @@ impl<'a> CustomCalls<'a> {
     }
 
     /// Says why some next states were missing during the current proof.
-    pub(super) fn trouble(&self) -> Option<&String> {
+    pub(super) fn trouble(&self) -> Option<&GaveUp> {
         self.context.trouble.get()
     }
 

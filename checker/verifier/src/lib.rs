@@ -37,9 +37,8 @@ use rustc_hash::FxBuildHasher;
 pub use self::core::Cores;
 use self::custom::CustomCalls;
 use self::limits::Budget;
-pub use self::limits::VerifyLimits;
-pub use self::verifier::Refusal;
-pub use self::verifier::keys;
+pub use self::limits::{Limit, VerifyLimits};
+pub use self::verifier::{Failure, Refusal, keys};
 use self::verifier::{Verifier, refuse, too_large};
 
 /// The claim of a certificate about a history.
@@ -83,6 +82,7 @@ pub fn verify(
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
     verify_within(history, claim, None, proofs, VerifyLimits::of(history))
+        .map_err(|failure| failure.refusal)
 }
 
 /// Like [`verify`], for custom objects.
@@ -94,6 +94,7 @@ pub fn verify_described(
 ) -> Result<Accepted, Refusal> {
     let claim = Claim { model: Model::Described, consistency: object.consistency.name(), verdict };
     verify_within(history, claim, Some(object), proofs, VerifyLimits::of(history))
+        .map_err(|failure| failure.refusal)
 }
 
 /// Like [`verify`], with other limits, and with the file that describes the objects if one does.
@@ -103,12 +104,12 @@ pub fn verify_within(
     object: Option<&Arc<CustomObject>>,
     proofs: &[ObjectProof],
     limits: VerifyLimits,
-) -> Result<Accepted, Refusal> {
+) -> Result<Accepted, Failure> {
     let budget = Budget::new(limits);
     let custom = object.map(|object| CustomCalls::new(history, object, budget));
     let verifier = Verifier::new(history, claim.model, claim.consistency);
     let accepted = verify_each(Verifier { custom, budget, ..verifier }, proofs)?;
-    conclude(history, claim.verdict, accepted)
+    Ok(conclude(history, claim.verdict, accepted)?)
 }
 
 /// Decides whether accepted proofs prove a verdict.
@@ -151,23 +152,23 @@ pub fn verify_all(
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
     verify_each(Verifier::new(history, model, consistency), proofs)
+        .map_err(|failure| failure.refusal)
 }
 
-fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Refusal> {
+fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Failure> {
     let history = verifier.history;
     if verifier.model == Model::Described && verifier.custom.is_none() {
-        return refuse("it lacks the object file".into());
+        return Err(Failure::unproved("it lacks the object file".into()));
     }
     let mut violated: HashMap<ValueId, bool, FxBuildHasher> = HashMap::default();
     for ObjectProof { key, proof } in proofs {
         let name = key_name(history.values(), *key, "the history");
-        verifier.object(*key, proof).map_err(|refusal| match refusal {
-            Refusal::Unproved(reason) => Refusal::Unproved(format!("{name}: {reason}")),
-            Refusal::Undecided(reason) => Refusal::Undecided(format!("{name}: {reason}")),
-        })?;
+        verifier.object(*key, proof).map_err(|failure| failure.of_object(&name))?;
         let is_violated = !matches!(proof, Proof::Order(_));
         if violated.insert(*key, is_violated).is_some_and(|before| !before || !is_violated) {
-            return refuse(format!("{name} has an order and other proofs beside it"));
+            return Err(Failure::unproved(format!(
+                "{name} has an order and other proofs beside it"
+            )));
         }
     }
     let invalid = violated.values().filter(|is_violated| **is_violated).count();
@@ -177,9 +178,9 @@ fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Acc
 
 impl Verifier<'_> {
     /// Checks the proof of one object.
-    fn object(&mut self, key: ValueId, proof: &Proof) -> Result<(), Refusal> {
+    fn object(&mut self, key: ValueId, proof: &Proof) -> Result<(), Failure> {
         let Some(places) = self.places.get(&key).cloned() else {
-            return refuse("the history has no operation on it".into());
+            return Err(Failure::unproved("the history has no operation on it".into()));
         };
         // An earlier proof of the same object may have named some of them.
         places.iter().for_each(|place| self.named[*place as usize] = false);
@@ -192,23 +193,24 @@ impl Verifier<'_> {
         match self.custom.as_ref().and_then(CustomCalls::trouble) {
             // An order that works is right, even if some next states were missing.
             Some(trouble) if !(is_order && verified.is_ok()) => {
-                Err(Refusal::Undecided(trouble.clone()))
+                let refusal = Refusal::Undecided(trouble.reason.clone());
+                Err(Failure { refusal, limit: trouble.limit })
             }
             _ => verified,
         }
     }
 
-    fn proof(&mut self, key: ValueId, places: &[u32], proof: &Proof) -> Result<(), Refusal> {
+    fn proof(&mut self, key: ValueId, places: &[u32], proof: &Proof) -> Result<(), Failure> {
         match (self.model.family(), proof) {
-            (Family::Object, Proof::Order(order)) => self.order(key, places, order),
+            (Family::Object, Proof::Order(order)) => Ok(self.order(key, places, order)?),
             (Family::Object, Proof::Core(core)) if self.is_sequential() => {
                 self.sequential_core(key, places, core)
             }
             (Family::Object, Proof::Core(core)) => self.core(key, places, core).map(drop),
             (Family::Object | Family::Property, _) => {
-                refuse(format!("a {} has no proofs of this kind", self.model))
+                Err(Failure::unproved(format!("a {} has no proofs of this kind", self.model)))
             }
-            (Family::Transactions, proof) => self.transactions(places, proof),
+            (Family::Transactions, proof) => Ok(self.transactions(places, proof)?),
         }
     }
 }

@@ -22,9 +22,29 @@ impl VerifyLimits {
     }
 }
 
-/// The limit that was reached, as a sentence.
+/// One of the [`VerifyLimits`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// [`VerifyLimits::time`].
+    Time,
+    /// [`VerifyLimits::memory_bytes`].
+    Memory,
+}
+
+/// Why the verifier gave up.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct TooLarge(pub(super) String);
+pub(super) struct GaveUp {
+    pub(super) reason: String,
+    /// The limit that was reached, if the user can raise it.
+    pub(super) limit: Option<Limit>,
+}
+
+impl GaveUp {
+    /// Gives up for a reason that no option removes.
+    pub(super) fn because(reason: String) -> Self {
+        Self { reason, limit: None }
+    }
+}
 
 /// The limits of a verification that has begun.
 #[derive(Clone, Copy, Debug)]
@@ -55,22 +75,24 @@ impl Budget {
     }
 
     /// Fails if a search that has taken `steps` and holds `bytes` reached a limit.
-    pub(super) fn check(&self, steps: u64, bytes: usize) -> Result<(), TooLarge> {
+    pub(super) fn check(&self, steps: u64, bytes: usize) -> Result<(), GaveUp> {
         if steps > self.steps {
-            return Err(TooLarge("it would take too many steps".into()));
+            return Err(GaveUp::because("it would take too many steps".into()));
         }
         if bytes as u64 > self.limits.memory_bytes {
             let limit = self.limits.memory_bytes >> 20;
-            return Err(TooLarge(format!("the memory limit of {limit} MiB was reached")));
+            let reason = format!("the memory limit of {limit} MiB was reached");
+            return Err(GaveUp { reason, limit: Some(Limit::Memory) });
         }
         self.check_time()
     }
 
     /// Fails if the time is over.
-    pub(super) fn check_time(&self) -> Result<(), TooLarge> {
+    pub(super) fn check_time(&self) -> Result<(), GaveUp> {
         if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             let limit = self.limits.time.as_secs_f64();
-            return Err(TooLarge(format!("the time limit of {limit:.1} s was reached")));
+            let reason = format!("the time limit of {limit:.1} s was reached");
+            return Err(GaveUp { reason, limit: Some(Limit::Time) });
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use std::rc::Rc;
 use checker_base::history::NEVER;
 use rustc_hash::FxHashMap;
 
-use super::limits::{Budget, TooLarge};
+use super::limits::{Budget, GaveUp};
 use super::specification::{Action, State};
 
 /// The most operations that may be open at once, including those that never completed.
@@ -55,7 +55,7 @@ pub(super) fn stuck_at(
     items: &[CoreOperation],
     windows: &[Window],
     budget: &Budget,
-) -> Result<Option<u32>, TooLarge> {
+) -> Result<Option<u32>, GaveUp> {
     let mut events: Vec<(u32, Event)> = Vec::new();
     for (number, item) in items.iter().enumerate() {
         events.push((item.invoked, Event::Invoke(number)));
@@ -137,11 +137,13 @@ impl Reached {
 }
 
 impl Search<'_> {
-    fn invoke(&mut self, number: usize) -> Result<(), TooLarge> {
+    fn invoke(&mut self, number: usize) -> Result<(), GaveUp> {
         let free = self.places.iter().position(Option::is_none);
         let place = free.unwrap_or(self.places.len());
         if place >= OPEN_MAX as usize {
-            return Err(TooLarge(format!("more than {OPEN_MAX} operations are open at once")));
+            return Err(GaveUp::because(format!(
+                "more than {OPEN_MAX} operations are open at once"
+            )));
         }
         self.places.resize(self.places.len().max(place + 1), None);
         self.places[place] = Some(number);
@@ -156,7 +158,7 @@ impl Search<'_> {
     }
 
     /// Keeps the configurations in which an operation has been linearized.
-    fn complete(&mut self, number: usize) -> Result<(), TooLarge> {
+    fn complete(&mut self, number: usize) -> Result<(), GaveUp> {
         let place = self.places.iter().position(|open| *open == Some(number));
         let mine = 1_u128 << place.expect("it was invoked before");
         let kept = self.reachable(mine)?.into_configurations().filter(|(_, used)| used & mine != 0);
@@ -166,7 +168,7 @@ impl Search<'_> {
     }
 
     /// Lets the operations of a window take effect before it closes.
-    fn close(&mut self, number: usize) -> Result<(), TooLarge> {
+    fn close(&mut self, number: usize) -> Result<(), GaveUp> {
         self.configurations = self.reachable(0)?.into_configurations().collect();
         self.open.retain(|open| *open != number);
         Ok(())
@@ -174,7 +176,7 @@ impl Search<'_> {
 
     /// Returns all configurations that open operations and windows lead to. Does not continue from
     /// those that linearize a `goal`.
-    fn reachable(&mut self, goal: u128) -> Result<Reached, TooLarge> {
+    fn reachable(&mut self, goal: u128) -> Result<Reached, GaveUp> {
         let optional = self.unused(0).filter(|(_, number)| self.items[*number].completed == NEVER);
         let optional = optional.map(|(place, _)| 1 << place).sum();
         let mut reached = Reached { optional, spent: FxHashMap::default(), bytes: 0 };
@@ -257,11 +259,11 @@ mod tests {
         Budget::new(VerifyLimits { time: Duration::MAX, memory_bytes: 1 << 20 })
     }
 
-    fn stuck(model: Model, items: &[CoreOperation]) -> Result<Option<u32>, TooLarge> {
+    fn stuck(model: Model, items: &[CoreOperation]) -> Result<Option<u32>, GaveUp> {
         stuck_at(vec![State::initial(model)], items, &[], &budget())
     }
 
-    fn check(items: &[CoreOperation], expected: Result<Option<u32>, TooLarge>) {
+    fn check(items: &[CoreOperation], expected: Result<Option<u32>, GaveUp>) {
         assert_eq!(stuck(Model::Register, items), expected);
     }
 
@@ -325,11 +327,11 @@ mod tests {
     fn search_over_its_limits_is_undecided() {
         let open = |number| item(Action::Write(value(number)), number as u32, NEVER);
         let many: Vec<_> = (0..129).map(open).collect();
-        assert!(matches!(stuck(Model::Register, &many), Err(TooLarge(_))));
+        assert!(matches!(stuck(Model::Register, &many), Err(GaveUp { .. })));
         // Each of these increments may have happened, which makes 2^40 sums.
         let mut adds: Vec<_> =
             (0..40).map(|n| item(Action::Count(1 << n), n as u32, NEVER)).collect();
         adds.push(item(Action::Sum(-1), 100, 101));
-        assert!(matches!(stuck(Model::Counter, &adds), Err(TooLarge(_))));
+        assert!(matches!(stuck(Model::Counter, &adds), Err(GaveUp { .. })));
     }
 }

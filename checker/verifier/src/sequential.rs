@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use checker_base::history::NEVER;
 use rustc_hash::FxHashSet;
 
-use super::limits::{Budget, TooLarge};
+use super::limits::{Budget, GaveUp};
 use super::search::CoreOperation;
 use super::specification::State;
 
@@ -28,7 +28,7 @@ pub(super) fn has_order(
     initial: State,
     mut items: Vec<(u32, CoreOperation)>,
     budget: &Budget,
-) -> Result<bool, TooLarge> {
+) -> Result<bool, GaveUp> {
     items.sort_unstable_by_key(|(_, item)| item.invoked);
     let mut clients: BTreeMap<u32, Vec<CoreOperation>> = BTreeMap::new();
     for (process, item) in items {
@@ -42,7 +42,7 @@ pub(super) fn has_order(
 struct Clients(Vec<Vec<CoreOperation>>);
 
 impl Clients {
-    fn search(&self, initial: State, budget: &Budget) -> Result<bool, TooLarge> {
+    fn search(&self, initial: State, budget: &Budget) -> Result<bool, GaveUp> {
         let mut pending = vec![self.settle((initial.clone(), vec![0; self.0.len()]))];
         let (mut seen, mut bytes) = (FxHashSet::default(), 0);
         while let Some((state, done)) = pending.pop() {

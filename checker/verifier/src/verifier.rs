@@ -9,7 +9,7 @@ use checker_base::text::{describe_value, name};
 use rustc_hash::FxBuildHasher;
 
 use super::custom::CustomCalls;
-use super::limits::{Budget, TooLarge, VerifyLimits};
+use super::limits::{Budget, GaveUp, Limit, VerifyLimits};
 use super::specification::{Action, ActionReader, State};
 
 /// The most steps of a search for an order of transactions, which take a few seconds.
@@ -27,9 +27,40 @@ pub enum Refusal {
     Undecided(String),
 }
 
+/// A refusal with its cause, for which the released [`Refusal`] has no room.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    /// What the released functions return.
+    pub refusal: Refusal,
+    /// The limit that ended the verification, if one did.
+    pub limit: Option<Limit>,
+}
+
+impl Failure {
+    pub(super) fn unproved(reason: String) -> Self {
+        Refusal::Unproved(reason).into()
+    }
+
+    /// Names the object whose proof has failed.
+    pub(super) fn of_object(self, name: &str) -> Self {
+        let refusal = match self.refusal {
+            Refusal::Unproved(reason) => Refusal::Unproved(format!("{name}: {reason}")),
+            Refusal::Undecided(reason) => Refusal::Undecided(format!("{name}: {reason}")),
+        };
+        Self { refusal, limit: self.limit }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        Self { refusal, limit: None }
+    }
+}
+
 /// Gives up a proof that reached a limit.
-pub(super) fn too_large(TooLarge(limit): TooLarge) -> Refusal {
-    Refusal::Undecided(format!("the proof is too large to verify: {limit}"))
+pub(super) fn too_large(gave_up: GaveUp) -> Failure {
+    let reason = format!("the proof is too large to verify: {}", gave_up.reason);
+    Failure { refusal: Refusal::Undecided(reason), limit: gave_up.limit }
 }
 
 /// Refuses a proof that does not prove its claim.

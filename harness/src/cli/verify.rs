@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::certificate::{Accepted, Certificate, Fingerprint, Refusal, VerifyLimits};
+use checker::certificate::{
+    Accepted, Certificate, Failure, Fingerprint, Limit, Refusal, VerifyLimits,
+};
 use checker::history::History;
 use checker::judge::fits;
 use checker::verdict::{ExitCode, Verdict};
@@ -70,23 +72,30 @@ pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
         certificate.object.as_ref().map(|text| ObjectFile::parse(&arguments.certificate, text));
     let object = object.transpose().map_err(usage)?.map(|object| Arc::new(object).for_checker());
     let limits = arguments.limits(&history);
-    Ok(match certificate.verify_within(&history, &file, object.as_ref(), limits) {
+    Ok(match certificate.verify_in_detail(&history, &file, object.as_ref(), limits) {
         Ok(accepted) => {
             tell(&certificate, &accepted, history.operations().len());
             ExitCode::Valid
         }
-        Err(refusal @ Refusal::Unproved(_)) => {
-            super::fail(ExitCode::Violation, &format!("not proved: {refusal}"))
-        }
-        Err(refusal @ Refusal::Undecided(_)) => {
-            let remedy = match refusal.to_string() {
-                reason if reason.contains("the time limit") => "; raise --time-limit",
-                reason if reason.contains("the memory limit") => "; raise --memory-limit",
-                _ => "",
-            };
-            super::fail(ExitCode::Undecided, &format!("unknown: {refusal}{remedy}"))
-        }
+        Err(failure) => report_failure(failure),
     })
+}
+
+/// Says why a certificate proves nothing, and which option may help.
+fn report_failure(failure: Failure) -> ExitCode {
+    let remedy = match failure.limit {
+        Some(Limit::Time) => "; raise --time-limit",
+        Some(Limit::Memory) => "; raise --memory-limit",
+        None => "",
+    };
+    match failure.refusal {
+        Refusal::Unproved(reason) => {
+            super::fail(ExitCode::Violation, &format!("not proved: {reason}"))
+        }
+        Refusal::Undecided(reason) => {
+            super::fail(ExitCode::Undecided, &format!("unknown: {reason}{remedy}"))
+        }
+    }
 }
 
 /// Says what the certificate proves, and under which conditions.

@@ -100,8 +100,7 @@ impl Rules {
         messages.iter().for_each(|copies| totals.count(&copies, &replies.fates, self));
         if self.is_complete && self.guarantee != Guarantee::AtMostOnce {
             let drain = Drain::of(traffic, self.redelivers_within);
-            let doubts =
-                missing::check((traffic, &messages), &replies, &drain, &mut totals.findings);
+            let doubts = missing::check(traffic, &messages, &replies, &drain, &mut totals.findings);
             totals.doubts.extend(doubts);
             if self.guarantee == Guarantee::ExactlyOnce && totals.doubts.is_empty() {
                 totals.doubts.extend(sharing::doubts(&messages, &replies));

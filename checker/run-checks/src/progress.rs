@@ -173,7 +173,7 @@ fn stalls<'a>(
         goal,
     };
     let all = times.windows(2).flat_map(|pair| {
-        let stretches = covering(stretches, [pair[0], pair[1]], within);
+        let stretches = covering(stretches, pair[0], pair[1], within);
         stretches.iter().map(|stretch| overlap(pair, stretch))
     });
     let mut stalls: Vec<_> = all.filter(|stall| stall.from < stall.to).collect();
@@ -201,7 +201,7 @@ fn stalls<'a>(
 
 /// Returns the stretches that overlap a time between two successes. If that is within the limit,
 /// only those that cover most of it.
-fn covering(stretches: &[HealthyStretch], [from, to]: [u64; 2], within: u64) -> &[HealthyStretch] {
+fn covering(stretches: &[HealthyStretch], from: u64, to: u64, within: u64) -> &[HealthyStretch] {
     let before = |is_before: &dyn Fn(&HealthyStretch) -> bool| stretches.partition_point(is_before);
     let overlapping = before(&|one| one.to <= from)..before(&|one| one.from < to);
     if to - from > within {

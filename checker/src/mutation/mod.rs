@@ -88,9 +88,9 @@ fn measure_replays(history: &History, subject: &Subject<'_>, budget: &Budget) ->
         return measure(&[]);
     }
     let part = first(history, budget.operations(CHECKS_FOR_REPLAY));
-    let checked_as = (subject.model, subject.consistency);
     let history = part.as_ref().unwrap_or(history);
-    replay::with_witnesses(history, checked_as, &budget.search, measure).of_part(part.as_ref())
+    replay::with_witnesses(history, subject.model, subject.consistency, &budget.search, measure)
+        .of_part(part.as_ref())
 }
 
 fn measure_edits(history: &History, subject: &Subject<'_>, budget: &Budget) -> Scores {

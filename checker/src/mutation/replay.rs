@@ -37,7 +37,8 @@ const WORK_PER_WEAK_TRANSACTION: usize = 128;
 /// serial system is known for the model.
 pub(super) fn with_witnesses<T>(
     history: &History,
-    (model, consistency): (Model, Consistency),
+    model: Model,
+    consistency: Consistency,
     limits: &Limits,
     measure: impl FnOnce(&[Witness<'_>]) -> T,
 ) -> T {
@@ -84,7 +85,7 @@ pub(super) fn series<'a>(
         let (mut work, mut has_any) = (0, false);
         spread(&all, MUTANTS).into_iter().map_while(move |(witness, place)| {
             (work <= WORK_MAX || !has_any).then_some(())?;
-            let result = try_mutant(witness, subject, (anomaly, place), &mut work);
+            let result = try_mutant(witness, subject, anomaly, place, &mut work);
             has_any |= result.is_some();
             Some(result)
         })
@@ -95,7 +96,8 @@ pub(super) fn series<'a>(
 fn try_mutant(
     witness: &Witness<'_>,
     subject: &Subject<'_>,
-    (anomaly, place): (Anomaly, u32),
+    anomaly: Anomaly,
+    place: u32,
     work: &mut usize,
 ) -> Option<bool> {
     match inject(witness, subject.model, anomaly, place, work) {

@@ -117,7 +117,8 @@ struct Reached {
 
 impl Reached {
     /// Adds a configuration. Returns false if one that can do as much is known.
-    fn insert(&mut self, (state, used): &Configuration) -> bool {
+    fn insert(&mut self, configuration: &Configuration) -> bool {
+        let (state, used) = configuration;
         let spent = used & self.optional;
         let known = self.spent.entry((state.clone(), used & !self.optional)).or_default();
         if known.iter().any(|other| other & !spent == 0) {

@@ -43,7 +43,7 @@ struct Clients(Vec<Vec<CoreOperation>>);
 
 impl Clients {
     fn search(&self, initial: State, budget: &Budget) -> Result<bool, GaveUp> {
-        let mut pending = vec![self.settle((initial.clone(), vec![0; self.0.len()]))];
+        let mut pending = vec![self.settle(initial.clone(), vec![0; self.0.len()])];
         let (mut seen, mut bytes) = (FxHashSet::default(), 0);
         while let Some((state, done)) = pending.pop() {
             if self.next(&done).all(|(_, item)| item.completed == NEVER) {
@@ -56,7 +56,7 @@ impl Clients {
                     continue;
                 }
                 done[client] += 1;
-                let next = self.settle((state, done));
+                let next = self.settle(state, done);
                 if seen.insert(next.clone()) {
                     bytes += 2 * (next.0.bytes() + size_of_val(&next.1[..]));
                     pending.push(next);
@@ -102,7 +102,7 @@ impl Clients {
     }
 
     /// Takes every next observer that the state satisfies. That loses no order.
-    fn settle(&self, (mut state, mut done): Configuration) -> Configuration {
+    fn settle(&self, mut state: State, mut done: Vec<usize>) -> Configuration {
         for (own, done) in self.0.iter().zip(&mut done) {
             let fits =
                 |item: &&CoreOperation| item.action.is_observer() && state.apply(&item.action);

@@ -17,7 +17,8 @@ use super::words::at_queue;
 /// Reports the messages that should have been delivered, or delivered again. Returns the doubts
 /// about those that may still come.
 pub(super) fn check(
-    (traffic, messages): (&Traffic<'_>, &ByMessage<'_>),
+    traffic: &Traffic<'_>,
+    messages: &ByMessage<'_>,
     replies: &Replies,
     drain: &Drain<'_>,
     findings: &mut Findings,
@@ -94,8 +95,7 @@ fn report(copy: &Unsettled<'_>, replies: &Replies, drain: &Drain<'_>, findings: 
         ),
         Some(last) => findings.add("not delivered again", || {
             let is_contested = replies.links.binary_search_by_key(&last, |(it, _)| *it).is_ok();
-            let mut violation =
-                copies.not_redelivered((publish, last), is_contested, drain, &looks);
+            let mut violation = copies.not_redelivered(publish, last, is_contested, drain, &looks);
             violation.explanation.extend(stray_ack(copies.traffic, replies));
             violation
         }),

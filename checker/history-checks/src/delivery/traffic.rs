@@ -331,7 +331,7 @@ impl<'a> Reader<'a> {
             return true;
         }
         self.has_flat_pairs = true;
-        self.traffic.odd_values += usize::from(self.looks_like_batch(queue, value, (tag, message)));
+        self.traffic.odd_values += usize::from(self.looks_like_batch(queue, value, tag, message));
         false
     }
 
@@ -341,7 +341,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A tag may equal another message by chance only if both are numbers.
-    fn looks_like_batch(&mut self, queue: u32, value: ValueId, (a, b): (ValueId, ValueId)) -> bool {
+    fn looks_like_batch(&mut self, queue: u32, value: ValueId, a: ValueId, b: ValueId) -> bool {
         let is_number = self.traffic.history.values().as_integer(a).is_some();
         // A message may be its own tag, and that counts only once.
         let is_new = a != b || !std::mem::replace(&mut self.has_twins, true);

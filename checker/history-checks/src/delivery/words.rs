@@ -30,7 +30,8 @@ impl<'a> Copies<'a> {
     /// fit it that other messages need.
     pub(super) fn not_redelivered(
         &self,
-        (publish, delivery): (u32, u32),
+        publish: u32,
+        delivery: u32,
         is_contested: bool,
         drain: &Drain<'_>,
         looks: &Looks,

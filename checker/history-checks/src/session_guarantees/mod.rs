@@ -199,7 +199,8 @@ impl Sessions<'_> {
                 (&self.versions, now.access as usize, known.access as usize);
             self.violated.insert(versions.accesses()[now].key);
             self.findings.add(guarantee.broken(), || {
-                broken(versions, guarantee, [known, now], versions.why_older(now, known))
+                let (why, shown) = versions.why_older(now, known);
+                broken(versions, guarantee, known, now, why, shown)
             });
         }
     }
@@ -246,9 +247,10 @@ impl Sessions<'_> {
             if self.guarantees.contains(&guarantee)
                 && let Some(element) = versions.missing_element(earlier, now)
             {
-                let why = (format!("The read lacks {element}."), vec![]);
-                self.findings
-                    .add(guarantee.broken(), || broken(versions, guarantee, [earlier, now], why));
+                let why = format!("The read lacks {element}.");
+                self.findings.add(guarantee.broken(), || {
+                    broken(versions, guarantee, earlier, now, why, vec![])
+                });
             }
         }
     }
@@ -337,8 +339,10 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
 fn broken<'a>(
     versions: &Versions<'a>,
     guarantee: Guarantee,
-    [known, now]: [usize; 2],
-    (why, mut shown): (String, Vec<View<'a>>),
+    known: usize,
+    now: usize,
+    why: String,
+    mut shown: Vec<View<'a>>,
 ) -> Violation {
     let [access, earlier] = [now, known].map(|number| versions.accesses()[number]);
     let (now, before) = (versions.view(access.place), versions.view(earlier.place));

@@ -34,7 +34,8 @@ impl Analysis<'_> {
             let before = producers.filter_map(|producer| last.insert((send.log, producer), own));
             let before = before.max_by_key(|(_, before)| entries[*before].rank);
             let before = before.filter(|(_, before)| entries[*before].rank > entries[entry].rank);
-            if let Some(before) = before.or_else(|| self.overtaken(own, first_visible.as_ref()?)) {
+            let overtaken = || self.overtaken(send.place, entry, first_visible.as_ref()?);
+            if let Some(before) = before.or_else(overtaken) {
                 findings.add("nonmonotonic send", || self.nonmonotonic_send(before, own));
             }
         }
@@ -53,7 +54,7 @@ impl Analysis<'_> {
 
     /// Finds an entry with a greater offset that was visible before a send began, and the operation
     /// that shows it.
-    fn overtaken(&self, (place, entry): (u32, u32), first_visible: &[u32]) -> Option<(u32, u32)> {
+    fn overtaken(&self, place: u32, entry: u32, first_visible: &[u32]) -> Option<(u32, u32)> {
         let (entries, own) = (&self.logs.entries, self.operation(place));
         let next = entries[entry].rank + 1;
         let has_next = entries.ranks_of(entries[entry].log).contains(&next);

@@ -88,8 +88,9 @@ impl<'a> Disks<'a> {
     }
 
     /// Returns the last damage to the files on which a process started.
-    pub(super) fn damage(&'a self, (node, incarnation): Process<'a>) -> Option<&'a Damage<'a>> {
-        let (_, damage) = self.damage.range((node, 0)..(node, incarnation)).next_back()?;
+    pub(super) fn damage(&'a self, process: Process<'a>) -> Option<&'a Damage<'a>> {
+        let (node, _) = process;
+        let (_, damage) = self.damage.range((node, 0)..process).next_back()?;
         damage.as_ref()
     }
 }

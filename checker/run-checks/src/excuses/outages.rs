@@ -29,7 +29,7 @@ pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, dem
     // A slow host may have made the violation unknown already.
     let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
     let until = first_violation(report, history);
-    let Some(cause) = cause(shown, (saw_violation, until), history, demands) else { return };
+    let Some(cause) = cause(shown, saw_violation, until, history, demands) else { return };
 
     report.detail = format!("{}, but {cause}", report.summary());
     report.verdict = Verdict::Unknown;
@@ -53,7 +53,8 @@ fn first_violation(report: &Report, history: &History) -> u64 {
 
 fn cause(
     shown: Unavailability,
-    (saw_violation, until): (bool, u64),
+    saw_violation: bool,
+    until: u64,
     history: &History,
     demands: &Demands,
 ) -> Option<String> {

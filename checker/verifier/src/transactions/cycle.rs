@@ -172,7 +172,8 @@ impl Verifier<'_> {
 }
 
 /// Returns the versions that certainly overwrote a version.
-fn overwriters(facts: &Facts, (key, value): Version) -> Vec<Version> {
+fn overwriters(facts: &Facts, version: Version) -> Vec<Version> {
+    let (key, value) = version;
     let read_it = |(place, transaction): &(usize, &Transaction)| {
         transaction.external_read(key) == Some(value) && facts.has_happened(*place as u32)
     };

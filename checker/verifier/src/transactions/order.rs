@@ -58,7 +58,7 @@ impl Verifier<'_> {
                 }
             };
             match *left {
-                0 => self.commit(&facts, *place, &clock, &mut store, (snapshot, now))?,
+                0 => self.commit(&facts, *place, &clock, &mut store, snapshot, now)?,
                 1 => drop(open.insert(*place, snapshot)),
                 _ => return refuse(format!("{} is named too often", self.describe(*place))),
             }
@@ -78,7 +78,8 @@ impl Verifier<'_> {
         place: u32,
         clock: &Clock,
         store: &mut Store,
-        (snapshot, now): (Snapshot, usize),
+        snapshot: Snapshot,
+        now: usize,
     ) -> Result<(), Refusal> {
         if !clock.may_commit(&facts.transactions[place as usize]) {
             return refuse(format!("{} comes after one that began later", self.describe(place)));

@@ -93,7 +93,7 @@ impl Element {
     }
 
     /// Returns the element as removed by an operation with unknown outcome.
-    pub(super) fn removed_by_unknown(&self, (from, place): (u32, u32)) -> Self {
+    pub(super) fn removed_by_unknown(&self, from: u32, place: u32) -> Self {
         Self { remove: place, removed_from: from, removed_by: NEVER, ..*self }
     }
 }

@@ -89,9 +89,9 @@ fn assign(collection: &Collection<'_>) -> Result<Vec<Element>, Contradiction> {
     let deadlines = deadlines(collection);
     for (rank, deadline) in deadlines.iter().enumerate() {
         match collection.unknown.get(rank) {
-            Some(unknown) if unknown.0 < deadline.at => {
+            Some(&(from, place)) if from < deadline.at => {
                 let element = &mut assigned[deadline.element as usize];
-                *element = element.removed_by_unknown(*unknown);
+                *element = element.removed_by_unknown(from, place);
             }
             _ => return Err(too_few(collection, &deadlines[..=rank])),
         }

@@ -100,13 +100,7 @@ fn decide<S: SequentialSpecification>(
         }
         SearchResult::NotLinearizable { at, possible } => {
             let core = shrink::shrink(&whole, at, budget);
-            Decision::Invalid(Box::new(convict(
-                judge,
-                object,
-                (&whole, at, &possible),
-                core,
-                budget,
-            )))
+            Decision::Invalid(Box::new(convict(judge, object, &whole, at, &possible, core, budget)))
         }
     })
 }
@@ -116,7 +110,9 @@ fn decide<S: SequentialSpecification>(
 fn convict<S: SequentialSpecification>(
     judge: &ObjectJudge<'_>,
     object: &Object<'_>,
-    (whole, at, possible): (&Calls<S>, u32, &[S::State]),
+    whole: &Calls<S>,
+    at: u32,
+    possible: &[S::State],
     core: Calls<S>,
     budget: &Budget,
 ) -> Contradiction {

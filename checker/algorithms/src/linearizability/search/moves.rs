@@ -97,7 +97,7 @@ impl<'a, const W: usize> Moves<'a, W> {
             return;
         }
         self.clock += 1;
-        let slot = self.window.begin(self.object, (place, call), self.clock);
+        let slot = self.window.begin(self.object, place, call, self.clock);
         self.slot_of[place as usize] = slot as u16;
         self.last_slot = slot;
         if self.object.is_observer(call.kind) {

@@ -91,7 +91,8 @@ impl<const W: usize> Window<W> {
     pub(super) fn begin(
         &mut self,
         object: &dyn Object,
-        (place, call): (u32, &Call),
+        place: u32,
+        call: &Call,
         since: u32,
     ) -> usize {
         let slot = (!self.open).first();

@@ -48,7 +48,7 @@ pub(super) fn conflicts(
         let of_both = component[start as usize];
         let is_covered = covered[of_both as usize];
         if of_both == component[goal as usize] && !is_covered {
-            let found = walk.find(&timeline, &component, (start, goal), attempt)?;
+            let found = walk.find(&timeline, &component, start, goal, attempt)?;
             covered[of_both as usize] = found.is_some();
             conflicts.extend(found.map(|mut conflict| {
                 conflict.push(Link::miss(facts, &read, next));
@@ -171,7 +171,8 @@ impl Walk {
         &mut self,
         timeline: &Timeline,
         component: &[u32],
-        (start, goal): (u32, u32),
+        start: u32,
+        goal: u32,
         attempt: &mut Attempt<'_>,
     ) -> Result<Option<Conflict>, LimitReached> {
         let facts = attempt.facts;

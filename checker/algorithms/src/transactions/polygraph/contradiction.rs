@@ -30,7 +30,8 @@ pub(super) fn reduce(
     transactions: &Transactions<'_>,
     involved: Accesses,
     isolation: Isolation,
-    (steps, limits): (u64, Budget),
+    steps: u64,
+    limits: Budget,
 ) -> (Isolation, Contradiction) {
     let steps = limits.steps.min(STEPS_MIN + STEPS_FACTOR * steps);
     let limits = Budget { steps, ..limits };

@@ -227,7 +227,7 @@ pub(super) fn decide(
         Ok(Solution::Impossible(involved)) => {
             let involved = accesses.only(&involved);
             let (isolation, contradiction) =
-                contradiction::reduce(transactions, involved, isolation, (steps, limits));
+                contradiction::reduce(transactions, involved, isolation, steps, limits);
             Answer::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
         }
         Err(LimitReached) => Answer::Undecided,

@@ -70,20 +70,21 @@ impl History {
             return mapping.read(path, options);
         }
         let opened = unpack::open(path, &options.limits, &options.fields);
-        let opened = opened.map_err(|source| Error::Io { path: path.into(), source })?;
-        read_form(opened, options, path)
+        let (form, input) = opened.map_err(|source| Error::Io { path: path.into(), source })?;
+        read_form(form, input, options, path)
     }
 
     /// Like [`History::read_with`], from bytes in memory. Error messages show the name.
     pub fn from_bytes(bytes: &[u8], tuples: Tuples, name: &Path) -> Result<Self, Error> {
-        let opened =
+        let (form, input) =
             unpack::of_bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
-        read_form(opened, &ReadOptions { tuples, ..ReadOptions::default() }, name)
+        read_form(form, input, &ReadOptions { tuples, ..ReadOptions::default() }, name)
     }
 }
 
 fn read_form(
-    (form, input): (Option<Form>, Input),
+    form: Option<Form>,
+    input: Input,
     options: &ReadOptions,
     path: &Path,
 ) -> Result<History, Error> {

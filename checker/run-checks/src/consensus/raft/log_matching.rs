@@ -21,11 +21,12 @@ pub fn check(traces: &[Trace]) -> Report {
     }
     let compared = logs.compared();
     let good = format!("{} compared between logs", entries(compared));
-    let violations = logs.contradictions().map(|(at, places)| differ(at, places)).collect();
+    let violations =
+        logs.contradictions().map(|((index, term), places)| differ(index, term, places)).collect();
     conclude(NAME, compared, "no two logs had an entry in common", good, violations)
 }
 
-fn differ((index, term): (u64, u64), places: [Place<'_>; 2]) -> Violation {
+fn differ(index: u64, term: u64, places: [Place<'_>; 2]) -> Violation {
     let [first, second] = places.map(Place::who);
     let time = places.map(|place| place.line().time);
     let cites = places.map(|place| {

@@ -78,7 +78,8 @@ fn test_match(
     for ((_, number), pop) in deadlines.iter().zip(&collection.unknown).filter(|it| it.0.0 != NEVER)
     {
         let element = &mut matched.elements[*number as usize];
-        *element = element.removed_by_unknown(*pop);
+        let (from, place) = *pop;
+        *element = element.removed_by_unknown(from, place);
     }
     let all: Vec<u32> = (0..matched.elements.len() as u32).collect();
     find_order(&matched, &all, with_order).map_err(|conflict| match conflict {

@@ -115,7 +115,7 @@ pub(crate) fn read(
     head.names.iter().for_each(|name| events.see_field(name));
     let mut thousands = Thousands::default();
     let mut spellings = Spellings::default();
-    let cut_off = each_row((head.separator, head.line), input, path, |row, place, is_cut_off| {
+    let cut_off = each_row(head.separator, head.line, input, path, |row, place, is_cut_off| {
         spellings.see(head, row).map_err(|reason| events.no_event(place, &reason))?;
         match take(head, row, place, &mut entries, events) {
             Ok(()) if is_cut_off => events.may_be_cut_off(place, head.last_cell(row)),
@@ -142,7 +142,8 @@ pub(crate) fn read(
 /// Passes on each row below the line `head`, and whether it lacks its newline. Returns the place of
 /// a last row that ends within quotes.
 pub(crate) fn each_row(
-    (separator, head): (u8, u64),
+    separator: u8,
+    head: u64,
     input: impl Read,
     path: &Path,
     mut take: impl FnMut(&StringRecord, Place, bool) -> Result<(), Error>,

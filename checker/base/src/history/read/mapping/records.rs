@@ -145,24 +145,27 @@ impl<'a> Records<'a> {
     fn split_table(&mut self, file: &str, has_filter: bool) -> Result<(), Error> {
         let path = self.path;
         let head = csv::any_head(file).ok_or_else(|| no_event(path, Place::row(1), UNSUPPORTED));
-        let (head, columns) = head?;
-        self.push(Place::row(head.1), |text| write_row(columns.iter().map(String::as_str), text));
+        let ((separator, line), columns) = head?;
+        self.push(Place::row(line), |text| write_row(columns.iter().map(String::as_str), text));
         self.header = self.spans.pop();
-        let in_quotes = csv::each_row(head, file.as_bytes(), path, |row, place, is_last| {
-            if is_last && row.len() < columns.len() {
-                self.cut_off = Some(place);
-            } else if row.len() == 1 && !has_filter {
-                let reason = "it has only one column: remove it, or skip it with `where` in a map";
-                return Err(no_event(path, place, reason));
-            } else if ![1, columns.len()].contains(&row.len()) {
-                let reason = format!("it has {} of {} columns", row.len(), columns.len());
-                return Err(no_event(path, place, &reason));
-            } else {
-                self.push(place, |text| write_row(row.iter(), text));
-                self.unfinished_row = (is_last && !ends_as_usual(file, head.0)).then_some(place);
-            }
-            Ok(())
-        })?;
+        let in_quotes =
+            csv::each_row(separator, line, file.as_bytes(), path, |row, place, is_last| {
+                if is_last && row.len() < columns.len() {
+                    self.cut_off = Some(place);
+                } else if row.len() == 1 && !has_filter {
+                    let reason =
+                        "it has only one column: remove it, or skip it with `where` in a map";
+                    return Err(no_event(path, place, reason));
+                } else if ![1, columns.len()].contains(&row.len()) {
+                    let reason = format!("it has {} of {} columns", row.len(), columns.len());
+                    return Err(no_event(path, place, &reason));
+                } else {
+                    self.push(place, |text| write_row(row.iter(), text));
+                    self.unfinished_row =
+                        (is_last && !ends_as_usual(file, separator)).then_some(place);
+                }
+                Ok(())
+            })?;
         (self.columns, self.cut_off) = (columns, self.cut_off.or(in_quotes));
         Ok(())
     }

@@ -109,7 +109,7 @@ impl<'a> Calls<'a> {
             self.call(record, id, time, place)?
         } else if kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some() {
             record.describe(events.layout());
-            self.complete(record, (id, status::of_word(word)), time, place, events.origin())?
+            self.complete(record, id, status::of_word(word), time, place, events.origin())?
         } else {
             return Err(format!("its `{}` must be call or return, not {kind}", self.kind));
         };
@@ -168,7 +168,8 @@ impl<'a> Calls<'a> {
     fn complete(
         &mut self,
         mut record: Record,
-        (id, outcome): (Value, Option<EventType>),
+        id: Value,
+        outcome: Option<EventType>,
         time: u64,
         place: Place,
         origin: &mut Origin,

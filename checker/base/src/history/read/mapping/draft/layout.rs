@@ -41,7 +41,7 @@ impl Draft {
         let is_time = |field: &Field| field.distinct(&records).iter().any(|it| time(it).is_some());
         let times: Vec<_> = self.unused(&records).into_iter().filter(is_time).collect();
         let pairs = match marker(&all, &records) {
-            Some(marker) => self.add_events(&records, marker, client, &times),
+            Some((marker, call)) => self.add_events(&records, marker, call, client, &times),
             None => {
                 self.add_interval(&records, &times);
                 records.iter().map(|record| (*record, *record)).collect()
@@ -63,7 +63,8 @@ impl Draft {
     fn add_events<'a>(
         &mut self,
         records: &[&'a Value],
-        (marker, call): (&Field, &Value),
+        marker: &Field,
+        call: &Value,
         client: Option<&Field>,
         times: &[Field],
     ) -> Vec<(&'a Value, &'a Value)> {

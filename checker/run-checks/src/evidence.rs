@@ -29,7 +29,10 @@ pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
     let not_serving = if has_recovery_limit { None } else { not_serving(history) };
     let doubts = [not_serving, state_elsewhere(history), not_understood(history)];
     let doubts: Vec<_> = doubts.into_iter().flatten().collect();
-    (!doubts.is_empty()).then(|| Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
+    if doubts.is_empty() {
+        return None;
+    }
+    Some(Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
 }
 
 /// Names the kinds of operations that were served before the heal, and only refused after it.
@@ -78,8 +81,10 @@ fn not_understood(history: &History) -> Option<String> {
     };
     let mut errors = history.views().filter_map(|operation| {
         let error = operation.error()?.trim_start_matches(NOT_UNDERSTOOD);
-        (operation.cause() == Some(Cause::NotUnderstood) && !is_damaged(&operation))
-            .then(|| (operation.f(), error))
+        if operation.cause() != Some(Cause::NotUnderstood) || is_damaged(&operation) {
+            return None;
+        }
+        Some((operation.f(), error))
     });
     let (f, error) = errors.next()?;
     Some(format!(

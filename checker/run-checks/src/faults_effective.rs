@@ -52,7 +52,10 @@ fn damaged_files(history: &History) -> BTreeMap<String, String> {
         let nodes =
             nodes.filter_map(|it| Some(format!("on {}, {}", it.node()?, it.damaged_files()?)));
         let words = Vec::from_iter(nodes).join("; ");
-        event.fault.clone().filter(|_| !words.is_empty()).map(|id| (id, words))
+        if words.is_empty() {
+            return None;
+        }
+        Some((event.fault.clone()?, words))
     };
     history.nemesis().iter().filter_map(of_fault).collect()
 }
@@ -130,7 +133,9 @@ const LISTED_MAX: usize = 20;
 fn listed(mut items: Vec<String>, separator: &str) -> String {
     let others = items.len().saturating_sub(LISTED_MAX);
     items.truncate(LISTED_MAX);
-    items.extend((others > 0).then(|| format!("{others} more")));
+    if others > 0 {
+        items.push(format!("{others} more"));
+    }
     items.join(separator)
 }
 

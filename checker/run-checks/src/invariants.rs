@@ -73,8 +73,12 @@ pub struct Totals {
 /// Checks a history, if its system has invariants.
 pub fn check(history: &History) -> Option<Report> {
     let totals = Note::Invariants.lines(history).next_back();
-    totals.or_else(|| Note::InvariantViolated.lines(history).next())?;
-    let totals = totals.map_or_else(|| Ok(BTreeMap::new()), |it| BTreeMap::deserialize(&it.value));
+    let has_violation = Note::InvariantViolated.lines(history).next().is_some();
+    let totals = match totals {
+        Some(line) => BTreeMap::deserialize(&line.value),
+        None if has_violation => Ok(BTreeMap::new()),
+        None => return None,
+    };
     let found = Note::InvariantViolated.lines(history);
     let found = found.map(|line| Counterexample::deserialize(&line.value)).collect();
     Some(match (found, totals) {

@@ -53,7 +53,10 @@ pub fn check_with_writes(
     writes: &Writes<'_>,
 ) -> Report {
     let report = check(history, expected);
-    let Some(count) = writes.all_in_vain().filter(|_| report.verdict == Verdict::Valid) else {
+    if report.verdict != Verdict::Valid {
+        return report;
+    }
+    let Some(count) = writes.all_in_vain() else {
         return report;
     };
     let (tried, error) = (counted(count, "write"), commonest_error(history));

@@ -65,7 +65,8 @@ fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> R
 pub(super) fn could_recover(history: &History, heal: u64, within: Duration) -> bool {
     !interrupted(history)
         && !stopped_early(history, within)
-        && no_majority(history, heal).or_else(|| no_healthy_majority(history, heal)).is_none()
+        && no_majority(history, heal).is_none()
+        && no_healthy_majority(history, heal).is_none()
 }
 
 /// Whether a run that nobody interrupted stopped its clients before the limit.
@@ -150,14 +151,10 @@ impl<'a> Wait<'a> {
         };
         let (kind, end) = (Some(READ), end(history));
         let is_destroyed = is_unreadable && has_worked();
-        is_destroyed.then_some(Self {
-            kind,
-            key: Some(key),
-            heal,
-            asked: Some(heal),
-            served: None,
-            end,
-        })
+        if !is_destroyed {
+            return None;
+        }
+        Some(Self { kind, key: Some(key), heal, asked: Some(heal), served: None, end })
     }
 
     fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {
@@ -179,7 +176,7 @@ impl<'a> Wait<'a> {
             false => after().map(|operation| operation.invoked_time()).min(),
         };
         // Nobody may have asked for this kind by chance, but somebody must ask for something.
-        let asked = asked.or_else(|| kind.is_none().then_some(heal));
+        let asked = if asked.is_none() && kind.is_none() { Some(heal) } else { asked };
         let served = after().filter(is_served).filter_map(|operation| operation.completed_time());
         Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
     }
@@ -249,8 +246,10 @@ impl<'a> Wait<'a> {
         if operator::gave_up(history) {
             return unknown("the cluster needed an operator, who gave up");
         }
-        let no_majority = no_majority(history, self.heal);
-        if let Some(why) = no_majority.or_else(|| no_healthy_majority(history, self.heal)) {
+        if let Some(why) = no_majority(history, self.heal) {
+            return unknown(&why);
+        }
+        if let Some(why) = no_healthy_majority(history, self.heal) {
             return unknown(&why);
         }
         let to = self.served.unwrap_or_else(|| self.asked_until(history));
@@ -292,7 +291,10 @@ pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
     }
     // A membership change can do that, although no single fault exceeds the budget.
     let is_none_left = conditions.is_some_and(|conditions| conditions.leaves_no_leader());
-    is_none_left.then(|| "no majority of the voters is running after the heal".to_string())
+    if !is_none_left {
+        return None;
+    }
+    Some("no majority of the voters is running after the heal".to_string())
 }
 
 /// Says so if faults that stay in force touch every majority or a node that may lead. Whether a
@@ -304,8 +306,10 @@ fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
         true => "clients have no healthy path to the voters",
         false => "no majority is healthy",
     };
-    (conditions.leaves_no_healthy_majority() && !faults.is_empty())
-        .then(|| format!("{what} while {} is still active", faults.join(", ")))
+    if !conditions.leaves_no_healthy_majority() || faults.is_empty() {
+        return None;
+    }
+    Some(format!("{what} while {} is still active", faults.join(", ")))
 }
 
 /// The faults that stay in force after the heal.

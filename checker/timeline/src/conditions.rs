@@ -166,8 +166,10 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
             next += 1;
         }
         let mut all = touched.since(first, conditions);
-        let healthy = all.untouched_voters(premise);
-        let Some(mut voters) = healthy.filter(|_| !conditions.leader_may_be_impaired()) else {
+        if conditions.leader_may_be_impaired() {
+            continue;
+        }
+        let Some(mut voters) = all.untouched_voters(premise) else {
             continue;
         };
         while let Some(Period { conditions: new, .. }) = periods.get(next) {
@@ -258,7 +260,10 @@ impl Conditions {
 
     /// The voters on which progress rests, where it can be expected.
     fn healthy_voters(&self, premise: Premise) -> Option<Vec<String>> {
-        self.untouched_voters(premise).filter(|_| !self.leader_may_be_impaired())
+        if self.leader_may_be_impaired() {
+            return None;
+        }
+        self.untouched_voters(premise)
     }
 
     /// The voters for which the premise holds, if clients can be served through some node.

@@ -206,7 +206,8 @@ pub struct Excuse {
 impl Excuse {
     fn of(losses: &[Loss], from: u64, to: u64, limit: u64) -> Option<Self> {
         let slow = lost(losses, from, to);
-        (slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow)).then_some(Self { slow })
+        let explains_delay = slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow);
+        explains_delay.then_some(Self { slow })
     }
 
     /// Makes a violation unknown if the same check finds none with a relaxed deadline.
@@ -215,7 +216,10 @@ impl Excuse {
         report: Report,
         relaxed: impl FnOnce(Self) -> Report,
     ) -> Report {
-        match excuse.filter(|_| report.verdict == Verdict::Invalid) {
+        if report.verdict != Verdict::Invalid {
+            return report;
+        }
+        match excuse {
             Some(excuse) if relaxed(excuse).verdict != Verdict::Invalid => {
                 let unknown = excuse.report(&report.name, &report.detail);
                 Report { figures: report.figures, groups: report.groups, ..unknown }

@@ -112,10 +112,14 @@ impl QuietTime {
         for (place, operation) in object.iter().filter(|(_, it)| Some(it.function) == read) {
             let (reader, is_marked) =
                 (reader(history.view(place as usize)), marks.is_set(place as usize));
-            readers.extend(is_marked.then_some(reader));
+            if is_marked {
+                readers.insert(reader);
+            }
             if operation.outcome == Outcome::Ok && readers.contains(&reader) {
                 last.insert(reader, place);
-                marked.extend(is_marked.then_some(place));
+                if is_marked {
+                    marked.push(place);
+                }
             }
         }
         let mut reads: Vec<_> =

@@ -13,16 +13,25 @@ pub(super) fn outage(history: &History, heal: u64) -> Option<String> {
     let is_down = conditions_at(history, heal)?.untouched_majority().is_none();
     // Without a permanent fault, its nodes have crashed or are still starting.
     let is_permanent = history.nemesis().iter().any(|line| line.value["forever"] == true);
-    (is_down && is_permanent).then(|| "a permanent fault leaves no healthy majority".into())
+    if !is_down || !is_permanent {
+        return None;
+    }
+    Some("a permanent fault leaves no healthy majority".into())
 }
 
 impl Suite<'_> {
     /// Names what in the setup can have made an execution fail.
     pub(super) fn setup_cause_of_failure(&self, failed: &Execution) -> Option<String> {
-        self.outage_during(failed)
-            .or_else(|| self.unsupported_call(failed))
-            .or_else(|| self.lost_disk(failed, failed.ended))
-            .or_else(|| self.broken_command(failed))
+        if let Some(cause) = self.outage_during(failed) {
+            return Some(cause);
+        }
+        if let Some(cause) = self.unsupported_call(failed) {
+            return Some(cause);
+        }
+        if let Some(cause) = self.lost_disk(failed, failed.ended) {
+            return Some(cause);
+        }
+        self.broken_command(failed)
     }
 
     /// Names what in the setup can have violated an assertion at a time.

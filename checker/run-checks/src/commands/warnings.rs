@@ -15,10 +15,11 @@ const ERRORS_MAX: usize = 2;
 pub(crate) fn excused_outside_incidents(suite: &Suite<'_>) -> Option<String> {
     let allowed = suite.ended_as(End::Excused);
     let failures = Vec::from_iter(allowed.filter(|it| it.in_incident == Some(false)));
+    let first = failures.first()?.ended;
     Some(format!(
         "`info_exits` or `info_output` excused {} outside any incident, the first at {} ({})",
         counted(failures.len(), "failure"),
-        seconds(failures.first()?.ended),
+        seconds(first),
         distinct_errors(failures, ERRORS_MAX).join("; ")
     ))
 }
@@ -95,9 +96,12 @@ pub(crate) fn only_exit_code(suite: &Suite<'_>) -> Option<String> {
         }
         has_success = true;
     }
+    if !has_success {
+        return None;
+    }
     let message = "only the exit code shows that the drivers work, because they print nothing, \
         have no assertions, and use no protocol that Faultline reads";
-    has_success.then(|| message.into())
+    Some(message.into())
 }
 
 fn responses<'a>(suite: &Suite<'a>) -> Option<&'a Event> {

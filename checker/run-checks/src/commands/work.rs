@@ -29,9 +29,13 @@ impl Work<'_> {
             return self.unfinished_test();
         }
         let commands = BTreeSet::from_iter(self.repeated().map(|it| it.command.as_str()));
-        self.unsuccessful_singleton()
-            .or_else(|| self.unsuccessful_drivers())
-            .or_else(|| commands.into_iter().find_map(|command| self.unsuccessful_command(command)))
+        if let Some(cause) = self.unsuccessful_singleton() {
+            return Some(cause);
+        }
+        if let Some(cause) = self.unsuccessful_drivers() {
+            return Some(cause);
+        }
+        commands.into_iter().find_map(|command| self.unsuccessful_command(command))
     }
 
     /// Says so if the commands did as well in their controls as after the heal. One difference is
@@ -87,7 +91,10 @@ impl Work<'_> {
             return Some("the test did not run".into());
         };
         let has_passed = test.end == End::Ok && self.outline.is_success(test);
-        (!has_passed).then(|| format!("the test did not succeed: {}", describe(test)))
+        if has_passed {
+            return None;
+        }
+        Some(format!("the test did not succeed: {}", describe(test)))
     }
 
     /// Says so unless a singleton succeeded. It is not restarted, so it has to outlast the faults.

@@ -50,7 +50,7 @@ fn damaged(history: &History) -> BTreeMap<&str, u64> {
     let mut damaged = BTreeMap::new();
     for line in nodes {
         let is_changed = line.damaged().as_array().is_some_and(|files| !files.is_empty());
-        if let Some(node) = line.node().filter(|_| is_changed) {
+        if is_changed && let Some(node) = line.node() {
             damaged.entry(node).or_insert_with(|| processes.incarnation(line));
         }
     }

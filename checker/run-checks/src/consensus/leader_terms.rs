@@ -35,7 +35,10 @@ pub(super) fn first_decrease(history: &History) -> Option<Violation> {
         let before_start = highest[..highest.partition_point(|it| it.line.time < started)].last();
         if let Some(earlier) = own.iter().chain(before_start).find(|it| it.term > claim.term) {
             let was_bootstrapped = operator::was_needed(history, 0, claim.line.time);
-            return (!was_bootstrapped).then(|| violation(*earlier, claim));
+            if was_bootstrapped {
+                return None;
+            }
+            return Some(violation(*earlier, claim));
         }
         if highest.last().is_none_or(|it| it.term < claim.term) {
             highest.push(claim);
@@ -46,7 +49,10 @@ pub(super) fn first_decrease(history: &History) -> Option<Violation> {
 
 impl<'a> Claim<'a> {
     fn of(line: &'a Event) -> Option<Self> {
-        let term = line.value["term"].as_u64().filter(|_| line.f == "leader")?;
+        if line.f != "leader" {
+            return None;
+        }
+        let term = line.value["term"].as_u64()?;
         Some(Self { term, node: line.node.as_deref()?, line })
     }
 

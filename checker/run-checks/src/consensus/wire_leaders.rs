@@ -29,7 +29,10 @@ pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     let unreported = terms.iter().flat_map(|(term, leaders)| {
         leaders.iter().filter_map(|leader| unreported(*term, leader, &elected))
     });
-    let violations: Vec<_> = several.chain(unreported.filter(|_| !traces.is_empty())).collect();
+    let mut violations: Vec<_> = several.collect();
+    if !traces.is_empty() {
+        violations.extend(unreported);
+    }
     Some(match violations.first() {
         None => {
             let detail = format!(

@@ -1,6 +1,6 @@
 //! Decides who is to blame for the exit of a process, or for a forbidden line in its log.
 
-use checker_base::history::{History, Outcome, View};
+use checker_base::history::{Event, History, Outcome, View};
 use checker_base::nemesis::ProcessEnd;
 use checker_base::report::{Report, Violation};
 use checker_timeline::answers::is_served;
@@ -91,6 +91,7 @@ impl<'a> Excuses<'a> {
         {
             return Some(Blame::Fault);
         }
+
         // A node that has written since the damage has repaired it.
         let damage = self.disks.damage(symptom.process());
         if let Some(damage) = damage
@@ -99,6 +100,7 @@ impl<'a> Excuses<'a> {
         {
             return Some(Blame::Fault);
         }
+
         // A slow disk loses nothing. It can explain only that a program ran out of patience. A
         // stalled call returns at the heal, so the next fault may come before that exit.
         if let Some(delays) = self.disks.last_disturbance(symptom, Trouble::Delays)
@@ -108,6 +110,7 @@ impl<'a> Excuses<'a> {
             let cause = "it reported a timeout on a disk that a fault had made slow";
             return Some(Blame::Unknown(cause.into()));
         }
+
         match (errors, damage) {
             (Some(errors), _) => Some(late_reaction(errors.fault)),
             (None, Some(damage)) => Some(late_reaction(damage.fault)),
@@ -120,18 +123,20 @@ impl<'a> Excuses<'a> {
             return None;
         }
         let errors = self.disks.last_disturbance(symptom, Trouble::Errors)?;
-        Some(if self.is_current(errors, symptom) {
-            Blame::Fault
-        } else {
-            late_reaction(errors.fault)
-        })
+        if self.is_current(errors, symptom) {
+            return Some(Blame::Fault);
+        }
+        Some(late_reaction(errors.fault))
     }
 
     /// Names what in the test setup can have made a node crash.
     fn cause_in_setup(&self, symptom: &Symptom<'_>) -> Option<String> {
         let node = Some(symptom.process().0);
-        refusals::open_at(self.history, symptom.time, |refusal| refusal.node.as_deref() == node)
-            .or_else(|| shared_disks::lost_between(self.history, node, 0, symptom.time))
+        let is_own = |refusal: &Event| refusal.node.as_deref() == node;
+        if let Some(refused) = refusals::open_at(self.history, symptom.time, is_own) {
+            return Some(refused);
+        }
+        shared_disks::lost_between(self.history, node, 0, symptom.time)
     }
 
     /// Whether a disturbance still excuses a node. A follower may never acknowledge a write, so the
@@ -151,12 +156,15 @@ impl<'a> Excuses<'a> {
     /// Returns when a restarted process became ready. Each process meets damaged files anew, and
     /// has not finished reading them before that.
     fn came_up(&self, symptom: &Symptom<'_>) -> Option<u64> {
-        let (node, start) = (symptom.process().0, self.processes.start(symptom.process())?);
+        let (node, _) = symptom.process();
+        let start = self.processes.start(symptom.process())?;
         let later = &self.periods[self.periods.partition_point(|period| period.from < start)..];
-        let up =
-            later.iter().find(|period| period.conditions.is_up(node)).map(|period| period.from);
-        // A node under a permanent fault never counts as up.
-        up.or_else(|| self.responses(symptom, start).find(is_served)?.completed_time())
+        if let Some(up) = later.iter().find(|period| period.conditions.is_up(node)) {
+            return Some(up.from);
+        }
+
+        // A node under a permanent fault never counts as up, but its first response shows it.
+        self.responses(symptom, start).find(is_served)?.completed_time()
     }
 
     /// Whether the node acknowledged a write between a heal and its symptom.

@@ -43,12 +43,17 @@ pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, dem
 fn first_violation(report: &Report, history: &History) -> u64 {
     let heal = history.phase("heal").map(|phase| phase.time);
     let shutdown = history.phase("end").and_then(|end| end.value["shutdown_ns"].as_u64());
-    // An outage that is dated at the heal only began there, and lasted while the clients asked.
-    let end = |time| match Some(time) == heal {
-        true => history.phase("final-reads").map(|phase| phase.time).or(shutdown),
-        false => Some(time),
-    };
-    report.violations.iter().filter_map(|violation| end(violation.time?)).min().unwrap_or(u64::MAX)
+    let final_reads = history.phase("final-reads").map(|phase| phase.time);
+    let clients_stopped = final_reads.or(shutdown).unwrap_or(u64::MAX);
+
+    let mut first = u64::MAX;
+    for violation in &report.violations {
+        let Some(time) = violation.time else { continue };
+        // An outage that is dated at the heal only began there, and lasted while the clients asked.
+        let end = if Some(time) == heal { clients_stopped } else { time };
+        first = first.min(end);
+    }
+    first
 }
 
 fn cause(

@@ -76,6 +76,7 @@ pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
     if incidents.is_empty() {
         return incidents;
     }
+
     incidents.shared_sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
     add_gaps(&mut incidents, history, demands);
@@ -90,21 +91,33 @@ fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
     let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
     let mut faults = injected.map(|fault| (planned(&fault.id), fault)).peekable();
     let Some((first, _)) = faults.peek() else { return Vec::new() };
+
     let recovery = Recovery::of(history, demands, *first);
     let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
+
     let mut incidents: Vec<Incident> = Vec::new();
     while let Some((began, fault)) = faults.next() {
+        // A fault that begins before the system has recovered joins the last incident.
         let mut incident = match incidents.pop_if(|last| began <= last.end()) {
             Some(open) => open,
             None => Incident { began, healed: Some(began), ..Incident::default() },
         };
         incident.faults.push(fault.id);
-        // Without an end, one of its faults lasts until the history ends.
-        incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
+        incident.healed = match (incident.healed, fault.ended) {
+            (Some(others), Some(own)) => Some(others.max(own)),
+            // One of its faults lasts until the history ends.
+            _ => None,
+        };
         incident.permanent = incident.healed > Some(last_heal);
+
+        // Each fault moves the end, which decides whether the next one joins too.
         let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
-        let end = incident.healed.map_or_else(End::default, |healed| recovery.after(healed, next));
-        (incident.recovered, incident.slow_ns) = (end.recovered, end.slow_time());
+        let end = match incident.healed {
+            Some(healed) => recovery.after(healed, next),
+            None => End::default(),
+        };
+        incident.recovered = end.recovered;
+        incident.slow_ns = end.slow_time();
         incident.degraded = end.served.is_some() && end.recovered.is_none();
         incidents.push(incident);
     }
@@ -112,12 +125,18 @@ fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
 }
 
 fn add_leaders(incidents: &mut [Incident], history: &History) {
-    let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+    let leaders = Leaders::of(history);
+    let shards = ShardLeaders::of(history);
+    let leader_at = |time, other_time| match leaders.at(time) {
+        Some(leader) => Some(leader.clone()),
+        None => shards.only_at(time, other_time),
+    };
+
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
         let began = incident.began;
-        incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
-        incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
+        incident.leader_before = leader_at(began, next);
+        incident.leader_after = leader_at(next, began);
         if let [between @ .., _] = leaders.between(began, next) {
             incident.leaders_between = between.iter().map(|(_, node)| (*node).clone()).collect();
         }
@@ -133,6 +152,7 @@ fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
     let of_writes = gaps::among_writes(history, |operation| demands.is_write(operation), is_ok);
     let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
     let of_all = gaps::among(history, |_| true, is_served);
+
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
         // Clients that hang in reads attempt no write, and the other way round.

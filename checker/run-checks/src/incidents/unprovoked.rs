@@ -32,21 +32,34 @@ pub(super) fn between(
 ) -> Vec<Incident> {
     let Some(drive) = history.phase("drive") else { return Vec::new() };
     let end = history.phase("final-reads").map_or(NEVER, |phase| phase.time);
-    let starts = [drive.time].into_iter().chain(of_faults.iter().map(Incident::end));
-    let ends = of_faults.iter().map(|incident| incident.began).chain([end]);
-    let (outages, leaders) = (Outages::of(history, demands), Leaders::of(history));
+    let outages = Outages::of(history, demands);
+    let leaders = Leaders::of(history);
+
     let mut incidents = Vec::new();
-    for calm in starts.zip(ends).map(|(from, to)| from..to) {
-        let mut spans =
-            Vec::from_iter(outages.within(calm.clone()).chain(elections(&leaders, calm)));
+    for calm in calm_times(drive.time..end, of_faults) {
+        let mut spans = outages.within(&calm);
+        spans.extend(elections(&leaders, &calm));
         spans.shared_sort_by_key(|span| span.start);
-        incidents.extend(joined(spans).into_iter().map(|span| Incident {
-            began: span.start,
-            recovered: Some(span.end).filter(|end| *end != NEVER),
-            ..Incident::default()
-        }));
+
+        // An outage and the elections during it are one incident.
+        for span in joined(spans) {
+            let recovered = if span.end == NEVER { None } else { Some(span.end) };
+            incidents.push(Incident { began: span.start, recovered, ..Incident::default() });
+        }
     }
     incidents
+}
+
+/// Lists the parts of a time that lie before, between and after incidents.
+fn calm_times(whole: Range<u64>, incidents: &[Incident]) -> Vec<Range<u64>> {
+    let mut times = Vec::new();
+    let mut from = whole.start;
+    for incident in incidents {
+        times.push(from..incident.began);
+        from = incident.end();
+    }
+    times.push(from..whole.end);
+    times
 }
 
 /// The times in which clients waited for a write, or for anything if they only read.
@@ -63,11 +76,13 @@ impl Outages {
         }
         let has_writes = history.views().any(|it| demands.is_write(&it));
         let counts = |it: &View<'_>| !has_writes || demands.tests_writing(it);
+
         let successes = success_times(history, counts);
         let mut pauses = Vec::from_iter(successes.windows(2).map(|pair| pair[1] - pair[0]));
         pauses.sort_unstable();
         let Some(usual) = pauses.get(pauses.len() / 2) else { return Self::default() };
         let length_min = usual.saturating_mul(MISSED_WRITES_MIN).max(OUTAGE_MIN);
+
         let mut gaps = gaps::among_writes(history, counts, is_served);
         // The wait for the first success belongs to the start of the cluster.
         gaps.retain(|gap| gap.before.is_some() && gap.length() > length_min);
@@ -75,28 +90,41 @@ impl Outages {
     }
 
     /// Lists those that begin in a time, and are long enough before it ends.
-    fn within(&self, calm: Range<u64>) -> impl Iterator<Item = Range<u64>> {
-        let own = gaps::overlapping(&self.gaps, calm.start, calm.end);
-        own.filter(move |gap| gap.from >= calm.start && calm.end - gap.from > self.length_min)
-            .map(|gap| gap.from..if gap.after.is_some() { gap.to } else { NEVER })
+    fn within(&self, calm: &Range<u64>) -> Vec<Range<u64>> {
+        let mut outages = Vec::new();
+        for gap in gaps::overlapping(&self.gaps, calm.start, calm.end) {
+            if gap.from >= calm.start && calm.end - gap.from > self.length_min {
+                let end = if gap.after.is_some() { gap.to } else { NEVER };
+                outages.push(gap.from..end);
+            }
+        }
+        outages
     }
 }
 
 /// Lists the series of elections within a time.
-fn elections(leaders: &Leaders<'_>, calm: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+fn elections(leaders: &Leaders<'_>, calm: &Range<u64>) -> Vec<Range<u64>> {
     let elected = leaders.between(calm.start, calm.end);
-    let series = elected.chunk_by(|(first, _), (next, _)| next - first <= ELECTION_PAUSE_MAX);
-    // The incident begins just before its first election, so that it has the leader before that.
-    series.filter(|it| it.len() >= ELECTIONS_MIN).map(|it| it[0].0 - 1..it[it.len() - 1].0)
+    let mut spans = Vec::new();
+    for series in elected.chunk_by(|(first, _), (next, _)| next - first <= ELECTION_PAUSE_MAX) {
+        if series.len() < ELECTIONS_MIN {
+            continue;
+        }
+        let (first, _) = series[0];
+        let (last, _) = series[series.len() - 1];
+        // The incident begins just before its first election, so that it has the former leader.
+        spans.push(first - 1..last);
+    }
+    spans
 }
 
 /// Joins the times that overlap, given in the order of their starts.
 fn joined(spans: Vec<Range<u64>>) -> Vec<Range<u64>> {
     let mut joined: Vec<Range<u64>> = Vec::new();
     for span in spans {
-        match joined.last_mut().filter(|last| span.start <= last.end) {
-            Some(last) => last.end = last.end.max(span.end),
-            None => joined.push(span),
+        match joined.last_mut() {
+            Some(last) if span.start <= last.end => last.end = last.end.max(span.end),
+            _ => joined.push(span),
         }
     }
     joined

@@ -25,9 +25,13 @@ const RATE_ENOUGH: f64 = 10.0;
 
 /// With `recovers_to`, the check `recovery` reports it.
 pub(super) fn degraded(run: &Run<'_>) -> Vec<String> {
-    let comparison = Comparison::of(run.history, run.demands, run.host);
-    let degraded = comparison.filter(|it| it.is_degraded() && run.demands.recovers_to.is_none());
-    Vec::from_iter(degraded.map(|it| it.text))
+    if run.demands.recovers_to.is_some() {
+        return Vec::new();
+    }
+    match Comparison::of(run.history, run.demands, run.host) {
+        Some(comparison) if comparison.is_degraded() => vec![comparison.text],
+        _ => Vec::new(),
+    }
 }
 
 pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {
@@ -43,17 +47,22 @@ pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
 pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     let held = writes_held(run.history);
     let length = held.end.saturating_sub(held.start);
-    let limit = run.limits.of_writes.filter(|limit| *limit < length)?;
+    let limit = run.limits.of_writes?;
+    if length <= limit {
+        return None;
+    }
+
     let resumed =
         run.history.views().any(|it| it.invoked_time() >= held.end && run.demands.is_write(&it));
-    resumed.then(|| {
-        format!(
-            "clients sent no write for {} while the nodes caught up, so the run does not show that \
+    if !resumed {
+        return None;
+    }
+    Some(format!(
+        "clients sent no write for {} while the nodes caught up, so the run does not show that \
          writes return within {}",
-            duration(length),
-            duration(limit)
-        )
-    })
+        duration(length),
+        duration(limit)
+    ))
 }
 
 pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
@@ -65,21 +74,29 @@ pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
         }
         has_writes = true;
     }
+    if !has_writes {
+        return None;
+    }
     let began = seconds(last_fault);
-    has_writes.then(|| format!("no write was acknowledged before the last fault began at {began}"))
+    Some(format!("no write was acknowledged before the last fault began at {began}"))
 }
 
 pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
-    let (drive, heal) = (run.history.phase("drive")?, run.history.phase("heal")?);
+    let drive = run.history.phase("drive")?;
+    let heal = run.history.phase("heal")?;
     let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
-    let (begun, requested) = (driven(run.history)?.count() as f64, run.demands.rate);
+
+    let requested = run.demands.rate;
     let enough = (RATE_SHARE_MIN * requested).min(RATE_ENOUGH) * length;
-    (begun < enough.floor()).then(|| {
-        let reached = begun / length;
-        format!(
-            "the clients reached {reached:.1} of the requested {requested} operations per second"
-        )
-    })
+    let begun = driven(run.history)?.count() as f64;
+    if begun >= enough.floor() {
+        return None;
+    }
+
+    let reached = begun / length;
+    Some(format!(
+        "the clients reached {reached:.1} of the requested {requested} operations per second"
+    ))
 }
 
 pub(super) fn zero_as_missing(run: &Run<'_>) -> Option<String> {
@@ -112,6 +129,7 @@ fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
     if gaps.is_empty() {
         return None; // Most runs have none, and healthy majorities are expensive to find.
     }
+
     let mut outages = Vec::new();
     for stretch in healthy_stretches(&run.periods, Premise::Majority, u64::MAX) {
         for gap in gaps::overlapping(&gaps, stretch.from, stretch.to) {

@@ -12,6 +12,7 @@ use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::suite::{Outline, is_single_test};
 
 use super::Run;
+use crate::incidents::Incident;
 
 /// A request this long before a fault still meets it: a short fault may fall between two requests
 /// of clients that are at work. In nanoseconds.
@@ -41,11 +42,7 @@ pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
 /// Names the first incident during which no client sent anything.
 pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
     let silences = silences(run.history);
-    let mut unmet = (1..).zip(run.incidents).filter(|(_, incident)| {
-        let (from, healed) = (incident.began.saturating_sub(JUST_BEFORE), incident.healed);
-        let begun = &silences[..silences.partition_point(|silence| silence.start <= from)];
-        begun.last().zip(healed).is_some_and(|(silence, healed)| healed <= silence.end)
-    });
+    let mut unmet = (1..).zip(run.incidents).filter(|(_, it)| is_within_silence(it, &silences));
     let Some((number, first)) = unmet.next() else { return Vec::new() };
     let more = match unmet.count() {
         0 => String::new(),
@@ -55,6 +52,14 @@ pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
         "no client sent anything during incident {number} at {}{more}",
         seconds(first.began)
     )]
+}
+
+/// Whether one silence lasts from just before an incident until its heal.
+fn is_within_silence(incident: &Incident, silences: &[Range<u64>]) -> bool {
+    let Some(healed) = incident.healed else { return false };
+    let from = incident.began.saturating_sub(JUST_BEFORE);
+    let begun = silences.partition_point(|silence| silence.start <= from);
+    silences[..begun].last().is_some_and(|silence| healed <= silence.end)
 }
 
 /// Lists the times that ended with a request, and in which none was sent or open.
@@ -67,8 +72,8 @@ fn silences(history: &History) -> Vec<Range<u64>> {
         if busy_until < operation.invoked_time() {
             silences.push(busy_until..operation.invoked_time());
         }
-        busy_until =
-            busy_until.max(if end == NEVER { u64::MAX } else { history.time(end as usize) });
+        let completed = if end == NEVER { u64::MAX } else { history.time(end as usize) };
+        busy_until = busy_until.max(completed);
     }
     silences
 }
@@ -80,7 +85,10 @@ fn unreplaced_leader(run: &Run<'_>) -> Option<String> {
         if let Some(leader) = leaders.at(period.from)
             && period.conditions.call_for_failover(leader)
         {
-            return (!leaders.was_replaced(leader, period.from)).then(|| leader.clone());
+            if leaders.was_replaced(leader, period.from) {
+                return None;
+            }
+            return Some(leader.clone());
         }
     }
     None

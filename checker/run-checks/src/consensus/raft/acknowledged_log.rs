@@ -28,7 +28,9 @@ pub fn check(traces: &[Trace]) -> Report {
             for ack in received.into_iter().flatten() {
                 let Some(sent) = log.hash(ack.index, &Ancestry::default()) else { continue };
                 judged += 1;
-                violations.extend((sent != ack.hash).then(|| ack.differs(elected, sent)));
+                if sent != ack.hash {
+                    violations.push(ack.differs(elected, sent));
+                }
             }
         };
         for place in incarnations.into_iter().flat_map(places) {

@@ -42,7 +42,9 @@ pub fn check(traces: &[Trace]) -> Report {
     };
     let judged = if unclear > 0 { 0 } else { judged };
     let mut report = conclude(NAME, judged, &nothing, good, violations);
-    report.figures.extend((unclear > 0).then(|| ("unclear".to_string(), unclear.into())));
+    if unclear > 0 {
+        report.figures.insert("unclear".to_string(), unclear.into());
+    }
     report.has_undecided_case = unclear > 0;
     report
 }

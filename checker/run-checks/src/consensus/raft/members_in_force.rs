@@ -24,7 +24,10 @@ pub fn check(traces: &[Trace]) -> Report {
             let expected = node.follow(place, &changes);
             // A killed node may not have written the next line.
             let is_last = place.seq + 1 == trace.lines.len();
-            let Some((expected, why)) = expected.filter(|_| !is_last) else { continue };
+            if is_last {
+                continue;
+            }
+            let Some((expected, why)) = expected else { continue };
             judged += 1;
             if place.reports().as_ref() != Some(&expected) {
                 violations.push(not_in_force(place, &expected, why));
@@ -47,7 +50,10 @@ fn configuration(event: &Event) -> Option<Configuration<'_>> {
         _ => return None,
     };
     let [voters, ..] = members;
-    (!voters.is_empty()).then(|| members.map(|ids| ids.iter().map(String::as_str).collect()))
+    if voters.is_empty() {
+        return None;
+    }
+    Some(members.map(|ids| ids.iter().map(String::as_str).collect()))
 }
 
 impl<'a> Place<'a> {
@@ -141,7 +147,10 @@ impl<'a> Configurations<'a> {
                 self.0 = new.map(|new| (*log_ends, new)).into_iter().collect();
                 let latest = changes.applied.range(..=at.index).next_back();
                 let is_whole_log = *log_ends == at.index;
-                let (_, members) = latest.filter(|_| is_whole_log)?;
+                if !is_whole_log {
+                    return None;
+                }
+                let (_, members) = latest?;
                 Some((members.clone(), "installed a snapshot with them"))
             }
             Event::Appended { at } => {
@@ -150,7 +159,10 @@ impl<'a> Configurations<'a> {
             }
             Event::Truncated { from } => {
                 let removed = self.0.split_off(from);
-                let (_, before) = self.0.last_key_value().filter(|_| !removed.is_empty())?;
+                if removed.is_empty() {
+                    return None;
+                }
+                let (_, before) = self.0.last_key_value()?;
                 Some((before.clone(), "removed the entry that had replaced them"))
             }
             _ => None,

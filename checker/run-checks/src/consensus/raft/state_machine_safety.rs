@@ -29,7 +29,9 @@ pub fn check(traces: &[Trace]) -> Report {
                 }
                 _ => continue,
             };
-            violations.extend((at.index != applied + 1).then(|| skipped(applied, at.index, place)));
+            if at.index != applied + 1 {
+                violations.push(skipped(applied, at.index, place));
+            }
             applied = at.index;
             logs.record(at.index, at.hash, place);
             if let Some(state) = *state {

@@ -37,7 +37,9 @@ pub(super) fn check_except(
                 let (from, to) = (before.line().term, place.line().term);
                 steps += usize::from(to > from);
                 let goes_back = to < from && !may_forget(before, place);
-                violations.extend(goes_back.then(|| back(before, place)));
+                if goes_back {
+                    violations.push(back(before, place));
+                }
                 violations.extend(campaign(before, place));
             }
             duty.follow(place.trace, event);

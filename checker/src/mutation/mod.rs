@@ -95,7 +95,7 @@ fn measure_replays(history: &History, subject: &Subject<'_>, budget: &Budget) ->
 
 fn measure_edits(history: &History, subject: &Subject<'_>, budget: &Budget) -> Scores {
     let is_long = history.operations().len() > budget.operations(CHECKS_OF_WHOLE);
-    let part = is_long.then(|| first(history, budget.operations(CHECKS_OF_PART))).flatten();
+    let part = if is_long { first(history, budget.operations(CHECKS_OF_PART)) } else { None };
     // What only the rest of the history explains would be detected in every mutant.
     if part.as_ref().is_some_and(subject.detects) {
         return with_traces(Vec::new(), subject, budget);

@@ -84,7 +84,9 @@ pub(super) fn series<'a>(
         let all: Vec<_> = witnesses.iter().flat_map(of_object).collect();
         let (mut work, mut has_any) = (0, false);
         spread(&all, MUTANTS).into_iter().map_while(move |(witness, place)| {
-            (work <= WORK_MAX || !has_any).then_some(())?;
+            if work > WORK_MAX && has_any {
+                return None;
+            }
             let result = try_mutant(witness, subject, anomaly, place, &mut work);
             has_any |= result.is_some();
             Some(result)

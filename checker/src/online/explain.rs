@@ -102,8 +102,12 @@ impl Contradiction {
     /// Explains the contradiction.
     pub(super) fn explain(self, key: &Value, names: &Interner, nodes: &[String]) -> Violation {
         let recording = Recording { key, names, nodes };
-        let explained = self.is_known.then(|| self.in_full(&recording)).flatten();
-        explained.unwrap_or_else(|| self.briefly(&recording))
+        if self.is_known
+            && let Some(explained) = self.in_full(&recording)
+        {
+            return explained;
+        }
+        self.briefly(&recording)
     }
 
     fn in_full(&self, recording: &Recording<'_>) -> Option<Violation> {

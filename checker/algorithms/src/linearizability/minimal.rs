@@ -45,7 +45,7 @@ pub(super) fn minimal(
     let proves = |places| parts.proves(places);
     let small = try_recent(&ordered, proves).or_else(|| {
         let is_small = ordered.len() <= CORE_MAX;
-        is_small.then(|| proves(ordered)).flatten()
+        if is_small { proves(ordered) } else { None }
     });
     let Some(mut least) = small else { return Minimal { core, culprit } };
     loop {

@@ -142,7 +142,9 @@ pub fn is_violated(
     let budget = Budget::untimed(limits);
     let is_cyclic = || {
         let case = Case { transactions: Transactions::of(history, model).ok()?, consistency };
-        (!case.transactions.has_deletes()).then_some(())?;
+        if case.transactions.has_deletes() {
+            return None;
+        }
         let versions = Versions::of(&case.transactions).ok()?;
         let found = case.dependencies(&versions, Assumptions::default(), budget);
         let graph = Graph::of(case.transactions.len(), &found.arcs);
@@ -306,10 +308,12 @@ impl Case<'_> {
             Some(_) => vec![],
             None => self.find_cycles(&graph, &search.live, &mut anomalies, budget),
         };
-        let order = (none_but_cycles && self.consistency == Consistency::Serializable)
-            .then(|| order::in_any_time(&graph, &search.live))
-            .flatten()
-            .filter(is_witness);
+        let ignores_time = self.consistency == Consistency::Serializable;
+        let order = if none_but_cycles && ignores_time {
+            order::in_any_time(&graph, &search.live).filter(is_witness)
+        } else {
+            None
+        };
         Search { anomalies: anomalies.found, order, unsearched, ..search }
     }
 

@@ -159,7 +159,10 @@ impl<'a> Registers<'a> {
     /// Returns the writer of a version, if it took effect.
     fn writer(&self, version: u32) -> Option<u32> {
         let written = (version as usize) < self.versions.len();
-        let writer = written.then(|| self.versions.writer(version))?;
+        if !written {
+            return None;
+        }
+        let writer = self.versions.writer(version);
         self.live[writer as usize].then_some(writer)
     }
 
@@ -470,7 +473,9 @@ impl<'a> Registers<'a> {
             let reader = self.reads[at as usize].transaction;
             self.arc(Dependency::ReadWrite, reader, next, pair.after, pair.rests_on);
         }
-        if let Some(writer) = self.writer(pair.before).filter(|_| pair.orders_writers) {
+        if let Some(writer) = self.writer(pair.before)
+            && pair.orders_writers
+        {
             self.arc(Dependency::WriteWrite, writer, next, pair.before, pair.rests_on);
         }
     }

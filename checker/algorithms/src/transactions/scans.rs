@@ -33,7 +33,9 @@ pub fn has_scans(history: &History) -> bool {
 /// Returns a history of registers with the reads that count for a model in place of its scans.
 /// Returns nothing if it has none.
 pub fn with_point_reads(history: &History, consistency: Consistency) -> Option<History> {
-    has_scans(history).then_some(())?;
+    if !has_scans(history) {
+        return None;
+    }
     let transactions = Transactions::of(history, Model::RwRegister).ok()?;
     let (mut rewritten, has_gaps) = (history.clone(), !allows_phantoms(consistency));
     let changed = rewritten.change_operations(|values, operation| {

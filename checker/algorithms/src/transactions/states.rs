@@ -59,10 +59,14 @@ impl ListStates {
             for (state, element) in (begin..).zip(*elements) {
                 let version = versions.number(key, *element)?;
                 let writer = versions.writer(version);
-                (transactions.outcome(writer) != Outcome::Fail).then_some(())?;
+                if transactions.outcome(writer) == Outcome::Fail {
+                    return None;
+                }
                 live[writer as usize] = true;
                 let place = &mut appended_to[version as usize];
-                (std::mem::replace(place, state) == NONE).then_some(())?;
+                if std::mem::replace(place, state) != NONE {
+                    return None;
+                }
             }
             first.push(begin + elements.len() as u32 + 2);
         }
@@ -196,7 +200,9 @@ impl StepReader<'_> {
                 return Some(());
             }
             let elements = self.transactions.elements(micro);
-            self.longest[key].starts_with(elements).then_some(())?;
+            if !self.longest[key].starts_with(elements) {
+                return None;
+            }
             let state = self.first[key] + elements.len() as u32;
             (state, state)
         } else {

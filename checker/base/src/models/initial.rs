@@ -57,7 +57,7 @@ impl InitialValues {
 
     /// Returns the state of a key.
     fn of(&self, values: &Values, key: ValueId) -> Option<&Value> {
-        let named = (key != ValueId::NIL).then(|| self.keys.get(&values.words(key))).flatten();
+        let named = if key != ValueId::NIL { self.keys.get(&values.words(key)) } else { None };
         named.or(self.all.as_ref()).filter(|state| !state.is_null())
     }
 

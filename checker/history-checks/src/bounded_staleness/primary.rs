@@ -197,8 +197,10 @@ impl<'a> Primary<'a> {
     ) -> Option<Step> {
         let mut step = |write: u32| {
             *work += 1;
-            let step = (self.ranks[write as usize] <= rank).then(|| self.step(write, now))?;
-            step.filter(|step| Some(*step) > after)
+            if self.ranks[write as usize] > rank {
+                return None;
+            }
+            self.step(write, now).filter(|step| Some(*step) > after)
         };
         let is_invoked = |at: &u32| self.accesses[*at as usize].invoked < now.deadline;
         let required = self.by_invocation.iter().take_while(is_invoked);

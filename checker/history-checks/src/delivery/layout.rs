@@ -91,8 +91,10 @@ fn open_lists<'a>(
     let (publish, batch) = (history.function("publish"), history.field("batch"));
     let operations = history.operations().iter().enumerate();
     operations.filter_map(move |(place, operation)| {
-        let list = is_wanted[operation.function as usize]
-            .then(|| history.values().list(operation.value))??;
+        if !is_wanted[operation.function as usize] {
+            return None;
+        }
+        let list = history.values().list(operation.value)?;
         let is_open =
             Some(operation.function) == publish || matches!(list, [a, _] if a.is_scalar());
         (is_open && batch.get(place) == ValueId::NIL).then_some(place)

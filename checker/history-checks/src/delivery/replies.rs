@@ -268,11 +268,15 @@ impl<'a> Resolver<'a> {
         let keyed = (0..).zip(&self.traffic.deliveries).filter_map(|(number, delivery)| {
             let message = self.traffic.message(number);
             let name = match naming {
-                Naming::Tag => (delivery.tag != ValueId::NIL).then_some(delivery.tag)?,
+                Naming::Tag if delivery.tag == ValueId::NIL => return None,
+                Naming::Tag => delivery.tag,
                 Naming::Message => message.value,
                 Naming::Nothing => {
                     let is_named = self.replies.fates[number as usize].settled == Evidence::Certain;
-                    (!is_named).then_some(ValueId::NIL)?
+                    if is_named {
+                        return None;
+                    }
+                    ValueId::NIL
                 }
             };
             Some((key(delivery.place, message.queue, name), number))

@@ -103,7 +103,10 @@ impl<'a> Names<'a> {
         let (values, mut rows) = (history.values(), Vec::new());
         for (place, view) in history.views().enumerate() {
             let is_delivery = view.f() == "receive" && view.outcome() == Outcome::Ok;
-            let Some(list) = self.row(view.id()).filter(|_| is_delivery) else { continue };
+            if !is_delivery {
+                continue;
+            }
+            let Some(list) = self.row(view.id()) else { continue };
             let inner: Option<Vec<_>> = list.iter().map(|it| self.row(*it)).collect();
             match inner {
                 _ if is_blank(values, view.id()) => {}

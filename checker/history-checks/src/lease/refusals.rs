@@ -121,7 +121,13 @@ impl Kind {
     fn of_text(text: &str) -> Option<Self> {
         let name = field_name(text);
         let has = |words: &str| words.split(' ').any(|word| name.split('_').any(|it| it == word));
-        has(REFUSAL_WORDS).then_some(Self::No).or_else(|| has(SUCCESS_WORDS).then_some(Self::Yes))
+        if has(REFUSAL_WORDS) {
+            Some(Self::No)
+        } else if has(SUCCESS_WORDS) {
+            Some(Self::Yes)
+        } else {
+            None
+        }
     }
 
     fn of_map(values: &Values, entries: &[ValueId]) -> Self {

@@ -118,7 +118,8 @@ impl<'a> Server<'a> {
         let acquire = match effect {
             Effect::Renewed if self.is_current(&call.request) => None,
             Effect::Renewed => Some(Some((Effect::MaybeAcquired, owner, token)).filter(is_ready)?),
-            _ => self.is_next_token(call).then_some(None)?,
+            _ if self.is_next_token(call) => None,
+            _ => return None,
         };
         let rival = self.state.holder.filter(|it| *it != owner && self.state.expires > deadline);
         let Some(rival) = rival else { return Some([acquire, None]) };

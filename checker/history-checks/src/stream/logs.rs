@@ -348,8 +348,10 @@ impl<'a> Reader<'a> {
             let sends = (0..).zip(&mut self.sends).zip(&self.offsets);
             for ((number, send), offset) in sends {
                 let has_outcome = operations[send.place as usize].outcome == outcome;
-                let read = has_outcome.then(|| self.entries.offset(values, *offset)).flatten();
-                let Some((offset, id)) = read else { continue };
+                if !has_outcome {
+                    continue;
+                }
+                let Some((offset, id)) = self.entries.offset(values, *offset) else { continue };
                 let first = Identity { log: send.log, offset: id, value: send.value, repeats: 0 };
                 let mut entry = self.entries.number(first, offset);
                 let is_taken = self.entries.all[entry as usize].send.is_some();

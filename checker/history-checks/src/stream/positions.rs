@@ -97,7 +97,7 @@ impl Consumer {
 
     /// Ends a poll of all logs that succeeded: the logs that it left out had nothing new.
     pub(super) fn end_poll(&mut self, place: u32) {
-        self.last_poll = Some((place, self.polls)).filter(|_| !self.is_subscribed);
+        self.last_poll = if self.is_subscribed { None } else { Some((place, self.polls)) };
     }
 
     /// Adds a response, and moves the consumer behind it.

@@ -106,7 +106,7 @@ impl<'a> Call<'a> {
     pub(super) fn steps(self) -> impl Iterator<Item = Step> + use<'a> {
         let (begun, ended) = (self.listed(self.argument), self.listed(self.response));
         let listed = begun.or(ended);
-        let keyed = listed.is_none().then(|| self.keyed()).flatten();
+        let keyed = if listed.is_none() { self.keyed() } else { None };
         let step = move |(index, step): (usize, &ValueId)| {
             self.step(*step, ended.and_then(|ended| ended.get(index).copied()))
         };

@@ -114,7 +114,9 @@ fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String
 /// The output of a send has its offset, with or without the value. Any other output of a change
 /// only says whether it succeeded.
 fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
-    if let Some(completion) = (f == "send").then(|| of_send(values, argument, response)).flatten() {
+    if f == "send"
+        && let Some(completion) = of_send(values, argument, response)
+    {
         return completion;
     }
     match response {

@@ -80,7 +80,10 @@ fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<
     let is_nothing = |it: ValueId| is_empty(values, it) || values.as_text(it) == Some("0");
     let first = all.clone().next()?;
     let plain = if all.clone().all(|it| it == first) {
-        is_specific(case, deletes, part, first).then_some(first)?
+        if !is_specific(case, deletes, part, first) {
+            return None;
+        }
+        first
     } else if all.clone().any(|it| it == ValueId::NIL) {
         ValueId::NIL
     } else {

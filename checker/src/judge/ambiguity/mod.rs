@@ -254,7 +254,9 @@ impl<'a> Case<'a> {
         let names: Vec<_> = rows.functions().map(str::to_string).collect();
         other.read_rows(&rows, &names, |values, place, row| {
             let (mut argument, mut output) = (row.input, row.output);
-            if let Some((_, new)) = values.pair(argument).filter(|_| from_absent.contains(&place)) {
+            if let Some((_, new)) = values.pair(argument)
+                && from_absent.contains(&place)
+            {
                 (argument, output) = (values.push_list(&[ValueId::NIL, new]), ValueId::NIL);
             }
             // This is asked only for rows without an outcome, so a stated failure stays one.

@@ -114,7 +114,9 @@ impl<'a> Scans<'a> {
         for row in values.list(scan.value)? {
             let row = values.pair(*row)?;
             let rank = self.rank(row.0).filter(|rank| is_within(*rank))?;
-            (reads.insert(rank, row).is_none() && reads.len() <= limit).then_some(())?;
+            if reads.insert(rank, row).is_some() || reads.len() > limit {
+                return None;
+            }
         }
         let last = if reads.len() == limit { Some(*reads.last_key_value()?.0) } else { None };
         let is_covered = |rank: Rank<'_>| is_within(rank) && last.is_none_or(|last| rank <= last);

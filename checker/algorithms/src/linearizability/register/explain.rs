@@ -94,7 +94,10 @@ impl<'a> Explainer<'a> {
             let explainer = Self { culprit: *other, ..*self };
             let value = self.observed(*other)?;
             let is_unique = self.writers(value).count() == usize::from(value != ValueId::NIL);
-            let reason = is_unique.then(|| explainer.argue())?;
+            if !is_unique {
+                return None;
+            }
+            let reason = explainer.argue();
             (reason.kind == STALE_READ).then(|| explainer.argument(reason))
         })
     }

@@ -35,9 +35,9 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
     let view = |place: &u32| history.view(*place as usize);
     let Evidence { model, states, open, .. } = evidence;
     let culprit = view(&evidence.culprit);
-    let reason = (*model == Model::Kv).then(|| kv::reason(history, culprit)).flatten();
+    let reason = if *model == Model::Kv { kv::reason(history, culprit) } else { None };
     let core: Vec<_> = evidence.core.iter().map(view).collect();
-    let texts = (*model == Model::Kv).then(|| kv::possible_texts(&core, culprit)).flatten();
+    let texts = if *model == Model::Kv { kv::possible_texts(&core, culprit) } else { None };
     let open: Vec<_> = open.iter().map(view).filter(|open| *open != culprit).collect();
     let mut explanation = vec![format!("{}.", describe(culprit))];
     explanation.extend(reason.as_ref().map(|reason| reason.sentence.clone()));

@@ -207,7 +207,7 @@ impl<'a, const W: usize> Moves<'a, W> {
     fn next_of(&self, equal: Slots<W>, free: Slots<W>) -> impl Iterator<Item = usize> + use<W> {
         let first = self.window.first_due(equal);
         let is_free = first.is_some_and(|slot| free.intersects(Slots::one(slot)));
-        let second = is_free.then(|| self.window.first_due(equal & !free)).flatten();
+        let second = if is_free { self.window.first_due(equal & !free) } else { None };
         first.into_iter().chain(second)
     }
 

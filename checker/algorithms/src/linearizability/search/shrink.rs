@@ -98,7 +98,9 @@ impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
         loop {
             while let Some(place) = pending.pop() {
                 let is_new = !std::mem::replace(&mut is_in[place as usize], true);
-                if let Some(value) = S::group(self.whole.step(place)).filter(|_| is_new) {
+                if let Some(value) = S::group(self.whole.step(place))
+                    && is_new
+                {
                     pending.extend(&self.groups[&value]);
                 }
             }

@@ -37,7 +37,7 @@ pub(super) fn check(
     }
     if sources.is_any_ambiguous() && case.convicting(&search).next().is_none() {
         let is_plain = assumptions == Assumptions::default();
-        let executed = is_plain.then(|| execution(case, &sources, &search, budget)).flatten();
+        let executed = if is_plain { execution(case, &sources, &search, budget) } else { None };
         let by_sources = || conclude(&sources, case.consistency, assumptions, budget);
         let mut anomalies = search.anomalies;
         search = match executed.unwrap_or_else(by_sources) {

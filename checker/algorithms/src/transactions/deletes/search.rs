@@ -346,7 +346,10 @@ impl Solver<'_> {
         self.begin_phase();
         let refute = |witnesses: Vec<u32>, consistency| {
             let mut part = self.part(&witnesses, consistency).ok()?;
-            let cases = (!self.fits(&mut part).ok()?).then_some(part.refuted)?;
+            if self.fits(&mut part).ok()? {
+                return None;
+            }
+            let cases = part.refuted;
             Some(Core { witnesses, part: cases })
         };
         let all = Core { witnesses: members, part: vec![] };

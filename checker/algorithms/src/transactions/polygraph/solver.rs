@@ -222,7 +222,9 @@ impl<'a> Solver<'a> {
     /// Chooses an explanation, unless one is true already. The others need no value.
     fn best_alternative(&self, clause: u32) -> Option<u32> {
         let literals = || self.clauses[clause as usize].iter().copied();
-        literals().all(|literal| self.value(literal) != Some(true)).then_some(())?;
+        if literals().any(|literal| self.value(literal) == Some(true)) {
+            return None;
+        }
         let open = literals().filter(|literal| self.value(*literal).is_none());
         open.min_by_key(|literal| (!self.schedule.holds(literal / 2), *literal))
     }

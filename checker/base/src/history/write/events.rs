@@ -41,8 +41,8 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                     .then_some(operation.operation().process);
                 let is_last =
                     event.event_type.is_completion() || operation.outcome() == Outcome::Open;
-                let mut fields =
-                    is_last.then(|| fields.remove(&(place as usize))).flatten().unwrap_or_default();
+                let own = if is_last { fields.remove(&(place as usize)) } else { None };
+                let mut fields = own.unwrap_or_default();
                 fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
                 fields.retain(|name, _| !history.origin.is_mapped || !is_note(name));
                 let cause = operation.recorded_cause().filter(|_| is_last);

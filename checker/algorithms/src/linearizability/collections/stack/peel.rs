@@ -130,7 +130,10 @@ impl Cuts {
         let bits = |(number, word): (usize, &u64)| {
             let mut word = *word;
             std::iter::from_fn(move || {
-                let bit = (word != 0).then(|| word.trailing_zeros())?;
+                if word == 0 {
+                    return None;
+                }
+                let bit = word.trailing_zeros();
                 word &= word - 1;
                 Some(number as u32 * 64 + bit)
             })

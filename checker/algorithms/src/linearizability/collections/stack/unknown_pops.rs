@@ -60,10 +60,14 @@ fn search(
     };
     let mut ranks = (0..deadlines.len()).rev().filter(|at| suspects.contains(&deadlines[*at].1));
     ranks.find_map(|rank| {
-        (*attempts < ATTEMPTS_MAX).then_some(())?;
+        if *attempts >= ATTEMPTS_MAX {
+            return None;
+        }
         let mut earlier = deadlines.to_vec();
         earlier[rank].0 = collection.unknown.get(rank).map_or(NEVER - 1, |(from, _)| *from);
-        first_missed(collection, &mut earlier).is_none().then_some(())?;
+        if first_missed(collection, &mut earlier).is_some() {
+            return None;
+        }
         search(collection, &earlier, with_order, attempts)
     })
 }

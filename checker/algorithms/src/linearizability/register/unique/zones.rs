@@ -163,7 +163,10 @@ impl Clusters {
     /// operations for their greatest value.
     #[cold]
     fn grow(&mut self, place: usize) -> Option<()> {
-        let len = (place < self.room).then_some(place + 64)?;
+        if place >= self.room {
+            return None;
+        }
+        let len = place + 64;
         self.clusters.resize(len, Cluster::NONE);
         if !self.keys.is_empty() {
             self.keys.resize(len, NEVER);

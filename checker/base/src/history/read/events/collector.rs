@@ -270,10 +270,14 @@ impl<'a> Collector<'a> {
                 &format!("--field names `{name}`, but no line has such a field"),
             ));
         }
-        self.wrong.take().map_or(Ok(()), Err)?;
+        if let Some(error) = self.wrong.take() {
+            return Err(error);
+        }
         let History { cut_off, lacks_operations, .. } = &mut self.pairing.history;
         *lacks_operations = cut_off.is_some() && self.order.has_operations;
-        if let Some(place) = self.without_process.filter(|_| self.has_process) {
+        if let Some(place) = self.without_process
+            && self.has_process
+        {
             return Err(self.no_event(place, "missing field `process`"));
         }
         self.unite_whole_numbers();

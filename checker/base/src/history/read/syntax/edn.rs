@@ -338,7 +338,10 @@ impl<'a> Cursor<'a> {
 
 fn hexadecimal(digits: &str) -> Option<u16> {
     let all = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    all.then(|| u16::from_str_radix(digits, 16).ok())?
+    if !all {
+        return None;
+    }
+    u16::from_str_radix(digits, 16).ok()
 }
 
 fn single(name: &str) -> Option<char> {

@@ -87,7 +87,9 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
             _ => return None,
         }
     }
-    (cursor.rest.iter().all(u8::is_ascii_whitespace)).then_some(())?;
+    if !cursor.rest.iter().all(u8::is_ascii_whitespace) {
+        return None;
+    }
     Some((
         fields.index?,
         ClientEvent {
@@ -151,8 +153,9 @@ impl Fields {
             b"f" => once(&mut self.function, named(&mut tables.functions, cursor.text()?)?),
             b"key" => {
                 let key = cursor.value(tables, 0)?;
-                (!key.is_structure() && key != ValueId::TRUE && key != ValueId::FALSE)
-                    .then_some(())?;
+                if key.is_structure() || key == ValueId::TRUE || key == ValueId::FALSE {
+                    return None;
+                }
                 once(&mut self.key, key)
             }
             b"value" => once(&mut self.value, cursor.value(tables, DEPTH_MAX)?),
@@ -250,10 +253,14 @@ impl<'a> Cursor<'a> {
     /// Reads a text without escapes and the blanks after it.
     #[inline]
     fn text(&mut self) -> Option<&'a [u8]> {
-        (self.next()? == b'"').then_some(())?;
+        if self.next()? != b'"' {
+            return None;
+        }
         let special = |byte: &u8| matches!(byte, b'"' | b'\\') || *byte < b' ';
         let end = self.rest.iter().position(special)?;
-        (self.rest[end] == b'"').then_some(())?;
+        if self.rest[end] != b'"' {
+            return None;
+        }
         let text = &self.rest[..end];
         self.rest = &self.rest[end + 1..];
         self.skip_blanks();
@@ -277,7 +284,9 @@ impl<'a> Cursor<'a> {
         // it a float.
         let plain = length == 1 || (2..=19).contains(&length) && self.rest[0] != b'0';
         let next = self.rest.get(length);
-        (plain && !matches!(next, Some(b'.' | b'e' | b'E'))).then_some(())?;
+        if !plain || matches!(next, Some(b'.' | b'e' | b'E')) {
+            return None;
+        }
         self.rest = &self.rest[length..];
         self.skip_blanks();
         Some(number)

@@ -57,7 +57,10 @@ impl Register {
         } else if has_ended && self.stretch.iter().all(|(_, other)| other.first < latest.last) {
             self.end_stretch()?;
         } else {
-            (self.stretch.len() < STRETCH_MAX).then(|| self.stretch.push(self.latest))?;
+            if self.stretch.len() >= STRETCH_MAX {
+                return None;
+            }
+            self.stretch.push(self.latest);
         }
         self.latest = (value, next);
         Some(())

@@ -79,7 +79,9 @@ impl Draft {
                 self.add_to(group, key, alternatives.join(" or "));
             }
         }
-        if let Some(Status { field, .. }) = status.filter(|_| !unknown.is_empty()) {
+        if let Some(Status { field, .. }) = status
+            && !unknown.is_empty()
+        {
             self.ask(format!(
                 "What does `{field} in {}` mean? Add each value to `fail` (no effect), `info` (may \
                  take effect), `mismatch` (a cas found another value) or `ok`",

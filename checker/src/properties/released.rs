@@ -1,5 +1,7 @@
-//! The released modules of checks. Each has the public items of its check, and functions that
-//! return the released [`CheckReport`]. A new check needs no entry here.
+//! The released modules of checks. A new check needs no entry here.
+//!
+//! A check returns a [`Report`], but its released functions return a [`CheckReport`]. So each
+//! module re-exports all items of its check, and shadows those functions with ones that convert.
 
 use std::collections::BTreeMap;
 
@@ -16,72 +18,309 @@ pub fn check(history: &History, property: Model, options: &Options) -> CheckRepo
     super::by_model::check(history, property, options).into()
 }
 
-macro_rules! modules {
-    ($($group:ident::$module:ident {
-        $(fn $function:ident($($argument:ident: $type:ty),*) -> $result:ty;)*
-    })*) => {$(
-        pub mod $module {
-            use super::*;
-            use $group::$module as internal;
-            pub use $group::$module::*;
+pub mod bank {
+    pub use checker_history_checks::bank::*;
 
-            $(pub fn $function($($argument: $type),*) -> $result {
-                internal::$function($($argument),*).into_released()
-            })*
-        }
-    )*};
+    use super::*;
+
+    pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> CheckReport {
+        checker_history_checks::bank::check(history, total, negative_balances).into()
+    }
 }
 
-modules! {
-    checker_history_checks::bank {
-        fn check(history: &History, total: Option<i64>, negative_balances: bool) -> CheckReport;
+pub mod bounded_staleness {
+    pub use checker_history_checks::bounded_staleness::*;
+
+    use super::*;
+
+    pub fn check(history: &History, options: &Options) -> CheckReport {
+        checker_history_checks::bounded_staleness::check(history, options).into()
     }
-    checker_history_checks::bounded_staleness { fn check(history: &History, options: &Options) -> CheckReport; }
-    checker_history_checks::counter_bounds { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::delivery {
-        fn check(history: &History, guarantee: Guarantee, redelivers_within: Option<u64>)
-            -> CheckReport;
+}
+
+pub mod counter_bounds {
+    pub use checker_history_checks::counter_bounds::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::counter_bounds::check(history).into()
     }
-    checker_history_checks::echo { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::eventual_counter { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::latency {
-        fn check(history: &History, limits: &BTreeMap<String, BTreeMap<String, u64>>)
-            -> CheckReport;
+}
+
+pub mod delivery {
+    pub use checker_history_checks::delivery::*;
+
+    use super::*;
+
+    pub fn check(
+        history: &History,
+        guarantee: Guarantee,
+        redelivers_within: Option<u64>,
+    ) -> CheckReport {
+        checker_history_checks::delivery::check(history, guarantee, redelivers_within).into()
     }
-    checker_history_checks::lease { fn check(history: &History, options: &Options) -> CheckReport; }
-    checker_history_checks::long_fork { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::monotonic_ids { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::monotonic_reads { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::session_guarantees { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::set_full { fn check(history: &History, linearizable: bool) -> CheckReport; }
-    checker_history_checks::stream { fn check(history: &History, linearizable: bool) -> CheckReport; }
-    checker_history_checks::total_queue { fn check(history: &History) -> CheckReport; }
-    checker_history_checks::unique_ids { fn check(history: &History) -> CheckReport; }
-    consensus::follower_reads { fn check(history: &History, expected: u64) -> CheckReport; }
-    consensus::split_votes { fn check(traces: &[Trace], expected: u64) -> CheckReport; }
-    consensus::wire_leaders {
-        fn check(history: &History, traces: &[Trace]) -> Option<CheckReport>;
+}
+
+pub mod echo {
+    pub use checker_history_checks::echo::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::echo::check(history).into()
     }
-    checker_run_checks::availability { fn check(history: &History, options: &Options) -> CheckReport; }
-    checker_run_checks::durable_copies { fn check(history: &History, expected: u64) -> CheckReport; }
-    checker_run_checks::faults_effective {
-        fn check(history: &History) -> CheckReport;
-        fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport;
+}
+
+pub mod eventual_counter {
+    pub use checker_history_checks::eventual_counter::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::eventual_counter::check(history).into()
     }
-    checker_run_checks::final_reads { fn check(history: &History, keys: &[String]) -> CheckReport; }
-    checker_run_checks::messages_per_operation {
-        fn check(history: &History, limit: Option<f64>) -> Option<CheckReport>;
+}
+
+pub mod latency {
+    pub use checker_history_checks::latency::*;
+
+    use super::*;
+
+    pub fn check(
+        history: &History,
+        limits: &BTreeMap<String, BTreeMap<String, u64>>,
+    ) -> CheckReport {
+        checker_history_checks::latency::check(history, limits).into()
     }
-    checker_run_checks::node_logs { fn check(history: &History) -> Option<CheckReport>; }
-    checker_run_checks::nodes_alive { fn check(history: &History) -> CheckReport; }
-    checker_run_checks::operations {
-        fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport;
+}
+
+pub mod lease {
+    pub use checker_history_checks::lease::*;
+
+    use super::*;
+
+    pub fn check(history: &History, options: &Options) -> CheckReport {
+        checker_history_checks::lease::check(history, options).into()
     }
-    checker_run_checks::run_complete {
-        fn check(history: &History) -> CheckReport;
-        fn check_files(history: &History, missing: Vec<String>) -> CheckReport;
+}
+
+pub mod long_fork {
+    pub use checker_history_checks::long_fork::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::long_fork::check(history).into()
     }
-    checker_run_checks::state_digests { fn check(history: &History, traces: &[Trace]) -> CheckReport; }
+}
+
+pub mod monotonic_ids {
+    pub use checker_history_checks::monotonic_ids::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::monotonic_ids::check(history).into()
+    }
+}
+
+pub mod monotonic_reads {
+    pub use checker_history_checks::monotonic_reads::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::monotonic_reads::check(history).into()
+    }
+}
+
+pub mod session_guarantees {
+    pub use checker_history_checks::session_guarantees::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::session_guarantees::check(history).into()
+    }
+}
+
+pub mod set_full {
+    pub use checker_history_checks::set_full::*;
+
+    use super::*;
+
+    pub fn check(history: &History, linearizable: bool) -> CheckReport {
+        checker_history_checks::set_full::check(history, linearizable).into()
+    }
+}
+
+pub mod stream {
+    pub use checker_history_checks::stream::*;
+
+    use super::*;
+
+    pub fn check(history: &History, linearizable: bool) -> CheckReport {
+        checker_history_checks::stream::check(history, linearizable).into()
+    }
+}
+
+pub mod total_queue {
+    pub use checker_history_checks::total_queue::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::total_queue::check(history).into()
+    }
+}
+
+pub mod unique_ids {
+    pub use checker_history_checks::unique_ids::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_history_checks::unique_ids::check(history).into()
+    }
+}
+
+pub mod follower_reads {
+    pub use checker_run_checks::consensus::follower_reads::*;
+
+    use super::*;
+
+    pub fn check(history: &History, expected: u64) -> CheckReport {
+        consensus::follower_reads::check(history, expected).into()
+    }
+}
+
+pub mod split_votes {
+    pub use checker_run_checks::consensus::split_votes::*;
+
+    use super::*;
+
+    pub fn check(traces: &[Trace], expected: u64) -> CheckReport {
+        consensus::split_votes::check(traces, expected).into()
+    }
+}
+
+pub mod wire_leaders {
+    pub use checker_run_checks::consensus::wire_leaders::*;
+
+    use super::*;
+
+    pub fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
+        consensus::wire_leaders::check(history, traces).map(CheckReport::from)
+    }
+}
+
+pub mod availability {
+    pub use checker_run_checks::availability::*;
+
+    use super::*;
+
+    pub fn check(history: &History, options: &Options) -> CheckReport {
+        checker_run_checks::availability::check(history, options).into()
+    }
+}
+
+pub mod durable_copies {
+    pub use checker_run_checks::durable_copies::*;
+
+    use super::*;
+
+    pub fn check(history: &History, expected: u64) -> CheckReport {
+        checker_run_checks::durable_copies::check(history, expected).into()
+    }
+}
+
+pub mod faults_effective {
+    pub use checker_run_checks::faults_effective::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_run_checks::faults_effective::check(history).into()
+    }
+
+    pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport {
+        checker_run_checks::faults_effective::check_rules(history, rules).into()
+    }
+}
+
+pub mod final_reads {
+    pub use checker_run_checks::final_reads::*;
+
+    use super::*;
+
+    pub fn check(history: &History, keys: &[String]) -> CheckReport {
+        checker_run_checks::final_reads::check(history, keys).into()
+    }
+}
+
+pub mod messages_per_operation {
+    pub use checker_run_checks::messages_per_operation::*;
+
+    use super::*;
+
+    pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
+        checker_run_checks::messages_per_operation::check(history, limit).map(CheckReport::from)
+    }
+}
+
+pub mod node_logs {
+    pub use checker_run_checks::node_logs::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> Option<CheckReport> {
+        checker_run_checks::node_logs::check(history).map(CheckReport::from)
+    }
+}
+
+pub mod nodes_alive {
+    pub use checker_run_checks::nodes_alive::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_run_checks::nodes_alive::check(history).into()
+    }
+}
+
+pub mod operations {
+    pub use checker_run_checks::operations::*;
+
+    use super::*;
+
+    pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport {
+        checker_run_checks::operations::check(history, expected).into()
+    }
+}
+
+pub mod run_complete {
+    pub use checker_run_checks::run_complete::*;
+
+    use super::*;
+
+    pub fn check(history: &History) -> CheckReport {
+        checker_run_checks::run_complete::check(history).into()
+    }
+
+    pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
+        checker_run_checks::run_complete::check_files(history, missing).into()
+    }
+}
+
+pub mod state_digests {
+    pub use checker_run_checks::state_digests::*;
+
+    use super::*;
+
+    pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
+        checker_run_checks::state_digests::check(history, traces).into()
+    }
 }
 
 pub mod told_leaders {
@@ -109,10 +348,12 @@ pub mod skipped_checks {
 
     /// Wraps the reports of skipped checks into one. Returns nothing if there are none.
     pub fn wrap(reports: &[CheckReport]) -> Option<CheckReport> {
-        internal::wrap(&Vec::from_iter(reports.iter().cloned().map(Report::from))).into_released()
+        internal::wrap(&Vec::from_iter(reports.iter().cloned().map(Report::from)))
+            .map(CheckReport::from)
     }
 }
 
+/// Defines such a module for each rule of Raft, and the list of them.
 macro_rules! rules {
     ($($rule:ident),*) => {
         $(pub mod $rule {
@@ -146,7 +387,7 @@ pub mod raft {
 
     /// Checks the rule of that name, if there is one.
     pub fn check(name: &str, traces: &[Trace]) -> Option<CheckReport> {
-        internal::check(name, traces).into_released()
+        internal::check(name, traces).map(CheckReport::from)
     }
 
     /// Checks what nodes said to each other on their links, where that can be read. It has the form
@@ -154,21 +395,5 @@ pub mod raft {
     pub fn check_said(said: &[Trace]) -> impl Iterator<Item = CheckReport> {
         let check = |name| wire::check(name, said, &History::default());
         OF_MESSAGES.into_iter().filter_map(check).map(CheckReport::from)
-    }
-}
-
-trait IntoReleased<T> {
-    fn into_released(self) -> T;
-}
-
-impl IntoReleased<CheckReport> for Report {
-    fn into_released(self) -> CheckReport {
-        self.into()
-    }
-}
-
-impl IntoReleased<Option<CheckReport>> for Option<Report> {
-    fn into_released(self) -> Option<CheckReport> {
-        self.map(CheckReport::from)
     }
 }

@@ -47,7 +47,7 @@ impl Contents for State {
 
     /// A system that never served has no results, and its user is about to try again.
     fn is_obsolete(&self) -> bool {
-        self.timing.rate <= 0.0
+        !self.has_baseline()
     }
 }
 

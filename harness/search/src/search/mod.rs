@@ -1,6 +1,7 @@
 //! `faultline search`: finds bugs in a system for which nobody has written a workload.
 //!
-//! The `planner` writes ordinary workloads, in three kinds of runs:
+//! `lifecycle` begins and ends a [`Search`], and the `planner` is its loop. The first `phase` is a
+//! baseline without faults. Then the planner writes ordinary workloads, for three kinds of runs:
 //!
 //! 1. `learning` measures the `timing` of the [`Subject`], and finds its file operations.
 //! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
@@ -23,11 +24,13 @@ mod findings;
 mod gaps;
 mod job;
 mod learning;
+mod lifecycle;
 mod load;
 mod log_lines;
 mod needs;
 mod novelty;
 mod observe;
+mod phase;
 mod planner;
 mod random;
 mod record;
@@ -38,6 +41,7 @@ mod situations;
 mod smaller;
 mod stalls;
 mod state;
+mod status;
 mod subject;
 mod summary;
 #[cfg(test)]
@@ -46,6 +50,6 @@ mod timing;
 mod verdict;
 
 pub use archive::{Archive, is_search};
-pub use planner::Search;
+pub use lifecycle::Search;
 pub use subject::Subject;
 pub use summary::{Coverage, Finding, Note, ScenarioResult, Summary};

@@ -88,6 +88,14 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
+    /// Whether such a run measures something that scenarios are written from.
+    pub(super) fn measures_system(self) -> bool {
+        match self {
+            Self::Baseline | Self::Failover | Self::Files | Self::Effects => true,
+            Self::Explore(_) | Self::Confirm => false,
+        }
+    }
+
     pub(super) fn label(self) -> &'static str {
         match self {
             Self::Baseline => "baseline",

@@ -154,6 +154,11 @@ impl State {
         self.spent.get(&purpose).copied().unwrap_or_default()
     }
 
+    /// Whether a run without faults has measured how fast the system serves.
+    pub(super) fn has_baseline(&self) -> bool {
+        self.timing.rate > 0.0
+    }
+
     pub(super) fn mostly_stalls(&self) -> bool {
         2.0 * self.stalled > self.spent.values().map(|spent| spent.seconds).sum()
     }

@@ -95,6 +95,11 @@ impl Timing {
         self.t(factor).max(rounded(measured.max(3.0 * self.start)))
     }
 
+    /// Whether scenarios wait for a cluster in the same way with both timings.
+    pub(super) fn has_same_waits(&self, other: &Self) -> bool {
+        self.wait_limit() == other.wait_limit() && self.shortens_waits == other.shortens_waits
+    }
+
     /// Says what was seen after a fault on the leader, if no write was.
     pub(super) fn missed_failover(&self, fault: &str) -> String {
         let Some(MissedFailover { waited, election }) = self.missed.get(fault) else {

@@ -70,7 +70,7 @@ impl AuditList {
         Ok(list)
     }
 
-    /// Returns the trials of every bug, those of the correct program under the same workloads and
+    /// Returns the runs of every bug, those of the correct program under the same workloads and
     /// seeds, and those of broken harnesses. Without `kind` all kinds. Only our own node can be
     /// simulated.
     pub fn series(
@@ -191,7 +191,7 @@ impl ListedBug {
         self.program.is_none() && self.set.is_empty()
     }
 
-    /// Returns what a trial of the program with this bug changes.
+    /// Returns what a run of the program with this bug changes.
     fn variant(&self, name: &str, sound: &Variant) -> Variant {
         Variant {
             plant: self.is_planted().then(|| name.to_string()),
@@ -202,7 +202,7 @@ impl ListedBug {
     }
 }
 
-/// Returns a trial for each seed and workload.
+/// Returns a run for each seed and workload.
 fn plans(files: &[PathBuf], seeds: &RangeInclusive<u64>, variant: &Variant) -> Vec<RunPlan> {
     let plan = |seed, workload: &PathBuf| RunPlan {
         workload: workload.clone(),

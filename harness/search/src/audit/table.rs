@@ -7,7 +7,7 @@ use faultline_base::console::counted;
 
 use crate::detection::{Detection, Effort, Kind, Tally, upper_bound};
 
-/// Returns the table of all bugs. *First* is the effort until the first trial that found the bug.
+/// Returns the table of all bugs. *First* is the effort until the first run that found the bug.
 pub fn markdown(detection: &Detection) -> String {
     let mut text = String::from(
         "| bug | by recipe | first | by swarm workloads | first | simulated | first |\n\
@@ -51,10 +51,10 @@ pub fn summary(detection: &Detection) -> String {
 
 fn detections(tallies: &[&Tally]) -> String {
     let found = tallies.iter().filter(|tally| tally.first.is_some()).count();
-    let trials = tallies.iter().map(|tally| tally.trials).sum::<u64>();
+    let runs = tallies.iter().map(|tally| tally.trials).sum::<u64>();
     let mut efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
     format!(
-        "{found} of {} bugs found in {trials} runs; until the first finding: median {}, 95th \
+        "{found} of {} bugs found in {runs} runs; until the first finding: median {}, 95th \
          percentile {}",
         tallies.len(),
         quantile(&mut efforts, 50),
@@ -90,7 +90,7 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
 fn share(tally: &Tally) -> String {
     match tally.trials {
         0 => "–".into(),
-        trials => format!("{} of {trials}", tally.found),
+        runs => format!("{} of {runs}", tally.found),
     }
 }
 

@@ -83,21 +83,17 @@ impl Archive {
     /// Records a run. If it is the first of its kind, its directory is kept, without the data.
     pub(super) fn add_run(&mut self, mut record: Record, run: &Run) -> anyhow::Result<()> {
         if self.state.wants(&record) {
-            let directory = run.directory();
-            let within = directory
-                .as_deref()
-                .and_then(|it| Some((it.parent()?.file_name()?, it.file_name()?)));
-            record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
+            record.directory = relative_directory(run);
         }
-        if record.violations.is_empty() && record.suspicions.is_empty() {
+        let is_uneventful = record.violations.is_empty() && record.suspicions.is_empty();
+        if is_uneventful {
             run.note_logs(self.folder());
         }
+
         let is_kept = record.directory.is_some();
         self.append(&Line::Run(Box::new(record)))?;
-        let removed = match is_kept {
-            true => remove_data(&run.folder),
-            false => run.discard().and_then(|()| std::fs::remove_file(&run.plan.workload)),
-        };
+
+        let removed = if is_kept { remove_data(&run.folder) } else { remove_run(run) };
         removed.context("cannot remove the files of a run")
     }
 
@@ -132,6 +128,19 @@ fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
     };
     ensure!(run.is_none_or(is_plain), "a run directory is outside that of the search");
     Ok(run)
+}
+
+/// Returns the path of a run directory within the directory of the search.
+fn relative_directory(run: &Run) -> Option<PathBuf> {
+    let directory = run.directory()?;
+    let attempts = directory.parent()?;
+    Some(Path::new(TRIALS).join(attempts.file_name()?).join(directory.file_name()?))
+}
+
+/// Removes all attempts of a run, and its workload.
+fn remove_run(run: &Run) -> std::io::Result<()> {
+    run.discard()?;
+    std::fs::remove_file(&run.plan.workload)
 }
 
 /// Removes the disks of all attempts of a run.

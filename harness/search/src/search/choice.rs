@@ -1,5 +1,6 @@
 //! Chooses what to explore next: a family, its most novel scenarios, and a cluster for them.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::sort::SharedSort;
@@ -29,29 +30,76 @@ pub(super) struct Chooser<'a> {
     pub(super) pool: &'a Pool,
 }
 
+/// A family that could have the next cluster.
+struct Contender<'a> {
+    family: Family,
+    /// Its scenarios that can start now.
+    open: Vec<&'a Shuffled>,
+    attempts: u64,
+    share_used: f64,
+}
+
+impl Contender<'_> {
+    /// Every family gets its first attempts. After that, the one that is furthest behind is next.
+    fn compare_turns(&self, other: &Self) -> Ordering {
+        self.attempts
+            .cmp(&other.attempts)
+            .then(self.yields_first_turn().cmp(&other.yields_first_turn()))
+            .then(self.share_used.total_cmp(&other.share_used))
+    }
+
+    /// The simplest scenarios find the worst bugs, so they have the first turn.
+    fn yields_first_turn(&self) -> bool {
+        self.attempts == 0 && !self.family.is_simple()
+    }
+}
+
+/// A value for a key of a setup, with how often it should be used relative to the others.
+struct Weighted {
+    value: Value,
+    weight: f64,
+}
+
 impl Chooser<'_> {
     /// Returns scenarios that share a cluster, if there is time for one.
     pub(super) fn choose(&self) -> Option<(Setup, Vec<Scenario>)> {
-        let left = self.jobs.left;
-        let mut families: BTreeMap<Family, Vec<&Shuffled>> = BTreeMap::new();
-        for entry in self.catalog.iter().filter(|(scenario, _)| self.is_available(scenario)) {
-            families.entry(entry.0.family).or_default().push(entry);
+        let mut contenders = self.contenders();
+        contenders.shared_sort_by(Contender::compare_turns);
+
+        for contender in contenders {
+            let mut scenarios = self.scenarios(contender.family, contender.open);
+            if !scenarios.is_empty() {
+                scenarios.shared_sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+                return Some((self.setup(&scenarios), scenarios));
+            }
         }
-        families.extend(self.jobs.knows_timing().then_some((Family::Random, Vec::new())));
-        families.retain(|family, _| self.seconds_each(*family) <= left);
-        let rank = |(family, open): (Family, Vec<_>)| {
-            // The simplest scenarios find the worst bugs, so they have the first turn.
-            let turn = (self.attempts(family), self.attempts(family) == 0 && !family.is_simple());
-            (turn, self.share_used(family, &open), family, open)
-        };
-        let mut ranks = Vec::from_iter(families.into_iter().map(rank));
-        ranks.shared_sort_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
-        let mut offers = ranks.into_iter().map(|(.., family, open)| self.scenarios(family, open));
-        let mut scenarios = offers.find(|scenarios| !scenarios.is_empty())?;
-        scenarios.shared_sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
-        Some((self.setup(&scenarios), scenarios))
+        None
     }
 
+    /// Returns the families with a scenario that can start now, and end in time.
+    fn contenders(&self) -> Vec<Contender<'_>> {
+        let mut families: BTreeMap<Family, Vec<&Shuffled>> = BTreeMap::new();
+        for entry @ (scenario, _) in self.catalog {
+            if self.is_available(scenario) {
+                families.entry(scenario.family).or_default().push(entry);
+            }
+        }
+        // Random combinations are in no catalog. They are generated when it is their turn.
+        if self.jobs.knows_timing() {
+            families.insert(Family::Random, Vec::new());
+        }
+        families.retain(|family, _| self.seconds_each(*family) <= self.jobs.left);
+
+        let mut contenders = Vec::new();
+        for (family, open) in families {
+            let attempts = self.attempts(family);
+            let share_used = self.share_used(family, &open);
+            contenders.push(Contender { family, open, attempts, share_used });
+        }
+        contenders
+    }
+
+    /// Returns as many scenarios of a family as fit into the life of one cluster.
     fn scenarios(&self, family: Family, open: Vec<&Shuffled>) -> Vec<Scenario> {
         let each = self.seconds_each(family);
         // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
@@ -78,7 +126,7 @@ impl Chooser<'_> {
     fn life(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
         let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
-        let turn = turns * time * family.row().1 / 400.0;
+        let turn = turns * time * family.weight() / 400.0;
         let start = self.jobs.state.timing.start;
         turn.clamp(5.0 * start, (12.0 * start).max(40.0))
     }
@@ -87,7 +135,8 @@ impl Chooser<'_> {
         let choices = Vec::from_iter(scenario.requirements().choices());
         let is_given_up = |choice: &String| self.uses(choice).and_then(Uses::failure).is_some();
         // If its cluster never serves, that must be due to its faults.
-        (!scenario.is_first || choices.iter().all(|it| self.works(it)))
+        let has_safe_setup = !scenario.is_first || choices.iter().all(|it| self.works(it));
+        has_safe_setup
             && (scenario.needs_no_timing() || self.jobs.knows_timing())
             && !self.jobs.is_running(scenario)
             && !choices.iter().any(is_given_up)
@@ -128,15 +177,19 @@ impl Chooser<'_> {
         let rounds = scenarios.iter().map(|(scenario, _)| self.tries(scenario)).min();
         let is_repeat = rounds > Some(0) && !matches!(family, Family::Swarm | Family::Message);
         let seconds = self.jobs.state.spent(purpose).seconds + running as f64 * self.life(family);
-        seconds / family.row().1 * if is_repeat { 2.0 } else { 1.0 }
+        seconds / family.weight() * if is_repeat { 2.0 } else { 1.0 }
     }
 
     /// Takes scenarios that can share a cluster.
     fn most_novel(&self, family: Family, mut open: Vec<&Shuffled>, count: usize) -> Vec<Scenario> {
         let all = self.catalog.iter().map(|(scenario, _)| scenario);
         let mut novelty = Novelty::of(self.jobs.state, all.filter(|it| it.family == family));
+
+        // No scenario is repeated while another has had fewer tries.
         let round = open.iter().map(|(scenario, _)| self.tries(scenario)).min();
         open.retain(|(scenario, _)| Some(self.tries(scenario)) == round);
+
+        // Each choice makes similar scenarios less novel. The random place breaks ties.
         let mut chosen = Vec::new();
         while chosen.len() < count {
             let rated = open.iter().map(|(it, place)| (novelty.rate(it), place, it));
@@ -154,33 +207,40 @@ impl Chooser<'_> {
     /// Chooses the client and the options that these scenarios have seen least. At most one choice
     /// is new, so that it is clear what to avoid if the cluster fails.
     fn setup(&self, scenarios: &[Scenario]) -> Setup {
-        let kinds = scenarios.iter().flat_map(|scenario| scenario.needs.kinds());
-        let (mut setup, family) =
-            (scenarios[0].setup.clone().prepared_for(kinds), scenarios[0].family);
-        // The swarms of the reference node draw their own.
-        if family == Family::Swarm && self.jobs.subject.file.is_none() {
+        let subject = self.jobs.subject;
+        let first = &scenarios[0];
+        // The swarms of the reference node generate their own.
+        if first.family == Family::Swarm && subject.file.is_none() {
             return Setup::default();
         }
-        let clients = self.clients(family).map(|it| (json!(it.name), it.weight(family))).collect();
-        let unweighted =
-            |values: &[Value]| values.iter().map(|value| (value.clone(), 1.0)).collect();
-        let options = self
-            .jobs
-            .subject
-            .options
-            .iter()
-            .map(|(key, values)| (key.as_str(), unweighted(values)));
+
+        // What the scenarios require is fixed, and the rest varies.
+        let kinds = scenarios.iter().flat_map(|scenario| scenario.needs.kinds());
+        let mut setup = first.setup.clone().prepared_for(kinds);
         let fixed: BTreeSet<_> = setup.0.keys().cloned().collect();
-        for (key, values) in
-            options.chain([(CLIENT, clients)]).filter(|(key, _)| !fixed.contains(*key))
-        {
-            let value = self.least_used(&setup, &scenarios[0], key, values);
-            setup = setup.with(key, value);
+        for (key, values) in self.alternatives(first.family) {
+            if !fixed.contains(key) {
+                let value = self.least_used(&setup, first, key, values);
+                setup = setup.with(key, value);
+            }
         }
-        let is_traceable = self.jobs.subject.client(&setup).has_traceable_writes();
+
+        let is_traceable = subject.client(&setup).has_traceable_writes();
         let counts_copies =
-            family == Family::Disk && is_traceable && self.jobs.state.copies > Some(0);
+            first.family == Family::Disk && is_traceable && self.jobs.state.copies > Some(0);
         if counts_copies { setup.with("expect.copies", 0) } else { setup }
+    }
+
+    /// Returns the keys that a setup can vary, with their values: the options, then the client.
+    fn alternatives(&self, family: Family) -> Vec<(&str, Vec<Weighted>)> {
+        let mut alternatives = Vec::new();
+        for (key, values) in &self.jobs.subject.options {
+            let values = values.iter().map(|value| Weighted { value: value.clone(), weight: 1.0 });
+            alternatives.push((key.as_str(), values.collect()));
+        }
+        let weighted = |it: &Client| Weighted { value: json!(it.name), weight: it.weight(family) };
+        alternatives.push((CLIENT, self.clients(family).map(weighted).collect()));
+        alternatives
     }
 
     /// Returns the clients that suit a family. Most attempts to take a lock fail even in a healthy
@@ -192,31 +252,45 @@ impl Chooser<'_> {
         all.iter().filter(move |client| allows_locks || !client.holds_locks())
     }
 
+    /// Returns the value that was used least for its weight, or the first if none may be chosen.
     fn least_used(
         &self,
         setup: &Setup,
         first: &Scenario,
         key: &str,
-        mut values: Vec<(Value, f64)>,
+        mut values: Vec<Weighted>,
     ) -> Value {
-        let default = values[0].0.clone();
+        let default = values[0].value.clone();
         let may_be_new = !first.is_first && setup.choices().all(|choice| self.works(&choice));
-        let use_of = |(value, weight): &(Value, f64)| {
-            let running = self.jobs.running.iter().filter(|it| it.setup.0.get(key) == Some(value));
-            let running = running.count() as u64;
-            let Some(uses) = self.uses(&choice(key, value)) else {
-                return (may_be_new && running == 0).then_some(1.0 / weight);
-            };
-            let (all, here) =
-                (uses.runs.values().sum::<u64>(), uses.runs.get(&Purpose::Explore(first.family)));
-            // Runs without a verdict count twice.
-            let count =
-                1 + (running + 2 * all - uses.checked) / 4 + here.copied().unwrap_or_default();
-            (uses.failure().is_none() && (may_be_new || uses.works))
-                .then_some(count as f64 / weight)
-        };
+
+        // The seed breaks ties.
         stream(self.jobs.seed, key).shuffle(&mut values);
-        let used = values.iter().filter_map(|entry| Some((use_of(entry)?, &entry.0)));
-        used.min_by(|a, b| a.0.total_cmp(&b.0)).map_or(default, |(_, value)| value.clone())
+        let mut allowed = Vec::new();
+        for Weighted { value, weight } in values {
+            if let Some(count) = self.use_count(first.family, key, &value, may_be_new) {
+                allowed.push((count as f64 / weight, value));
+            }
+        }
+        let least = allowed.into_iter().min_by(|(a, _), (b, _)| a.total_cmp(b));
+        least.map_or(default, |(_, value)| value)
+    }
+
+    /// Counts the uses of a value from 1, mainly those in one family. None if it may not be chosen.
+    fn use_count(&self, family: Family, key: &str, value: &Value, may_be_new: bool) -> Option<u64> {
+        let running = self.jobs.running.iter().filter(|job| job.setup.0.get(key) == Some(value));
+        let running = running.count() as u64;
+        let Some(uses) = self.uses(&choice(key, value)) else {
+            // One cluster at a time is enough to find out whether it works.
+            return if may_be_new && running == 0 { Some(1) } else { None };
+        };
+        let is_allowed = uses.failure().is_none() && (may_be_new || uses.works);
+        if !is_allowed {
+            return None;
+        }
+
+        let all: u64 = uses.runs.values().sum();
+        let in_family = uses.runs.get(&Purpose::Explore(family)).copied().unwrap_or_default();
+        // Runs without a verdict count twice.
+        Some(1 + (running + 2 * all - uses.checked) / 4 + in_family)
     }
 }

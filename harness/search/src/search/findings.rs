@@ -34,7 +34,7 @@ pub(super) struct Findings {
     /// The first violation of each fingerprint and set of faults.
     seen: Vec<Seen>,
     /// The results of confirming runs, by workload.
-    trials: BTreeMap<String, Trial>,
+    repetitions: BTreeMap<String, Repetitions>,
     /// Follows from the two, and is needed for every choice.
     groups: OnceCell<Vec<Group>>,
 }
@@ -63,8 +63,9 @@ pub(super) struct Example {
     pub(super) seconds: f64,
 }
 
+/// The confirming runs of one workload.
 #[derive(Debug, Default)]
-struct Trial {
+struct Repetitions {
     runs: u32,
     /// Whether a cluster has served. Otherwise the runs say nothing about a violation.
     has_served: bool,
@@ -122,15 +123,15 @@ impl Findings {
         };
         let is_cut_short = record.outcome == Outcome::Interrupted && record.violations.is_empty();
         if record.purpose == Purpose::Confirm && !is_cut_short {
-            let trial = self.trials.entry(record.workload.to_string()).or_default();
-            trial.runs += 1;
-            trial.has_served |= !matches!(record.outcome, Outcome::Failed(_));
-            trial.has_verdict |= record.outcome == Outcome::Checked;
+            let repetitions = self.repetitions.entry(record.workload.to_string()).or_default();
+            repetitions.runs += 1;
+            repetitions.has_served |= !matches!(record.outcome, Outcome::Failed(_));
+            repetitions.has_verdict |= record.outcome == Outcome::Checked;
             let all = record.violations.iter();
             let certain = all.filter(|it| it.observation.certainty != Certainty::Unexplained);
             let distinct = BTreeMap::from_iter(certain.map(|it| (&it.fingerprint, it)));
             for (fingerprint, sighting) in distinct {
-                let hits = trial.hits.entry(fingerprint.clone());
+                let hits = repetitions.hits.entry(fingerprint.clone());
                 hits.or_insert_with(|| (0, example(sighting))).0 += 1;
             }
         }
@@ -172,7 +173,7 @@ impl Findings {
     /// Whether a run may become the example of a finding.
     pub(super) fn wants(&self, record: &Record) -> bool {
         let groups = self.groups();
-        let trial = self.trial(&record.workload);
+        let repetitions = self.repetitions_of(&record.workload);
         let is_new = |sighting: &Sighting| {
             let Sighting { fingerprint, needs, observation, .. } = sighting;
             let earlier = self.seen.iter().filter(|seen| seen.fingerprint == *fingerprint);
@@ -182,7 +183,9 @@ impl Findings {
                 && earlier.filter(|seen| seen.example.directory.is_some()).count() < EXAMPLES_MAX
         };
         record.violations.iter().any(|it| match record.purpose {
-            Purpose::Confirm => trial.is_none_or(|trial| !trial.hits.contains_key(&it.fingerprint)),
+            Purpose::Confirm => {
+                repetitions.is_none_or(|earlier| !earlier.hits.contains_key(&it.fingerprint))
+            }
             _ => is_new(it),
         })
     }
@@ -218,16 +221,19 @@ impl Findings {
         groups
     }
 
-    fn trial(&self, workload: &Value) -> Option<&Trial> {
-        self.trials.get(&workload.to_string())
+    fn repetitions_of(&self, workload: &Value) -> Option<&Repetitions> {
+        self.repetitions.get(&workload.to_string())
     }
 
     pub(super) fn rate(&self, workload: &Value, fingerprint: &str) -> Rate {
-        let Some(trial) = self.trial(workload) else { return Rate::default() };
-        Rate { runs: trial.runs, hits: trial.hits.get(fingerprint).map_or(0, |(hits, _)| *hits) }
+        let Some(repetitions) = self.repetitions_of(workload) else { return Rate::default() };
+        Rate {
+            runs: repetitions.runs,
+            hits: repetitions.hits.get(fingerprint).map_or(0, |(hits, _)| *hits),
+        }
     }
 
-    /// Follows the trials from a violation to its smallest workload so far.
+    /// Follows the repetitions from a violation to its smallest workload so far.
     fn group(&self, seen: &Seen) -> Group {
         let Seen { fingerprint, alias, needs, example, first, count, workloads, .. } = seen;
         let whole = workloads.last().cloned().unwrap_or_default();
@@ -254,34 +260,44 @@ impl Findings {
     }
 
     fn follow(&self, group: &mut Group, reproducers: &[Value]) {
-        let (fingerprint, stall) = (&group.fingerprint.clone(), group.stall());
-        let hit = |workload: &Value| self.trial(workload)?.hits.get(fingerprint);
+        let fingerprint = &group.fingerprint.clone();
+        let stall = group.stall();
+        let hit = |workload: &Value| self.repetitions_of(workload)?.hits.get(fingerprint);
         let Some(place) = reproducers.iter().position(|it| hit(it).is_some()) else {
             self.count_runs(group, reproducers);
             group.next = self.next_repetition(stall, reproducers);
             return;
         };
+
         // A stall that stays a suspicion is not worth a minute for each smaller workload.
-        let (first, shrinks) = (&reproducers[place], stall.is_none_or(Stall::is_outage));
+        let shrinks = stall.is_none_or(Stall::is_outage);
         let candidates = |workload: &Value| match hit(workload) {
             Some((_, example)) if shrinks => smaller(workload, example.seconds),
             _ => Vec::new(),
         };
         let mut all = reproducers.to_vec();
-        let (mut smallest, mut next) = (first.clone(), Some(first.clone()));
-        while let Some(workload) = next {
-            let candidates = candidates(&workload);
+        let mut smallest = reproducers[place].clone();
+        loop {
+            let candidates = candidates(&smallest);
             // The first one that reproduces wins at every step, as it has in stored searches.
-            (smallest, next) = (workload, candidates.iter().find(|it| hit(it).is_some()).cloned());
+            let next = candidates.iter().find(|it| hit(it).is_some()).cloned();
             all.extend(candidates);
+            let Some(next) = next else { break };
+            smallest = next;
         }
+
         self.count_runs(group, &all);
-        group.example = self.trials[&smallest.to_string()].hits[fingerprint].1.clone();
-        (group.rate, group.needs) = (self.rate(&smallest, fingerprint), Needs::of(&smallest));
-        // The first step from the whole history of an outage is its last scenario alone.
-        let untried = reproducers[..place].iter().filter(|it| self.trial(it).is_none());
-        let untried = untried.filter(|_| stall.is_some()).cloned();
-        let open = Vec::from_iter(untried.chain(candidates(&smallest)));
+        group.example = self.repetitions[&smallest.to_string()].hits[fingerprint].1.clone();
+        group.rate = self.rate(&smallest, fingerprint);
+        group.needs = Needs::of(&smallest);
+
+        let mut open = Vec::new();
+        if stall.is_some() {
+            // The first step from the whole history of an outage is its last scenario alone.
+            let is_untried = |workload: &&Value| self.repetitions_of(workload).is_none();
+            open.extend(reproducers[..place].iter().filter(is_untried).cloned());
+        }
+        open.extend(candidates(&smallest));
         group.workload = smallest;
         if shrinks {
             self.plan_shrinking(group, &open);
@@ -300,24 +316,30 @@ impl Findings {
             return self.least_tried(reproducers, TRIES).map(|it| (Stage::Reproduce, it));
         };
         let largest_first = Vec::from_iter(reproducers.iter().rev().cloned());
-        let next = self.least_tried(&largest_first, 1).map(|it| (Stage::Reproduce, it));
+        if let Some(untried) = self.least_tried(&largest_first, 1) {
+            return Some((Stage::Reproduce, untried));
+        }
         // Which majority is left depends on the elections, so that gets more if there is time.
         let tries = if stall == Stall::Majority { TRIES } else { 1 };
-        next.or_else(|| self.least_tried(&largest_first, tries).map(|it| (Stage::Measure, it)))
+        self.least_tried(&largest_first, tries).map(|it| (Stage::Measure, it))
     }
 
     /// Chooses the next run of a group that none of these smaller workloads has reproduced yet.
     fn plan_shrinking(&self, group: &mut Group, candidates: &[Value]) {
         let tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
         let next = self.least_tried(candidates, tries);
-        let has_served = |it: &Value| self.trial(it).is_some_and(|trial| trial.has_served);
+        let has_served =
+            |workload: &Value| self.repetitions_of(workload).is_some_and(|it| it.has_served);
         group.is_shrunk = next.is_none() && candidates.iter().all(has_served);
-        group.next = next.map(|it| (Stage::Shrink, it)).or_else(|| group.measurement());
+        group.next = match next {
+            Some(workload) => Some((Stage::Shrink, workload)),
+            None => group.measurement(),
+        };
     }
 
     /// Every workload gets its first try before any gets its second.
     fn least_tried(&self, workloads: &[Value], tries: u32) -> Option<Value> {
-        let runs = |workload: &Value| self.trial(workload).map_or(0, |trial| trial.runs);
+        let runs = |workload: &Value| self.repetitions_of(workload).map_or(0, |it| it.runs);
         let open = workloads.iter().filter(|it| runs(it) < tries);
         open.min_by_key(|it| runs(it)).cloned()
     }
@@ -325,10 +347,10 @@ impl Findings {
     /// Adds up the runs of all workloads that were considered for a group.
     fn count_runs(&self, group: &mut Group, workloads: &[Value]) {
         let distinct = BTreeSet::from_iter(workloads.iter().map(Value::to_string));
-        for trial in distinct.iter().filter_map(|it| self.trials.get(it)) {
-            group.confirming.hits += trial.hits.get(&group.fingerprint).map_or(0, |it| it.0);
-            group.confirming.runs += trial.runs;
-            group.was_checked |= trial.has_verdict;
+        for repetitions in distinct.iter().filter_map(|it| self.repetitions.get(it)) {
+            group.confirming.hits += repetitions.hits.get(&group.fingerprint).map_or(0, |it| it.0);
+            group.confirming.runs += repetitions.runs;
+            group.was_checked |= repetitions.has_verdict;
         }
     }
 }
@@ -383,7 +405,7 @@ impl Group {
 
     /// Returns what releases up to 2852b448 called these stale reads, if that was something else.
     fn former_fingerprint(&self) -> Option<&str> {
-        self.alias.as_deref().filter(|_| is_stale_read(&self.fingerprint))
+        if is_stale_read(&self.fingerprint) { self.alias.as_deref() } else { None }
     }
 
     /// Returns the next run that measures how often it reproduces, if one is needed.
@@ -445,8 +467,10 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
     if workloads.is_empty() || stall == Stall::Outage || has_history {
         workloads.push(whole.clone());
     }
-    for workload in workloads.iter_mut().filter(|_| sighting.may_reroute) {
-        workload["clients"]["routing"] = "pinned".into();
+    if sighting.may_reroute {
+        for workload in &mut workloads {
+            workload["clients"]["routing"] = "pinned".into();
+        }
     }
     workloads.into_iter().map(|workload| stall.confirming(workload)).collect()
 }

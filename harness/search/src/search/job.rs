@@ -43,7 +43,8 @@ impl Job {
         if let (Some(duration), Value::Array(rules)) = (self.full_duration, &mut workload["faults"])
         {
             rules.truncate(began.max(1));
-            (workload["duration"], workload["seed"]) = (in_seconds(duration), seed.into());
+            workload["duration"] = in_seconds(duration);
+            workload["seed"] = seed.into();
         }
         workload
     }
@@ -94,28 +95,37 @@ impl Jobs<'_> {
 
     /// Lets a run show the kinds of request of its client, unless they are known or invisible.
     fn observing_requests(&self, workload: Value, setup: &Setup) -> Value {
-        let (subject, mut observing) = (self.subject, workload.clone());
-        let is_known = self.state.requests.iter().any(|it| it.0 == subject.client(setup).name);
+        let subject = self.subject;
+        let is_known =
+            self.state.requests.iter().any(|(client, _)| *client == subject.client(setup).name);
+        let can_lose_responses = subject.file.is_some() && subject.allows("responses");
+        if is_known || !can_lose_responses {
+            return workload;
+        }
+
+        let mut observing = workload.clone();
         observing["system"]["observe_requests"] = true.into();
-        let is_wanted = !is_known && subject.file.is_some() && subject.allows("responses");
-        if is_wanted && subject.validate(&observing).is_ok() { observing } else { workload }
+        if subject.validate(&observing).is_ok() { observing } else { workload }
     }
 
     pub(super) fn is_running(&self, scenario: &Scenario) -> bool {
         self.running.iter().flat_map(|job| &job.scenarios).any(|it| it.name == scenario.name)
     }
 
+    /// Returns a run in which one cluster plays these scenarios, one after the other.
     pub(super) fn of_scenarios(
         &self,
         purpose: Purpose,
         setup: Setup,
         scenarios: Vec<Scenario>,
     ) -> Job {
-        let (subject, timing) = (self.subject, &self.state.timing);
+        let subject = self.subject;
+        let timing = &self.state.timing;
         if purpose == Purpose::Explore(Family::Swarm) {
             let swarm = subject.swarm(&scenarios[0].name, &setup, timing, self.seed);
             return Job { scenarios, ..self.on(setup, purpose, swarm) };
         }
+
         // The run ends with its last rule. This limit only has to exceed what that may take.
         let full =
             (subject.recovery(timing) + 2 * timing.wait_limit()) * (scenarios.len() as u32 + 1);
@@ -124,24 +134,27 @@ impl Jobs<'_> {
         if self.expects_failover() && purpose != Purpose::Failover {
             workload = with_progress_limit(workload);
         }
+        workload["duration"] = in_seconds(self.fitting_duration(&scenarios, full));
+
         // The rate of a lock depends on whether its holder has survived.
         let client = subject.client(&setup);
-        if matches!(purpose, Purpose::Explore(_))
-            && !client.holds_locks()
-            && client.name != "commands"
-        {
-            workload["expect"]["recovers_between_rules"] = true.into();
-        }
-        // A run that the end of the search interrupts loses all its scenarios. So its faults end
-        // in time for a last recovery, even if its start was slow.
-        let left = Duration::try_from_secs_f64(self.left - timing.start).unwrap_or_default();
-        let longest = scenarios.iter().map(Scenario::length_max).max().unwrap_or_default();
-        let duration = full.min(left.saturating_sub(timing.t(1.0)));
-        workload["duration"] = in_seconds(duration.max(longest + Duration::from_secs(2)));
         if matches!(purpose, Purpose::Explore(_)) && !client.holds_locks() {
+            if client.name != "commands" {
+                workload["expect"]["recovers_between_rules"] = true.into();
+            }
             workload = self.observing_requests(workload, &setup);
         }
         Job { scenarios, full_duration: Some(full), ..self.on(setup, purpose, workload) }
+    }
+
+    /// A run that the end of the search interrupts loses all its scenarios. So its faults end in
+    /// time for a last recovery, even if its start was slow.
+    fn fitting_duration(&self, scenarios: &[Scenario], full: Duration) -> Duration {
+        let timing = &self.state.timing;
+        let left = Duration::try_from_secs_f64(self.left - timing.start).unwrap_or_default();
+        let duration = full.min(left.saturating_sub(timing.t(1.0)));
+        let longest = scenarios.iter().map(Scenario::length_max).max().unwrap_or_default();
+        duration.max(longest + Duration::from_secs(2))
     }
 
     pub(super) fn of_workload(&self, purpose: Purpose, workload: Value) -> Job {

@@ -17,23 +17,33 @@ use super::{catalog, crash_points};
 const TRIES: u64 = 2;
 /// The faults after which failover is measured. Most scenarios depend on the first.
 const FAILOVERS: [&str; 3] = ["kill", "partition", "pause"];
-/// A failover may take so large a share of the time of all clusters, but at least so long.
-const FAILOVER_WAIT: (f64, Duration) = (1.0 / 16.0, Duration::from_secs(10));
+/// A failover may take so large a fraction of the time of all clusters.
+const FAILOVER_FRACTION: f64 = 1.0 / 16.0;
+/// Even a short search waits so long for a failover.
+const FAILOVER_WAIT_MIN: Duration = Duration::from_secs(10);
 /// How long a fault has to show an effect. A server may never read the wall clock, and its peers
 /// may use no connections.
-const TRIAL: Duration = Duration::from_secs(2);
+const EFFECT_WAIT: Duration = Duration::from_secs(2);
 
 impl Jobs<'_> {
     /// Returns the next learning run.
     pub(super) fn learning(&self) -> Option<Job> {
-        self.failover().or_else(|| self.files()).or_else(|| self.effects())
+        // Failover comes first, because most scenarios cannot be written without its time.
+        if let Some(job) = self.failover() {
+            return Some(job);
+        }
+        if let Some(job) = self.files() {
+            return Some(job);
+        }
+        self.effects()
     }
 
     /// Whether learning comes before exploring: while it has had at most half as much time.
     pub(super) fn is_turn_to_learn(&self) -> bool {
         let ended = self.state.spent.iter().map(|(purpose, spent)| (*purpose, spent.seconds));
         let running = self.running.iter().map(|job| (job.purpose, self.estimate(&job.scenarios)));
-        let (mut learning, mut exploring) = (0.0, 0.0);
+        let mut learning = 0.0;
+        let mut exploring = 0.0;
         for (purpose, seconds) in ended.chain(running) {
             match purpose {
                 Purpose::Failover | Purpose::Files | Purpose::Effects => learning += seconds,
@@ -60,7 +70,7 @@ impl Jobs<'_> {
     }
 
     pub(super) fn has_open_failover(&self) -> bool {
-        self.open_failovers().next().is_some()
+        !self.open_failovers().is_empty()
     }
 
     /// Whether a kind of fault had an effect, or has not been tried. The others are chosen rarely.
@@ -70,24 +80,29 @@ impl Jobs<'_> {
 
     /// Returns the faults whose failover time is to be measured. If the system fails over after one
     /// and not after another, that may have been bad luck.
-    fn open_failovers(&self) -> impl Iterator<Item = &'static str> {
-        let (state, timing) = (self.state, &self.state.timing);
+    fn open_failovers(&self) -> Vec<&'static str> {
+        let state = self.state;
         let has_tries = state.spent(Purpose::Failover).runs < TRIES * FAILOVERS.len() as u64;
+        if !has_tries || self.writer().voters() <= 1 {
+            return Vec::new();
+        }
+
         let holds_up_search = self.running.is_empty() && 2.0 * self.left > self.time.as_secs_f64();
-        let tries = if timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
-        let faults = FAILOVERS.into_iter().filter(move |_| has_tries && self.writer().voters() > 1);
-        faults.filter(move |fault| {
+        let tries = if state.timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
+        let is_open = |fault: &&str| {
             self.subject.allows(fault)
                 && self.may_affect(fault)
-                && !timing.fails_over(fault)
+                && !state.timing.fails_over(fault)
                 && state.measured.get(*fault) < Some(&tries)
-        })
+        };
+        FAILOVERS.into_iter().filter(is_open).collect()
     }
 
     /// Each needs its own cluster: a leader that has just returned can delay the next failover.
     fn failover(&self) -> Option<Job> {
-        let mut open = self.open_failovers().map(|fault| self.failover_after(fault));
+        let mut open = self.open_failovers().into_iter().map(|fault| self.failover_after(fault));
         let scenario = open.find(|it| !self.is_running(it))?;
+
         // Every node must be asked at once, or the clients' search for the leader is measured.
         let setup = self.subject.default_setup();
         let mut job = self.of_scenarios(
@@ -100,31 +115,41 @@ impl Jobs<'_> {
     }
 
     fn failover_after(&self, fault: &str) -> Scenario {
-        let (state, writer) = (self.state, self.writer());
-        let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_WAIT.0;
-        let limit =
-            self.subject.stall_limit(&state.timing).min(Duration::from_secs(affordable as u64));
-        let limit = limit.max(FAILOVER_WAIT.1);
-        // A partition takes longest to detect.
-        let is_bounded = state.timing.fails_over("partition");
-        let limit = if is_bounded { limit.min(state.timing.wait_limit()) } else { limit };
-        // The other shards serve all along.
-        let event = match self.subject.is_sharded() {
-            true => json!({ "leader": "elected" }),
-            false => json!({ "served": { "writes": 1, "without": VICTIM } }),
+        let writer = self.writer();
+        let event = if self.subject.is_sharded() {
+            // The other shards serve all along.
+            json!({ "leader": "elected" })
+        } else {
+            json!({ "served": { "writes": 1, "without": VICTIM } })
         };
-        let served = await_event(event, limit);
+        let served = await_event(event, self.failover_limit());
         // The old leader may still serve reads meanwhile.
         let stay = wait(Duration::from_secs(1));
         let steps = vec![name("victim", &writer.leader()), inject(fault, VICTIM), served, stay];
         writer.scenario(Family::Crash, format!("failover after {fault}"), steps)
     }
 
+    /// Returns how long to wait for a failover that may never come.
+    fn failover_limit(&self) -> Duration {
+        let timing = &self.state.timing;
+        let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_FRACTION;
+        let affordable = Duration::from_secs(affordable as u64);
+        let limit = self.subject.stall_limit(timing).min(affordable).max(FAILOVER_WAIT_MIN);
+        // A partition takes longest to detect, so its failover bounds the others.
+        if timing.fails_over("partition") { limit.min(timing.wait_limit()) } else { limit }
+    }
+
+    /// Returns the run that observes file operations, which become the crash points.
     fn files(&self) -> Option<Job> {
+        if self.state.points.is_some() || !self.may_start(Purpose::Files, TRIES) {
+            return None;
+        }
+        let tour = crash_points::tour(&self.writer());
+        if !self.is_worthwhile(&tour) {
+            return None;
+        }
+
         let subject = self.subject;
-        let is_open = self.state.points.is_none() && self.may_start(Purpose::Files, TRIES);
-        let tour = is_open.then(|| crash_points::tour(&self.writer()));
-        let tour = tour.filter(|tour| self.is_worthwhile(tour))?;
         let mut setup = subject.default_setup().with("system.observe_files", true);
         if subject.allows("power_loss") && subject.client(&setup).has_traceable_writes() {
             setup = setup.with("expect.copies", 0);
@@ -132,19 +157,36 @@ impl Jobs<'_> {
         Some(self.of_scenarios(Purpose::Files, setup, tour))
     }
 
+    /// Returns the run that shows whether clock skew and connection resets affect the system.
     fn effects(&self) -> Option<Job> {
-        let writer = self.may_start(Purpose::Effects, 1).then(|| self.writer())?;
-        // Leases promise their time only under a small drift.
-        let client = self.subject.clients.iter().find(|it| !it.holds_locks());
-        let victims = writer.victims().into_iter().filter(|_| client.is_some());
-        let skews = victims.map(|node| json!({ "clock": { "node": node, "jump": "+100ms" } }));
-        let reset = (writer.voters() > 1).then(|| json!({ "connections": { "reset": true } }));
-        let scenario =
-            |fault| writer.scenario(Family::Network, "effect".into(), vec![timed(TRIAL, fault)]);
-        let all = catalog::supported(&writer, skews.chain(reset).map(scenario).collect());
-        let client = client.unwrap_or(&self.subject.clients[0]);
+        if !self.may_start(Purpose::Effects, 1) {
+            return None;
+        }
+        let writer = self.writer();
+
+        let mut faults = Vec::new();
+        // Leases guarantee their time only under a small drift.
+        let client_without_locks = self.subject.clients.iter().find(|it| !it.holds_locks());
+        if client_without_locks.is_some() {
+            for node in writer.victims() {
+                faults.push(json!({ "clock": { "node": node, "jump": "+100ms" } }));
+            }
+        }
+        if writer.voters() > 1 {
+            faults.push(json!({ "connections": { "reset": true } }));
+        }
+
+        let scenario = |fault| {
+            writer.scenario(Family::Network, "effect".into(), vec![timed(EFFECT_WAIT, fault)])
+        };
+        let scenarios = catalog::supported(&writer, faults.into_iter().map(scenario).collect());
+        if !self.is_worthwhile(&scenarios) {
+            return None;
+        }
+
+        let client = client_without_locks.unwrap_or(&self.subject.clients[0]);
         let setup = self.subject.default_setup().with(CLIENT, client.name.as_str());
-        self.is_worthwhile(&all).then(|| self.of_scenarios(Purpose::Effects, setup, all))
+        Some(self.of_scenarios(Purpose::Effects, setup, scenarios))
     }
 
     fn may_start(&self, purpose: Purpose, tries: u64) -> bool {

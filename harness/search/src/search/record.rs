@@ -102,7 +102,7 @@ impl Purpose {
             Self::Failover => "failover",
             Self::Files => "files",
             Self::Effects => "effects",
-            Self::Explore(family) => family.row().0,
+            Self::Explore(family) => family.label(),
             Self::Confirm => "confirm",
         }
     }

@@ -42,8 +42,17 @@ pub(super) enum Family {
 }
 
 impl Family {
-    /// Returns its name in reports, and its share of the time relative to the others.
-    pub(super) fn row(self) -> (&'static str, f64) {
+    /// Returns its name in reports.
+    pub(super) fn label(self) -> &'static str {
+        self.row().0
+    }
+
+    /// Returns how much time it gets, relative to the others.
+    pub(super) fn weight(self) -> f64 {
+        self.row().1
+    }
+
+    fn row(self) -> (&'static str, f64) {
         match self {
             Self::Commit => ("lost commits", 80.0),
             Self::Response => ("lost responses", 12.0),

@@ -26,6 +26,7 @@ pub(super) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
         return all;
     }
     all.extend(fewer_faults(rules).into_iter().map(|rules| with_rules(workload, rules)));
+
     let system = &workload["system"];
     let with_system = |key: &str, value: Value| {
         let mut workload = workload.clone();
@@ -33,8 +34,13 @@ pub(super) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
         workload
     };
     let synced = with_system("sync_after_start", true.into());
-    all.extend((Needs::of(&synced) != Needs::of(workload)).then_some(synced));
-    all.extend((system["nodes"].as_u64() > Some(3)).then(|| with_system("nodes", 3.into())));
+    if Needs::of(&synced) != Needs::of(workload) {
+        all.push(synced);
+    }
+    if system["nodes"].as_u64() > Some(3) {
+        all.push(with_system("nodes", 3.into()));
+    }
+
     // A search that was stored without this key has tried no waits, and keeps its results.
     if workload["expect"]["stall_limit"].is_null() {
         return all;

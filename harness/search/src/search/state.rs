@@ -124,7 +124,10 @@ pub(super) struct Uses {
 impl Uses {
     /// Returns why it is not chosen any more.
     pub(super) fn failure(&self) -> Option<&String> {
-        self.failures.get(FAILURES_MAX - 1).filter(|_| !self.works)
+        if self.works {
+            return None;
+        }
+        self.failures.get(FAILURES_MAX - 1)
     }
 }
 
@@ -199,26 +202,66 @@ impl State {
     }
 
     fn add_run(&mut self, record: &Record) {
-        self.clock = self.clock.max(record.ended);
         self.next_number = self.next_number.max(record.number.saturating_add(1));
-        self.starting += record.timing.start;
-        let has_stalled = record.violations.iter().any(|it| Stall::of(&it.fingerprint).is_some());
-        self.stalled += if has_stalled { record.took } else { 0.0 };
-        self.repeated += record.earlier.len() as u64;
-        self.discarded += record.discarded;
+        self.add_time(record);
         self.findings.add(record);
         self.assertions.add(record.assertions.clone());
-        self.spent.entry(record.purpose).or_default().seconds += record.took;
+        // An interrupted run has used time and may have a violation, but proves nothing else.
         if record.outcome == Outcome::Interrupted {
             return;
         }
-        for played in &record.scenarios {
-            self.situations.extend(&played.situations);
-            if !played.seeds.is_empty() {
-                self.list(Family::Random, &played.name);
-                self.fruitful.extend((!played.situations.is_empty()).then(|| played.seeds.clone()));
+
+        self.add_situations(record);
+        self.count_run(record);
+        for suspicion in self.suspicions_of(record) {
+            tally(&mut self.suspicions, suspicion, record);
+        }
+        for reason in reasons(record) {
+            tally(&mut self.reasons, reason, record);
+        }
+        self.note_unknown(record);
+        self.learn(record);
+
+        // If a new client or option broke the cluster, its scenarios have not had their try.
+        let is_setup_at_fault = self.add_choices(record);
+        if !is_setup_at_fault {
+            for rule in 0..record.scenarios.len() {
+                self.add_played(record, rule);
             }
         }
+        if record.violations.iter().any(|it| it.is_timeout) {
+            self.blame_outages();
+        }
+    }
+
+    fn add_time(&mut self, record: &Record) {
+        self.clock = self.clock.max(record.ended);
+        self.starting += record.timing.start;
+        let has_stalled = record.violations.iter().any(|it| Stall::of(&it.fingerprint).is_some());
+        if has_stalled {
+            self.stalled += record.took;
+        }
+        self.repeated += record.earlier.len() as u64;
+        self.discarded += record.discarded;
+        self.spent.entry(record.purpose).or_default().seconds += record.took;
+    }
+
+    fn add_situations(&mut self, record: &Record) {
+        for played in &record.scenarios {
+            self.situations.extend(&played.situations);
+            // No catalog lists a random combination. If it reached something new, others vary it.
+            let is_random = !played.seeds.is_empty();
+            if is_random {
+                self.list(Family::Random, &played.name);
+                if !played.situations.is_empty() {
+                    self.fruitful.push(played.seeds.clone());
+                }
+            }
+        }
+    }
+
+    /// Counts a run and its scenarios for its purpose, while they still count as untried.
+    fn count_run(&mut self, record: &Record) {
         let spent = self.spent.entry(record.purpose).or_default();
         spent.runs += 1;
         spent.checked += u64::from(record.outcome == Outcome::Checked);
@@ -233,20 +276,6 @@ impl State {
         };
         spent.new_seconds +=
             record.scenarios.iter().filter(is_new).map(|it| it.seconds).sum::<f64>();
-        for suspicion in self.suspicions_of(record) {
-            tally(&mut self.suspicions, suspicion, record);
-        }
-        for reason in reasons(record) {
-            tally(&mut self.reasons, reason, record);
-        }
-        self.note_unknown(record);
-        self.learn(record);
-        if !self.add_choices(record) {
-            (0..record.scenarios.len()).for_each(|rule| self.add_played(record, rule));
-        }
-        if record.violations.iter().any(|it| it.is_timeout) {
-            self.blame_outages();
-        }
     }
 
     fn note_unknown(&mut self, record: &Record) {
@@ -264,12 +293,11 @@ impl State {
         let mut groups = self.findings.groups().to_vec();
         groups.retain(|it| it.stall().is_some_and(Stall::is_outage) && it.is_established());
         for plays in self.scenarios.values_mut() {
-            if plays
-                .outage
-                .take_if(|needs| groups.iter().any(|it| it.needs.is_subset(needs)))
-                .is_some()
-            {
-                (plays.has_failed, plays.complete) = (true, plays.complete.max(1));
+            let is_explained =
+                |needs: &mut Needs| groups.iter().any(|it| it.needs.is_subset(needs));
+            if plays.outage.take_if(is_explained).is_some() {
+                plays.has_failed = true;
+                plays.complete = plays.complete.max(1);
             }
         }
     }
@@ -301,7 +329,8 @@ impl State {
                 self.timing.missed.extend(record.timing.missed.clone());
             }
             (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => {
-                (self.points, self.copies) = (Some(record.points.clone()), record.copies);
+                self.points = Some(record.points.clone());
+                self.copies = record.copies;
             }
             _ => {}
         }
@@ -375,13 +404,15 @@ fn reason(record: &Record) -> Option<Suspicion> {
     Some(Suspicion { group: cause.name().into(), text: why.into() })
 }
 
-fn tally(
-    groups: &mut BTreeMap<String, Tally>,
-    Suspicion { group, text }: Suspicion,
-    record: &Record,
-) {
-    let is_listed = groups.len() < GROUPS_MAX || groups.contains_key(&group);
-    let (group, text) = if is_listed { (group, text) } else { ("~".into(), "others".into()) };
-    let directory = record.directory.clone().filter(|_| is_listed);
-    groups.entry(group).or_insert(Tally { text, count: 0, directory }).count += 1;
+/// Counts an event in its group. Beyond [`GROUPS_MAX`], new groups share one that sorts last.
+fn tally(groups: &mut BTreeMap<String, Tally>, event: Suspicion, record: &Record) {
+    let is_listed = groups.len() < GROUPS_MAX || groups.contains_key(&event.group);
+    let tally = if is_listed {
+        let first = Tally { text: event.text, count: 0, directory: record.directory.clone() };
+        groups.entry(event.group).or_insert(first)
+    } else {
+        let others = Tally { text: "others".into(), count: 0, directory: None };
+        groups.entry("~".into()).or_insert(others)
+    };
+    tally.count += 1;
 }

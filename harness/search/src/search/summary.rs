@@ -298,7 +298,7 @@ fn coverage(state: &State) -> Vec<Coverage> {
     let mut families: BTreeMap<Family, Coverage> = BTreeMap::new();
     for (name, plays) in &state.scenarios {
         let row = families.entry(plays.family).or_default();
-        row.family = plays.family.row().0;
+        row.family = plays.family.label();
         row.scenarios += 1;
         row.played += u64::from(plays.complete > 0);
         row.not_reached += u64::from(plays.complete == 0 && plays.tries > 0);

@@ -1,4 +1,6 @@
-//! The kinds of request in a history.
+//! Finds the kinds of request in a history, so that scenarios can lose the responses to each.
+//!
+//! A nemesis line may list the kinds that nodes have responded to, each with its count.
 
 use checker::history::History;
 use checker::nemesis::FaultLine;
@@ -16,17 +18,33 @@ const RARITY_MAX: u64 = 50;
 
 /// Returns what `observe_requests` and the faults of responses have seen.
 pub(super) fn seen(history: &History, setup: &Setup) -> Requests {
-    let Some(client) = setup.0.get(CLIENT).and_then(Value::as_str) else { return Requests::new() };
-    let lists = history.nemesis().iter().map(|event| FaultLine::of(event).requests());
-    let lists = lists.filter_map(|list| Vec::<(RequestKind, u64)>::deserialize(list).ok());
-    lists.flat_map(recurring).map(|kind| (client.into(), kind)).collect()
+    let mut requests = Requests::new();
+    // A scenario needs the client that sends a kind, so a kind without one is of no use.
+    let Some(client) = setup.0.get(CLIENT).and_then(Value::as_str) else { return requests };
+
+    for event in history.nemesis() {
+        let listed = FaultLine::of(event).requests();
+        // Most lines have no such list.
+        let Ok(counts) = Vec::<(RequestKind, u64)>::deserialize(listed) else { continue };
+        for kind in worth_a_scenario(counts) {
+            requests.insert((client.into(), kind));
+        }
+    }
+    requests
 }
 
-/// Leaves out what is sent only at a start, or has a random word in its path. Commits stay.
-fn recurring(list: Vec<(RequestKind, u64)>) -> impl Iterator<Item = RequestKind> {
-    let most = list.iter().map(|(_, count)| *count).max().unwrap_or_default();
-    let recurs = move |count: u64| count > 1 && count * RARITY_MAX >= most;
-    let kept =
-        list.into_iter().filter(move |it| it.0.purpose == RequestPurpose::Commit || recurs(it.1));
-    kept.take(KINDS_MAX).map(|(kind, _)| kind)
+/// Returns the kinds that a later run will probably send again, and commits however rare they are.
+fn worth_a_scenario(counts: Vec<(RequestKind, u64)>) -> Vec<RequestKind> {
+    let highest_count = counts.iter().map(|(_, count)| *count).max().unwrap_or_default();
+
+    let mut kinds = Vec::new();
+    for (kind, count) in counts {
+        // A rare kind is sent only at a start, or has a random word in its path.
+        let recurs = count > 1 && count * RARITY_MAX >= highest_count;
+        if recurs || kind.purpose == RequestPurpose::Commit {
+            kinds.push(kind);
+        }
+    }
+    kinds.truncate(KINDS_MAX);
+    kinds
 }

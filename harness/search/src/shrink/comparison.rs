@@ -18,9 +18,14 @@ const ODDS: f64 = 9.0;
 pub(super) fn comes_back(runs: Rate, before: Rate, runs_max: u32) -> Option<bool> {
     let rate = before.share().clamp(RATE_MIN, RATE_MAX);
     let rarer = rate * MUCH_RARER;
-    let (hit, miss) = ((rate / rarer).ln(), ((1.0 - rate) / (1.0 - rarer)).ln());
+
+    // Each hit speaks for the known rate, and each miss for the rarer one.
+    let hit = (rate / rarer).ln();
+    let miss = ((1.0 - rate) / (1.0 - rarer)).ln();
     let log_odds = f64::from(runs.hits) * hit + f64::from(runs.runs - runs.hits) * miss;
-    (log_odds.abs() >= ODDS.ln() || runs.runs >= runs_max).then_some(log_odds > 0.0)
+
+    let is_clear = log_odds.abs() >= ODDS.ln();
+    if is_clear || runs.runs >= runs_max { Some(log_odds > 0.0) } else { None }
 }
 
 #[cfg(test)]

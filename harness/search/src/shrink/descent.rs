@@ -21,39 +21,57 @@ use super::simpler::{with_fewer_faults, with_less_detail};
 
 /// No comparison is decided by fewer runs, so that many of one case may run at once.
 const AT_ONCE: u32 = 2;
-const ORIGINAL: usize = 0;
+const ORIGINAL: CandidateId = 0;
+
+/// The position of a candidate among those of its descent.
+pub(super) type CandidateId = usize;
 
 pub(super) struct Descent {
-    trials: Vec<Trial>,
-    /// The texts of all workloads that were considered, with the trials of those that can run.
-    known: BTreeMap<String, Option<usize>>,
+    candidates: Vec<Candidate>,
+    /// The text of each workload that was considered, with its candidate if it can run.
+    known: BTreeMap<String, Option<CandidateId>>,
+    /// The simplifications of the original that its history suggests.
     shortcuts: Vec<Value>,
+    /// How often a candidate runs, at most.
     runs_max: u32,
-    /// The trial whose simplifications are in `untried`.
-    expanded: Option<usize>,
+    /// The candidate whose simplifications are in `untried`.
+    expanded: Option<CandidateId>,
     untried: VecDeque<(Phase, Value)>,
 }
 
+/// A run that the descent asks for.
+pub(super) struct NextRun {
+    pub(super) candidate: CandidateId,
+    /// How many runs of that candidate have started before.
+    pub(super) repetition: u32,
+}
+
+/// When a simplification has its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
+    /// First, because it removes faults.
     Faults,
+    /// Once no more faults can be removed.
     Details,
 }
 
 /// A case and its runs.
-struct Trial {
+struct Candidate {
     case: Case,
-    /// The trial that it simplifies, and how many changes separate it from the original.
-    parent: usize,
+    /// The candidate that it simplifies, and how many changes separate it from the original.
+    parent: CandidateId,
     depth: usize,
     phase: Phase,
+    /// How it differs from its parent, in words.
     change: String,
     faults: usize,
+    /// The results of its runs that have ended.
     rate: Rate,
+    /// The number of its runs, with those in progress.
     started: u32,
 }
 
-impl Trial {
+impl Candidate {
     fn running(&self) -> u32 {
         self.started - self.rate.runs
     }
@@ -62,194 +80,269 @@ impl Trial {
 impl Descent {
     /// Begins with a case, and with the simplifications to try first.
     pub(super) fn new(case: Case, shortcuts: Vec<Value>, runs_max: u32) -> Self {
-        let (untried, known) = Default::default();
-        let mut descent =
-            Self { trials: Vec::new(), known, shortcuts, runs_max, expanded: None, untried };
+        let mut descent = Self {
+            candidates: Vec::new(),
+            known: BTreeMap::new(),
+            shortcuts,
+            runs_max,
+            expanded: None,
+            untried: VecDeque::new(),
+        };
         descent.add(case.file, ORIGINAL, 0, Phase::Faults);
         descent
     }
 
-    /// Returns the trial to run now, and how often it has run before.
-    pub(super) fn next(&mut self) -> Option<(usize, u32)> {
-        let trial = self.choose()?;
-        self.trials[trial].started += 1;
-        Some((trial, self.trials[trial].started - 1))
+    /// Returns the run to start now. None if only a result can show what else is worth running.
+    pub(super) fn next(&mut self) -> Option<NextRun> {
+        let candidate = self.choose()?;
+        let repetition = self.candidates[candidate].started;
+        self.candidates[candidate].started += 1;
+        Some(NextRun { candidate, repetition })
     }
 
     /// Takes the result of a run. Returns whether its case has become the smallest.
-    pub(super) fn record(&mut self, trial: usize, has_violation: bool) -> bool {
+    pub(super) fn record(&mut self, candidate: CandidateId, has_violation: bool) -> bool {
         let before = self.smallest();
-        self.trials[trial].rate.add(has_violation);
-        before != trial && self.smallest() == trial
+        self.candidates[candidate].rate.add(has_violation);
+        before != candidate && self.smallest() == candidate
     }
 
-    pub(super) fn case(&self, trial: usize) -> &Case {
-        &self.trials[trial].case
+    pub(super) fn case(&self, candidate: CandidateId) -> &Case {
+        &self.candidates[candidate].case
     }
 
     pub(super) fn original_rate(&self) -> Rate {
-        self.trials[ORIGINAL].rate
+        self.candidates[ORIGINAL].rate
     }
 
     /// Returns the steps from the original to the smallest case, or none if no run has shown the
     /// violation.
     pub(super) fn steps(&self) -> Vec<Case> {
-        let smallest = Some(self.smallest()).filter(|it| self.trials[*it].rate.hits > 0);
-        let parent = |trial: &usize| (*trial != ORIGINAL).then(|| self.trials[*trial].parent);
-        let steps = Vec::from_iter(std::iter::successors(smallest, parent));
-        steps.into_iter().rev().map(|trial| self.case(trial).clone()).collect()
+        let mut candidate = self.smallest();
+        if self.candidates[candidate].rate.hits == 0 {
+            return Vec::new();
+        }
+
+        let mut steps = vec![self.case(candidate).clone()];
+        while candidate != ORIGINAL {
+            candidate = self.candidates[candidate].parent;
+            steps.push(self.case(candidate).clone());
+        }
+        steps.reverse();
+        steps
     }
 
     pub(super) fn attempts(&self) -> impl Iterator<Item = Attempt> {
-        let attempt = |(place, trial): (usize, &Trial)| Attempt {
-            change: trial.change.clone(),
+        let attempt = |(place, candidate): (usize, &Candidate)| Attempt {
+            change: candidate.change.clone(),
             still_there: self.decision(place),
-            runs: trial.rate.runs.into(),
+            runs: candidate.rate.runs.into(),
         };
-        self.trials.iter().enumerate().skip(1).map(attempt)
+        self.candidates.iter().enumerate().skip(1).map(attempt)
     }
 
-    fn choose(&mut self) -> Option<usize> {
-        let (original, smallest) = (&self.trials[ORIGINAL], self.smallest());
-        let is_unmeasured =
-            original.started < self.runs_max && original.rate.hits + original.running() < HITS;
+    /// Returns the candidate whose next run is worth most.
+    fn choose(&mut self) -> Option<CandidateId> {
+        let smallest = self.smallest();
+
         // A smaller case is a good bet only until the original has missed.
-        if smallest == ORIGINAL && original.rate.hits == 0 && original.rate.runs > 0 {
-            return is_unmeasured.then_some(ORIGINAL);
+        let original = self.original_rate();
+        let has_only_missed = original.runs > 0 && original.hits == 0;
+        if smallest == ORIGINAL && has_only_missed {
+            return if self.original_needs_run() { Some(ORIGINAL) } else { None };
         }
+
+        // Shortcuts may save most of the descent, so only they start before the original.
         self.expand(smallest);
-        let has_tried_shortcuts =
-            self.shortcuts.iter().all(|it| self.known.contains_key(&text(it)));
-        if smallest == ORIGINAL && has_tried_shortcuts && self.trials[ORIGINAL].started == 0 {
+        let has_original_started = self.candidates[ORIGINAL].started > 0;
+        if smallest == ORIGINAL && !has_original_started && self.has_tried_shortcuts() {
             return Some(ORIGINAL);
         }
+
         // One run with the violation shows that its faults suffice. So removing more comes before
         // the runs that compare rates.
-        let has_open_faults = |this: &Self| this.open(smallest, Phase::Faults).next().is_some();
-        (self.merged(smallest).or_else(|| self.untried(smallest, Phase::Faults)))
-            .or_else(|| is_unmeasured.then_some(ORIGINAL))
-            .or_else(|| Some(smallest).filter(|it| *it != ORIGINAL && self.needs_run(*it)))
-            .or_else(|| self.least_run(smallest, Phase::Faults))
-            .or_else(|| (!has_open_faults(self)).then(|| self.next_detail(smallest))?)
+        if let Some(merged) = self.add_merged(smallest) {
+            return Some(merged);
+        }
+        if let Some(untried) = self.add_untried(smallest, Phase::Faults) {
+            return Some(untried);
+        }
+
+        // Every rate is compared with that of the original, so that is measured first.
+        if self.original_needs_run() {
+            return Some(ORIGINAL);
+        }
+        if smallest != ORIGINAL && self.needs_run(smallest) {
+            return Some(smallest);
+        }
+        if let Some(open) = self.least_run(smallest, Phase::Faults) {
+            return Some(open);
+        }
+
+        // Runs in progress may still remove a fault, which would make work on details obsolete.
+        let may_lose_fault = self.open(smallest, Phase::Faults).next().is_some();
+        if may_lose_fault {
+            return None;
+        }
+        if let Some(untried) = self.add_untried(smallest, Phase::Details) {
+            return Some(untried);
+        }
+        self.least_run(smallest, Phase::Details)
     }
 
-    fn next_detail(&mut self, smallest: usize) -> Option<usize> {
-        self.untried(smallest, Phase::Details).or_else(|| self.least_run(smallest, Phase::Details))
+    /// Whether the original has too few hits for a rate, even if all its runs in progress hit.
+    fn original_needs_run(&self) -> bool {
+        let original = &self.candidates[ORIGINAL];
+        original.started < self.runs_max && original.rate.hits + original.running() < HITS
     }
 
-    /// Returns a simplification that has not run.
-    fn untried(&mut self, smallest: usize, phase: Phase) -> Option<usize> {
+    fn has_tried_shortcuts(&self) -> bool {
+        self.shortcuts.iter().all(|file| self.known.contains_key(&text(file)))
+    }
+
+    /// Adds the next simplification of a phase that has not run.
+    fn add_untried(&mut self, smallest: CandidateId, phase: Phase) -> Option<CandidateId> {
+        let depth = self.candidates[smallest].depth + 1;
         while let Some((_, file)) = self.untried.pop_front_if(|(own, _)| *own == phase) {
-            let depth = self.trials[smallest].depth + 1;
-            match self.known.get(&text(&file)).copied().flatten() {
+            if let Some(&Some(known)) = self.known.get(&text(&file))
+                && known != ORIGINAL
+                && self.candidates[known].rate.hits == 0
+            {
                 // It was first tried as a larger step from an earlier case, and may need more runs.
-                Some(it) if self.trials[it].rate.hits == 0 && it != ORIGINAL => {
-                    let trial = &mut self.trials[it];
-                    (trial.parent, trial.depth, trial.phase) = (smallest, depth, phase);
-                }
-                _ if let Some(trial) = self.add(file, smallest, depth, phase) => {
-                    return Some(trial);
-                }
-                _ => {}
+                let candidate = &mut self.candidates[known];
+                candidate.parent = smallest;
+                candidate.depth = depth;
+                candidate.phase = phase;
+            } else if let Some(added) = self.add(file, smallest, depth, phase) {
+                return Some(added);
             }
         }
         None
     }
 
-    fn least_run(&self, smallest: usize, phase: Phase) -> Option<usize> {
+    /// Returns the open candidate with the fewest runs, among those that may start another.
+    fn least_run(&self, smallest: CandidateId, phase: Phase) -> Option<CandidateId> {
         let open = self.open(smallest, phase).filter(|it| self.needs_run(*it));
-        open.min_by_key(|it| self.trials[*it].started)
+        open.min_by_key(|it| self.candidates[*it].started)
     }
 
-    /// Returns the undecided trials that would be smaller than the smallest.
-    fn open(&self, smallest: usize, phase: Phase) -> impl Iterator<Item = usize> {
-        let family = [smallest, self.trials[smallest].parent];
-        (1..self.trials.len()).filter(move |it| {
-            family.contains(&self.trials[*it].parent)
-                && self.trials[*it].phase == phase
+    /// Returns the undecided candidates that would be smaller than the smallest.
+    fn open(&self, smallest: CandidateId, phase: Phase) -> impl Iterator<Item = CandidateId> {
+        let family = [smallest, self.candidates[smallest].parent];
+        (1..self.candidates.len()).filter(move |it| {
+            family.contains(&self.candidates[*it].parent)
+                && self.candidates[*it].phase == phase
                 && self.size(*it) < self.size(smallest)
                 && self.decision(*it).is_none()
         })
     }
 
-    /// Returns a new case with the changes of the smallest one, and of all its siblings that have
+    /// Adds a candidate with the changes of the smallest one, and of all its siblings that have
     /// shown the violation.
-    fn merged(&mut self, smallest: usize) -> Option<usize> {
-        let Trial { case, parent, depth, phase, .. } = &self.trials[smallest];
-        let (base, mut file) = (&self.trials[*parent].case.file, case.file.clone());
-        for sibling in self.promising().filter(|it| self.trials[*it].parent == *parent) {
+    fn add_merged(&mut self, smallest: CandidateId) -> Option<CandidateId> {
+        let Candidate { case, parent, depth, phase, .. } = &self.candidates[smallest];
+        let base = &self.candidates[*parent].case.file;
+        let mut file = case.file.clone();
+        for sibling in self.promising().filter(|it| self.candidates[*it].parent == *parent) {
             file = merge(base, &file, &self.case(sibling).file).unwrap_or(file);
         }
         self.add(file, *parent, depth + 1, *phase)
     }
 
-    /// Lists the simplifications of a trial. Changes that have failed elsewhere come last.
-    fn expand(&mut self, smallest: usize) {
-        if self.expanded.replace(smallest) == Some(smallest) {
+    /// Lists the simplifications of a candidate. Changes that have failed elsewhere come last.
+    fn expand(&mut self, smallest: CandidateId) {
+        if self.expanded == Some(smallest) {
             return;
         }
-        let Trial { case, phase, .. } = &self.trials[smallest];
-        let shortcuts = self.shortcuts.iter().filter(|_| smallest == ORIGINAL).cloned();
-        let mut faults = Vec::from_iter(shortcuts.chain(with_fewer_faults(&case.file)));
+        self.expanded = Some(smallest);
+
+        let Candidate { case, phase, .. } = &self.candidates[smallest];
+        let mut faults = if smallest == ORIGINAL { self.shortcuts.clone() } else { Vec::new() };
+        faults.extend(with_fewer_faults(&case.file));
         let mut details = with_less_detail(&case.file, &case.workload);
         if *phase == Phase::Details {
             // They were needed before this detail changed, and most likely still are.
             details.append(&mut faults);
         }
+
         let mut failures = BTreeMap::<&str, u32>::new();
-        for trial in &self.trials {
-            *failures.entry(&trial.change).or_default() += trial.started - trial.rate.hits;
+        for candidate in &self.candidates {
+            *failures.entry(&candidate.change).or_default() +=
+                candidate.started - candidate.rate.hits;
         }
         details.shared_sort_by_key(|file| failures.get(&*change(&case.file, file)).copied());
+
         let faults = faults.into_iter().map(|file| (Phase::Faults, file));
         self.untried = faults.chain(details.into_iter().map(|it| (Phase::Details, it))).collect();
     }
 
-    /// Adds the trial of a workload, unless that is known, invalid or has more faults.
-    fn add(&mut self, file: Value, parent: usize, depth: usize, phase: Phase) -> Option<usize> {
+    /// Adds the candidate of a workload, unless that is known, invalid or has more faults.
+    fn add(
+        &mut self,
+        file: Value,
+        parent: CandidateId,
+        depth: usize,
+        phase: Phase,
+    ) -> Option<CandidateId> {
         let text = text(&file);
         if self.known.contains_key(&text) {
             return None;
         }
+
+        // A workload that is refused below stays known, so that it is validated only once.
         let known = self.known.entry(text).or_default();
-        let (case, before) = (Case::new(file).ok()?, self.trials.get(parent));
+        let case = Case::new(file).ok()?;
+        let before = self.candidates.get(parent);
         let faults = case.fault_count();
         if before.is_some_and(|before| faults > before.faults) {
             return None;
         }
+
         let change = before.map(|it| change(&it.case.file, &case.file)).unwrap_or_default();
-        let (rate, started) = Default::default();
-        self.trials.push(Trial { case, parent, depth, phase, change, faults, rate, started });
-        *known = Some(self.trials.len() - 1);
+        let rate = Rate::default();
+        self.candidates.push(Candidate {
+            case,
+            parent,
+            depth,
+            phase,
+            change,
+            faults,
+            rate,
+            started: 0,
+        });
+        *known = Some(self.candidates.len() - 1);
         *known
     }
 
-    fn smallest(&self) -> usize {
-        self.promising().min_by_key(|trial| self.size(*trial)).unwrap_or(ORIGINAL)
+    fn smallest(&self) -> CandidateId {
+        self.promising().min_by_key(|candidate| self.size(*candidate)).unwrap_or(ORIGINAL)
     }
 
-    fn size(&self, trial: usize) -> (usize, Reverse<usize>) {
-        (self.trials[trial].faults, Reverse(self.trials[trial].depth))
+    /// Fewer faults are smaller. With as many, the candidate that was simplified more often is.
+    fn size(&self, candidate: CandidateId) -> (usize, Reverse<usize>) {
+        (self.candidates[candidate].faults, Reverse(self.candidates[candidate].depth))
     }
 
     /// Returns the simplifications that have shown the violation, and not too rarely.
-    fn promising(&self) -> impl Iterator<Item = usize> {
-        let is_promising =
-            |it: &usize| self.trials[*it].rate.hits > 0 && self.decision(*it) != Some(false);
-        (1..self.trials.len()).filter(is_promising)
+    fn promising(&self) -> impl Iterator<Item = CandidateId> {
+        let is_promising = |it: &CandidateId| {
+            self.candidates[*it].rate.hits > 0 && self.decision(*it) != Some(false)
+        };
+        (1..self.candidates.len()).filter(is_promising)
     }
 
-    fn decision(&self, trial: usize) -> Option<bool> {
+    /// Whether a candidate shows the violation about as often as the original, once that is clear.
+    fn decision(&self, candidate: CandidateId) -> Option<bool> {
         let original = self.original_rate();
         // Until the original has ended, its one failure is all that is known.
         let before = if original.runs == 0 { Rate { hits: 1, runs: 1 } } else { original };
-        comes_back(self.trials[trial].rate, before, self.runs_max)
+        comes_back(self.candidates[candidate].rate, before, self.runs_max)
     }
 
-    fn needs_run(&self, trial: usize) -> bool {
-        let Trial { started, .. } = self.trials[trial];
-        self.decision(trial).is_none()
-            && self.trials[trial].running() < AT_ONCE
+    fn needs_run(&self, candidate: CandidateId) -> bool {
+        let Candidate { started, .. } = self.candidates[candidate];
+        self.decision(candidate).is_none()
+            && self.candidates[candidate].running() < AT_ONCE
             && started < self.runs_max
     }
 }
@@ -277,14 +370,14 @@ expect: { recovers_within: 10s }
     /// shows the violation. Also returns the round in which the faults were last reduced.
     fn shrunk(large: &str, width: usize, shows: impl Fn(&str, &Case) -> bool) -> (String, u32) {
         let mut descent = Descent::new(Case::read(large, None).unwrap(), Vec::new(), 10);
-        let faults = |descent: &Descent| descent.trials[descent.smallest()].faults;
+        let faults = |descent: &Descent| descent.candidates[descent.smallest()].faults;
         let mut reduced_in = 0;
         for round in 1.. {
             let runs = Vec::from_iter(std::iter::from_fn(|| descent.next()).take(width));
             let before = faults(&descent);
-            for (trial, _) in &runs {
-                let case = descent.case(*trial);
-                descent.record(*trial, shows(&case.text(), case));
+            for NextRun { candidate, .. } in &runs {
+                let case = descent.case(*candidate);
+                descent.record(*candidate, shows(&case.text(), case));
             }
             reduced_in = if faults(&descent) < before { round } else { reduced_in };
             if runs.is_empty() {

@@ -38,8 +38,13 @@ struct State {
 
 impl Journal {
     pub(super) fn new(progress: Progress) -> Self {
-        let (attempts, current) = Default::default();
-        Self(RefCell::new(State { progress, attempts, current, failure: None, failed: 0 }))
+        Self(RefCell::new(State {
+            progress,
+            attempts: Vec::new(),
+            current: String::new(),
+            failure: None,
+            failed: 0,
+        }))
     }
 
     /// Says something that stays on the screen.
@@ -51,7 +56,7 @@ impl Journal {
     }
 
     /// Notes that the runs of a case begin.
-    pub(super) fn measure(&self, case: &Case) {
+    pub(super) fn begin(&self, case: &Case) {
         self.update(|state| state.current = case.to_string());
     }
 
@@ -63,8 +68,10 @@ impl Journal {
     pub(super) fn ran(&self, failure: Option<String>) {
         self.update(|state| {
             state.progress.ended += 1;
-            state.failed += u64::from(failure.is_some());
-            state.failure = failure.or_else(|| state.failure.take());
+            if failure.is_some() {
+                state.failed += 1;
+                state.failure = failure;
+            }
         });
     }
 

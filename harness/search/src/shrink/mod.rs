@@ -1,17 +1,24 @@
 //! Makes a failing run small: the fewest faults, the shortest duration, and the fewest clients,
 //! keys and nodes that still show the same violation.
 //!
-//! A [`Case`] is a workload that can be taken apart. The `descent` chooses which `simpler` ones to
-//! run, many at once, and combines the changes that keep the violation (`merge`). A [`Shrinker`]
-//! executes these runs for a [`Failure`].
+//! A [`Case`] is a workload that can be taken apart. A [`Shrinker`] begins with those of a
+//! [`Failure`]:
+//!
+//! 1. The `descent` chooses which `shortcuts` and `simpler` cases to run, many at once, and
+//!    `descending` runs them.
+//! 2. A `comparison` of rates decides which changes keep the violation, and `merge` combines them.
+//! 3. `measuring` repeats the smallest case. If the violation has become rare, the shrinker goes
+//!    back to a larger one.
 
 mod case;
 mod change;
 mod comparison;
+mod descending;
 mod descent;
 mod failure;
 mod faults;
 mod journal;
+mod measuring;
 mod merge;
 mod rate;
 mod recorded;
@@ -26,10 +33,10 @@ pub(crate) use case::text as workload_text;
 pub use failure::{Failure, wanted, words};
 pub(crate) use faults::{FAULT_KEYS, fewer_faults, list, with_waits};
 pub use journal::Journal;
+pub use measuring::Found;
 pub use rate::Rate;
 pub use recorded::as_rules;
 pub(crate) use reproduction::{FORMER_STALE_READ, STALE_READ};
 pub use reproduction::{Reproduction, is_same, unchecked_outage};
-pub use runs::Found;
 pub use shortcuts::Timeline;
 pub use shrinker::Shrinker;

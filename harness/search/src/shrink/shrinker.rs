@@ -1,17 +1,18 @@
 //! Finds a small workload that reproduces a failure often.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
 use super::case::Case;
+use super::descending;
 use super::descent::Descent;
 use super::failure::Failure;
 use super::journal::Journal;
+use super::measuring::{self, Found};
 use super::rate::Rate;
-use super::runs::{Descending, Found, Measuring, Runs, write};
+use super::runs::Runs;
 use crate::runner::{Progress, Runner, Variant, default_jobs};
 
 /// How long it may take to go back to a workload that shows the violation more often.
@@ -30,6 +31,14 @@ pub struct Shrinker<'a> {
     scratch: &'a Path,
     runner: Runner,
     deadline: Instant,
+}
+
+/// The result of a descent.
+struct Descended {
+    /// The cases from the original to the smallest. Empty if none has shown the violation.
+    steps: Vec<Case>,
+    /// The rate of the case at which it began.
+    original: Rate,
 }
 
 impl<'a> Shrinker<'a> {
@@ -53,14 +62,18 @@ impl<'a> Shrinker<'a> {
 
     /// Runs at most so many clusters at once, whatever the host has room for.
     pub fn with_jobs(self, jobs: Option<usize>) -> Self {
-        let fixed = jobs.map(|jobs| Runner::new(Some(jobs), self.runner.stop.clone()));
-        Self { runner: fixed.unwrap_or(self.runner), ..self }
+        if jobs.is_none() {
+            return self;
+        }
+        Self { runner: Runner::new(jobs, self.runner.stop.clone()), ..self }
     }
 
     /// Looks for the smallest workload, first in simulation, which is much faster, and writes it to
     /// `file`. None if the violation never reproduced.
     pub fn smallest(&self, file: &Path) -> anyhow::Result<Option<Found>> {
         let mut cases = self.failure.cases();
+
+        // What a simulation finds counts only if real processes show it too.
         let simulated = self.descend_in_simulation(&cases)?;
         if let Some((last, before)) = simulated.split_last() {
             self.journal.tell("now with real processes");
@@ -70,36 +83,25 @@ impl<'a> Shrinker<'a> {
             }
             self.journal.tell(&format!("{} only: going back to a larger one", found.rate));
             discard(found)?;
-            cases.splice(0..0, self.larger_and_frequent(before)?);
+            if let Some(larger) = self.larger_and_frequent(before)? {
+                cases.insert(0, larger);
+            }
         }
-        let (steps, original) = self.descend(&cases, &self.failure.variant)?;
-        let Some((last, before)) = steps.split_last() else {
-            // Smaller cases may have used up the time.
-            let was_left_out = original.runs == 0 && self.journal.count() > 0;
-            let untried = was_left_out.then(|| self.measure(&self.failure.original, file));
-            return Ok(untried.transpose()?.filter(|found| found.rate.hits > 0));
-        };
-        let found = self.measure(last, file)?;
-        let is_as_before = found.rate.hits > 0 && original.runs > 0 && original.share() < FREQUENT;
-        if is_frequent(&found) || is_as_before || before.is_empty() {
-            return Ok(Some(found));
-        }
-        // Few runs decide each step, so chance can mislead the descent.
-        self.journal.tell(&format!("{} only: looking for a larger one", found.rate));
-        let Some(larger) = self.larger_and_frequent(before)? else { return Ok(Some(found)) };
-        discard(found)?;
-        self.measure(larger, file).map(Some)
+
+        self.descend_and_measure(&cases, file)
     }
 
     /// Returns the smallest workload that shows the violation often, or else the one that shows it
     /// most. Unless it `shrinks`, it tries only the workloads of the failure itself.
     pub fn most_reliable(&self, shrinks: bool) -> anyhow::Result<Option<Found>> {
         let file = |name: &str| self.scratch.join(name).join(format!("{}.yaml", self.failure.name));
-        let (mut best, mut others) = (None, self.failure.cases());
+        let mut best = None;
+        let mut others = self.failure.cases();
         if shrinks {
             best = self.smallest(&file("smallest"))?;
             others = vec![&self.failure.original];
         }
+
         // Some violations need the moments of the original rules, and not only their times.
         for (number, case) in others.into_iter().enumerate() {
             if best.as_ref().is_some_and(is_frequent) || self.runner.stop.is_cancelled() {
@@ -114,51 +116,86 @@ impl<'a> Shrinker<'a> {
         Ok(best)
     }
 
+    /// Shrinks the first of `cases` that shows the violation, and makes sure of the result.
+    fn descend_and_measure(&self, cases: &[&Case], file: &Path) -> anyhow::Result<Option<Found>> {
+        let Descended { steps, original } = self.descend(cases, &self.failure.variant)?;
+        let Some((last, before)) = steps.split_last() else {
+            // Smaller cases may have used up the time before the original had its turn.
+            let was_left_out = original.runs == 0 && self.journal.count() > 0;
+            if !was_left_out {
+                return Ok(None);
+            }
+            let found = self.measure(&self.failure.original, file)?;
+            return Ok(if found.rate.hits > 0 { Some(found) } else { None });
+        };
+
+        // If the original showed the violation rarely, no more can be asked of a smaller case.
+        let found = self.measure(last, file)?;
+        let was_rare = original.runs > 0 && original.share() < FREQUENT;
+        let is_good_enough = is_frequent(&found) || (was_rare && found.rate.hits > 0);
+        if is_good_enough || before.is_empty() {
+            return Ok(Some(found));
+        }
+
+        // Few runs decide each step, so chance can mislead the descent.
+        self.journal.tell(&format!("{} only: looking for a larger one", found.rate));
+        let Some(larger) = self.larger_and_frequent(before)? else { return Ok(Some(found)) };
+        discard(found)?;
+        self.measure(larger, file).map(Some)
+    }
+
+    /// Returns the steps of a descent in simulation, or none if that is impossible or no faster.
     fn descend_in_simulation(&self, cases: &[&Case]) -> anyhow::Result<Vec<Case>> {
         if !self.failure.can_simulate || self.failure.variant.simulated {
             return Ok(Vec::new());
         }
         self.journal.tell("looking for a smaller workload in simulation");
         let variant = Variant { simulated: true, ..self.failure.variant.clone() };
-        Ok(self.descend(cases, &variant)?.0)
+        Ok(self.descend(cases, &variant)?.steps)
     }
 
-    /// Makes the first of `cases` that shows the violation smaller. Returns all steps, the smallest
-    /// case last, and the rate of the first. There are no steps if no case shows it.
-    fn descend(&self, cases: &[&Case], variant: &Variant) -> anyhow::Result<(Vec<Case>, Rate)> {
+    /// Makes the first of `cases` that shows the violation smaller.
+    fn descend(&self, cases: &[&Case], variant: &Variant) -> anyhow::Result<Descended> {
         let runner = Runner { deadline: Some(self.deadline), ..self.runner.clone() };
         let mut original = Rate::default();
         for &case in cases {
-            self.journal.measure(case);
-            let shortcuts = self.failure.timeline.iter().flat_map(|it| it.shortcuts(case));
-            let descent = Descent::new(case.clone(), shortcuts.collect(), self.times);
-            let (runs, scratch) = (self.runs(variant), self.scratch);
-            let mut planner =
-                Descending { runs, descent, scratch, running: BTreeMap::new(), error: None };
-            runner.run_processes(&mut planner, scratch)?;
-            let Descending { descent, error, .. } = planner;
-            error.map_or(Ok(()), Err)?;
+            self.journal.begin(case);
+            let shortcuts = match &self.failure.timeline {
+                Some(timeline) => timeline.shortcuts(case),
+                None => Vec::new(),
+            };
+            let mut descent = Descent::new(case.clone(), shortcuts, self.times);
+            descending::run(&mut descent, self.runs(variant), &runner, self.scratch)?;
+
+            original = descent.original_rate();
             self.journal.add(descent.attempts());
-            let (steps, rate) = (descent.steps(), descent.original_rate());
-            self.journal.tell(&format!("{rate} reproduce the original: {case}"));
+            self.journal.tell(&format!("{original} reproduce the original: {case}"));
+
+            let steps = descent.steps();
             if !steps.is_empty() {
-                return Ok((steps, rate));
+                return Ok(Descended { steps, original });
             }
-            original = rate;
         }
-        Ok((Vec::new(), original))
+        Ok(Descended { steps: Vec::new(), original })
     }
 
     /// Returns the smallest of these steps that shows the violation often. Halves the list, as if
     /// each step showed it more rarely than the one before.
     fn larger_and_frequent<'c>(&self, steps: &'c [Case]) -> anyhow::Result<Option<&'c Case>> {
-        let (end, file) = (Instant::now() + GOING_BACK, self.scratch.join("larger.yaml"));
-        let (mut best, mut left) = (None, steps);
-        while let (before, [case, after @ ..]) = left.split_at(left.len() / 2)
-            && Instant::now() < end
-        {
-            let found = self.measure(case, &file)?;
-            (best, left) = if is_frequent(&found) { (Some(case), after) } else { (best, before) };
+        let end = Instant::now() + GOING_BACK;
+        let file = self.scratch.join("larger.yaml");
+
+        let mut best = None;
+        let mut left = steps;
+        while !left.is_empty() && Instant::now() < end {
+            let middle = left.len() / 2;
+            let found = self.measure(&left[middle], &file)?;
+            if is_frequent(&found) {
+                best = Some(&left[middle]);
+                left = &left[middle + 1..];
+            } else {
+                left = &left[..middle];
+            }
             discard(found)?;
         }
         Ok(best)
@@ -167,13 +204,8 @@ impl<'a> Shrinker<'a> {
     /// Measures how often a case shows the violation, without a deadline. The runs are those of
     /// `file`, and the first one with the violation is kept beside it.
     fn measure(&self, case: &Case, file: &Path) -> anyhow::Result<Found> {
-        self.journal.measure(case);
-        write(case, file)?;
-        let found = Found { case: case.clone(), rate: Rate::default(), example: None };
-        let (runs, offsets) = (self.runs(&self.failure.variant), 0..self.times);
-        let mut planner = Measuring { runs, file, offsets, found };
-        self.runner.run_processes(&mut planner, file.parent().unwrap_or(file))?;
-        Ok(planner.found)
+        self.journal.begin(case);
+        measuring::run(case, self.times, self.runs(&self.failure.variant), &self.runner, file)
     }
 
     fn runs<'r>(&'r self, variant: &'r Variant) -> Runs<'r> {

@@ -19,16 +19,20 @@ pub(crate) fn fewer_faults(rules: &[Value]) -> Vec<Vec<Value>> {
 
 /// Returns a sequence with a wait in the place of each fault of one kind, if a fault is left.
 pub(crate) fn with_waits(rule: &Value, kind: &str) -> Option<Value> {
-    let replace = |step: &Value| match FAULT_KEYS
-        .iter()
-        .flat_map(|key| list(&step[key]))
-        .any(|it| it[kind].is_object())
-    {
-        true => step.get("for").map(|time| json!({ "wait": time })),
-        false => Some(step.clone()),
-    };
-    let steps: Vec<_> = list(&rule["sequence"]).iter().filter_map(replace).collect();
-    steps.iter().any(has_faults).then(|| with(rule, "sequence", tidy(steps).into()))
+    let mut steps = Vec::new();
+    for step in list(&rule["sequence"]) {
+        let mut faults = FAULT_KEYS.iter().flat_map(|key| list(&step[key]));
+        let has_kind = faults.any(|fault| fault[kind].is_object());
+        if !has_kind {
+            steps.push(step.clone());
+        } else if let Some(time) = step.get("for") {
+            steps.push(json!({ "wait": time }));
+        }
+    }
+    if !steps.iter().any(has_faults) {
+        return None;
+    }
+    Some(with(rule, "sequence", tidy(steps).into()))
 }
 
 pub(crate) fn list(value: &Value) -> &[Value] {
@@ -52,14 +56,21 @@ fn smaller_rules(rule: &Value) -> Vec<Value> {
         let kept = (0..steps.len()).filter(|place| !is_removed(*place));
         kept.map(|place| steps[place].clone()).collect::<Vec<_>>()
     };
-    let alike = faulty.iter().map(|one| without(&|other| steps[other] == steps[*one]));
-    let mut sequences: Vec<_> =
-        alike.chain(faulty.iter().map(|one| without(&|other| other == *one))).collect();
+
+    // What saves most comes first: all copies of a step, then one step, then only its trigger.
+    let mut sequences = Vec::new();
+    for &place in &faulty {
+        sequences.push(without(&|other| steps[other] == steps[place]));
+    }
+    for &place in &faulty {
+        sequences.push(without(&|other| other == place));
+    }
     for place in faulty.into_iter().filter(|place| steps[*place]["on"]["file"].is_object()) {
         let mut steps = steps.clone();
         steps[place] = json!({ "inject": steps[place]["inject"] });
         sequences.push(steps);
     }
+
     sequences.retain(|steps| steps.iter().any(has_faults));
     sequences.into_iter().map(|steps| with(rule, "sequence", tidy(steps).into())).collect()
 }
@@ -72,7 +83,9 @@ pub(super) fn has_faults(step: &Value) -> bool {
 pub(super) fn tidy(steps: Vec<Value>) -> Vec<Value> {
     let mentions =
         |value: &Value, variable: &str| value.to_string().contains(&format!("\"{variable}\""));
-    let (mut kept, mut active) = (Vec::new(), Vec::<Value>::new());
+
+    let mut kept = Vec::new();
+    let mut active = Vec::<Value>::new();
     for step in steps {
         if let Some(target) = step["heal"].as_str() {
             let healed =
@@ -84,6 +97,7 @@ pub(super) fn tidy(steps: Vec<Value>) -> Vec<Value> {
         active.extend(step.get("inject").cloned());
         kept.push(step);
     }
+
     let all = Value::from(kept.clone());
     let is_used = |name: &String| mentions(&all, &format!("${name}"));
     kept.retain(|step| step["name"].as_object().is_none_or(|names| names.keys().any(is_used)));

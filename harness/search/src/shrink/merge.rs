@@ -3,7 +3,7 @@
 //! For example, one run shows that the pause is not needed, and another that the partition is not.
 //! The next one lacks both, which saves a round of runs for each further change.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::faults::{has_faults, tidy};
 
@@ -11,27 +11,59 @@ use super::faults::{has_faults, tidy};
 /// wins, and otherwise `one`. None if no fault would be left in a sequence, or if a list cannot be
 /// matched with `base`.
 pub(super) fn merge(base: &Value, one: &Value, other: &Value) -> Option<Value> {
+    if one == base {
+        return Some(other.clone());
+    }
+    if other == base {
+        return Some(one.clone());
+    }
     match (base, one, other) {
-        _ if one == base => Some(other.clone()),
-        _ if other == base => Some(one.clone()),
         (Value::Object(base), Value::Object(one), Value::Object(other)) => {
-            let kept =
-                one.iter().filter(|(key, _)| other.contains_key(*key) || !base.contains_key(*key));
-            let field = |(key, own): (&String, &Value)| {
-                let both = base.get(key).zip(other.get(key));
-                let merged =
-                    both.map_or_else(|| Some(own.clone()), |(base, it)| merge(base, own, it))?;
-                Some((key.clone(), if key == "sequence" { tidy_steps(merged)? } else { merged }))
-            };
-            kept.map(field).collect::<Option<_>>().map(Value::Object)
+            merge_fields(base, one, other)
         }
         (Value::Array(base), Value::Array(one), Value::Array(other)) => {
-            let items = base.iter().zip(aligned(base, one)?).zip(aligned(base, other)?);
-            let kept = items.filter_map(|((base, one), other)| Some((base, one?, other?)));
-            kept.map(|(base, one, other)| merge(base, one, other)).collect()
+            merge_items(base, one, other)
         }
         _ => Some(one.clone()),
     }
+}
+
+fn merge_fields(
+    base: &Map<String, Value>,
+    one: &Map<String, Value>,
+    other: &Map<String, Value>,
+) -> Option<Value> {
+    let mut fields = Map::new();
+    for (key, own) in one {
+        let mut merged = match (base.get(key), other.get(key)) {
+            (Some(base), Some(other)) => merge(base, own, other)?,
+            // `other` has removed it.
+            (Some(_), None) => continue,
+            // `one` has added it.
+            (None, _) => own.clone(),
+        };
+        // Together, two removals can leave a heal or a name that no fault needs.
+        if key == "sequence" {
+            merged = tidy_steps(merged)?;
+        }
+        fields.insert(key.clone(), merged);
+    }
+    Some(Value::Object(fields))
+}
+
+/// Keeps the items that neither side has removed.
+fn merge_items(base: &[Value], one: &[Value], other: &[Value]) -> Option<Value> {
+    let one = aligned(base, one)?;
+    let other = aligned(base, other)?;
+    let mut items = Vec::new();
+    for (place, base) in base.iter().enumerate() {
+        if let Some(one) = one[place]
+            && let Some(other) = other[place]
+        {
+            items.push(merge(base, one, other)?);
+        }
+    }
+    Some(Value::Array(items))
 }
 
 fn tidy_steps(steps: Value) -> Option<Value> {

@@ -33,21 +33,18 @@ impl Timeline {
         verdict: &RunVerdict,
         wanted: impl IntoIterator<Item = &'a String> + Copy,
     ) -> Option<Self> {
-        let violations = verdict.checks.iter().flat_map(|check| {
-            let is_wanted = |found: String| wanted.into_iter().any(|it| is_same(it, &found));
-            check.violations.iter().filter(move |it| is_wanted(check.fingerprint(it)))
-        });
-        let times = violations.filter_map(|violation| {
-            let ends = violation.operations.iter().map(|it| it.completed.unwrap_or(it.invoked));
-            violation.time.or_else(|| ends.max())
-        });
-        let (start, end) = (history.phase("drive")?.time, times.min());
-        let end = end.or_else(|| history.phase("heal").map(|heal| heal.time))?;
+        let start = history.phase("drive")?.time;
+        let end = match first_violation_time(verdict, wanted) {
+            Some(time) => time,
+            None => history.phase("heal")?.time,
+        };
+
         let rules = Vec::from_iter(Note::RuleStarted.lines(history).filter(|it| it.time <= end));
         let last_rule = rules.last().map_or(0, |rule| rule.time);
         let lines = history.nemesis().iter().filter(|it| (last_rule..=end).contains(&it.time));
         // Faults that were skipped have a plan too.
         let up_to_last_fault = lines.rev().skip_while(|it| it.stage != Some(Stage::Done));
+
         let since_start = |time: u64| Duration::from_nanos(time.saturating_sub(start));
         Some(Self {
             violation: since_start(end),
@@ -57,37 +54,50 @@ impl Timeline {
         })
     }
 
-    /// Returns a case without what came after the violation. Of rules that follow each other, it
-    /// first returns the last one alone, on a new cluster and on one of the same age.
+    /// Returns workloads like a case, without what came after the violation.
     pub(super) fn shortcuts(&self, case: &Case) -> Vec<Value> {
-        let rules = list(&case.file["faults"]).iter().zip(&case.workload.faults);
-        let with = |rules: Vec<Value>| {
-            let mut file = case.file.clone();
-            file["faults"] = if rules.is_empty() { "none".into() } else { rules.into() };
-            file
-        };
-        if !case.workload.faults.iter().all(|rule| rule.when.is_chained()) {
-            let is_later = |when: &When| matches!(when, When::At(at) if *at > self.violation);
-            let earlier = Vec::from_iter(rules.filter(|(_, rule)| !is_later(&rule.when)));
-            let mut file = with(earlier.iter().map(|(rule, _)| (*rule).clone()).collect());
-            let ends = earlier.iter().map(|(_, rule)| match rule.when {
-                When::At(at) => at + rule.length(),
-                _ => Duration::ZERO,
-            });
-            let end = ends.fold(self.violation, Duration::max) + AFTERMATH;
-            file["duration"] = duration_words(in_seconds(end).min(case.workload.duration)).into();
-            return vec![file];
+        let is_chain = case.workload.faults.iter().all(|rule| rule.when.is_chained());
+        if is_chain { self.shorter_chains(case) } else { vec![self.ending_after_violation(case)] }
+    }
+
+    /// Removes the rules whose time had not come, and ends the run soon after the others.
+    fn ending_after_violation(&self, case: &Case) -> Value {
+        let mut kept = Vec::new();
+        let mut end = self.violation;
+        for (written, rule) in list(&case.file["faults"]).iter().zip(&case.workload.faults) {
+            if let When::At(at) = rule.when {
+                if at > self.violation {
+                    continue;
+                }
+                end = end.max(at + rule.length());
+            }
+            kept.push(written.clone());
         }
-        let mut earlier = Vec::from_iter(rules.take(self.rules).map(|(rule, _)| rule.clone()));
-        let Some(last) = earlier.pop().map(|rule| self.until_violation(rule)) else {
-            return Vec::new();
-        };
+
+        let mut file = with_rules(case, kept);
+        let duration = in_seconds(end + AFTERMATH).min(case.workload.duration);
+        file["duration"] = duration_words(duration).into();
+        file
+    }
+
+    /// Of rules that follow each other, the last one that began is the likeliest cause. Returns it
+    /// alone on a new cluster, alone on one of the same age, and after all earlier rules.
+    fn shorter_chains(&self, case: &Case) -> Vec<Value> {
+        let begun = self.rules.min(case.workload.faults.len());
+        let mut rules = Vec::from_iter(list(&case.file["faults"]).iter().take(begun).cloned());
+        let Some(last) = rules.pop() else { return Vec::new() };
+        let last = self.until_violation(last);
+
+        // The earlier rules may only have given the clients time, for example to fill a log.
         let mut aged = last.clone();
-        if let Some(steps) = aged["sequence"].as_array_mut().filter(|_| !earlier.is_empty()) {
+        if let Some(steps) = aged["sequence"].as_array_mut()
+            && !rules.is_empty()
+        {
             steps.insert(0, json!({ "wait": duration_words(in_seconds(self.last_rule)) }));
         }
-        earlier.push(last.clone());
-        [vec![last], vec![aged], earlier].map(with).into()
+
+        rules.push(last.clone());
+        vec![with_rules(case, vec![last]), with_rules(case, vec![aged]), with_rules(case, rules)]
     }
 
     /// Removes the steps from the first fault on that had not begun.
@@ -102,6 +112,30 @@ impl Timeline {
         rule["sequence"] = tidy(steps.iter().take_while(has_begun).cloned().collect()).into();
         rule
     }
+}
+
+/// A violation without a time of its own counts from the end of its last operation.
+fn first_violation_time<'a>(
+    verdict: &RunVerdict,
+    wanted: impl IntoIterator<Item = &'a String> + Copy,
+) -> Option<u64> {
+    let mut times = Vec::new();
+    for check in &verdict.checks {
+        for violation in &check.violations {
+            let fingerprint = check.fingerprint(violation);
+            if wanted.into_iter().any(|it| is_same(it, &fingerprint)) {
+                let ends = violation.operations.iter().map(|it| it.completed.unwrap_or(it.invoked));
+                times.extend(violation.time.or_else(|| ends.max()));
+            }
+        }
+    }
+    times.into_iter().min()
+}
+
+fn with_rules(case: &Case, rules: Vec<Value>) -> Value {
+    let mut file = case.file.clone();
+    file["faults"] = if rules.is_empty() { "none".into() } else { rules.into() };
+    file
 }
 
 fn in_seconds(time: Duration) -> Duration {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use faultline_spec::workload::{Part, Target, When, Workload, duration_words};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::faults::fewer_faults;
 
@@ -24,15 +24,19 @@ const ROUND_MS: u64 = 100;
 /// Returns workload files with fewer faults. What saves most comes first.
 pub(super) fn with_fewer_faults(file: &Value) -> Vec<Value> {
     let Some(rules) = file["faults"].as_array() else { return Vec::new() };
+    let mut fewer = vec![Value::from("none")];
+    fewer.extend(fewer_faults(rules).into_iter().map(Value::from));
     // Faults can depend on each other in pairs, so that none can be left out alone.
-    let single = rules.iter().filter(|_| rules.len() > 2).map(|rule| json!([rule]));
-    let fewer = fewer_faults(rules).into_iter().map(Value::from).chain(single);
+    if rules.len() > 2 {
+        fewer.extend(rules.iter().map(|rule| json!([rule])));
+    }
+
     let with = |faults| {
         let mut file = file.clone();
         file["faults"] = faults;
         file
     };
-    ["none".into()].into_iter().chain(fewer).map(with).collect()
+    fewer.into_iter().map(with).collect()
 }
 
 /// Returns workload files that lack one other thing, or have less of it. Not all of them are valid.
@@ -54,6 +58,7 @@ fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
     let Some(times) = times.collect::<Option<Vec<_>>>().filter(|times| !times.is_empty()) else {
         return Vec::new();
     };
+
     let end = times.iter().map(|(_, end)| *end).max().unwrap_or_default() + AFTERMATH;
     let mut files = Vec::new();
     if end < workload.duration {
@@ -61,6 +66,7 @@ fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
         file["duration"] = duration_words(end).into();
         files.push(file);
     }
+
     let begin = times.iter().map(|(begin, _)| *begin).min().unwrap_or_default();
     if !begin.is_zero() {
         let mut file = file.clone();
@@ -76,36 +82,38 @@ fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
 /// Returns the value with one of its parts left out, or smaller.
 fn parts(value: &Value) -> Vec<Value> {
     match value {
-        Value::Object(fields) => {
-            let mut values = Vec::new();
-            for (key, part) in fields {
-                let with = |part: Option<Value>| {
-                    let mut fields = fields.clone();
-                    match part {
-                        Some(part) => fields.insert(key.clone(), part),
-                        None => fields.remove(key),
-                    };
-                    Value::Object(fields)
-                };
-                values.push(with(None));
-                let smaller = smaller(key, part).into_iter().chain(parts(part));
-                values.extend(smaller.map(|part| with(Some(part))));
-            }
-            values
-        }
-        Value::Array(items) => {
-            let with = |place: usize, part| {
-                let mut items = items.clone();
-                items[place] = part;
-                Value::Array(items)
-            };
-            let of_item =
-                |(place, item)| parts(item).into_iter().map(move |part| with(place, part));
-            let of_items = items.iter().enumerate().flat_map(of_item);
-            shorter_lists(items).into_iter().chain(of_items).collect()
-        }
+        Value::Object(fields) => simpler_mappings(fields),
+        Value::Array(items) => simpler_lists(items),
         _ => Vec::new(),
     }
+}
+
+fn simpler_mappings(fields: &Map<String, Value>) -> Vec<Value> {
+    let mut mappings = Vec::new();
+    for (key, value) in fields {
+        let mut without = fields.clone();
+        without.remove(key);
+        mappings.push(Value::Object(without));
+
+        for simpler in smaller(key, value).into_iter().chain(parts(value)) {
+            let mut changed = fields.clone();
+            changed.insert(key.clone(), simpler);
+            mappings.push(Value::Object(changed));
+        }
+    }
+    mappings
+}
+
+fn simpler_lists(items: &[Value]) -> Vec<Value> {
+    let mut lists = shorter_lists(items);
+    for (place, item) in items.iter().enumerate() {
+        for simpler in parts(item) {
+            let mut changed = items.to_vec();
+            changed[place] = simpler;
+            lists.push(Value::Array(changed));
+        }
+    }
+    lists
 }
 
 /// Returns the list without a half of it, without a quarter, and so on to without a single item.

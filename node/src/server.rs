@@ -80,7 +80,7 @@ pub fn run_after(
     runtime.spawn(shutdown_on_signal(inputs));
     let ticker = replica::Ticker::new(clock, options.first_election_at);
     let mut replica =
-        start((&options, &limits), (storage, recovered), &ticker, trace, Box::new(peers))?;
+        start(&options, &limits, storage, recovered, &ticker, trace, Box::new(peers))?;
     replica.predecessor = predecessor;
     ready(address);
     let ended = drive(replica, ticker, &queue);

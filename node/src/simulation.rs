@@ -66,14 +66,15 @@ impl SimulatedNode {
         clock: &VirtualClock,
         trace: Box<dyn Write + Send>,
     ) -> Result<Self, Error> {
-        let opened = open_storage(options, limits, directory)?;
+        let (storage, recovered) = open_storage(options, limits, directory)?;
         let clock = RunClock::Virtual(clock.clone());
         let ticker = Ticker::new(clock.clone(), options.first_election_at);
         let name = PathBuf::from("of the simulation");
         let trace = TraceFile::new(Some((trace, name)), options.id, options.incarnation, clock);
         let outbox =
             Outbox { peers: options.peers.keys().copied().collect(), messages: Arc::default() };
-        let replica = start((options, limits), opened, &ticker, trace, Box::new(outbox.clone()))?;
+        let replica =
+            start(options, limits, storage, recovered, &ticker, trace, Box::new(outbox.clone()))?;
         Ok(Self {
             replica,
             ticker,

@@ -125,7 +125,7 @@ fn socket() -> anyhow::Result<UdpSocket> {
 fn ping(route: Route, count: usize) -> anyhow::Result<Vec<Duration>> {
     let (client, server) = (socket()?, socket()?);
     let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
-    let times = round_trips(route.name(), (client, server), forwarder.entrance, count);
+    let times = round_trips(route.name(), client, server, forwarder.entrance, count);
     forwarder.stop()?;
     times
 }
@@ -133,7 +133,8 @@ fn ping(route: Route, count: usize) -> anyhow::Result<Vec<Duration>> {
 /// Measures round trips to a server that echoes what is sent to `to`, without lost datagrams.
 pub(super) fn round_trips(
     name: &str,
-    (client, server): (UdpSocket, UdpSocket),
+    client: UdpSocket,
+    server: UdpSocket,
     to: SocketAddr,
     count: usize,
 ) -> anyhow::Result<Vec<Duration>> {

@@ -85,9 +85,10 @@ fn with_ends<T>(
             Ok(listening(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), &identity)?)
         };
         let listeners = (listener("n1")?, listener("n2")?);
-        let addresses = (listeners.0.local_addr()?, listeners.1.local_addr()?);
-        let relay = relayed.then(|| start_relay(directory.path(), addresses)).transpose()?;
-        let (to_n1, to_n2) = relay.as_ref().map_or(addresses, |(entrances, _)| *entrances);
+        let n1 = listeners.0.local_addr()?;
+        let n2 = listeners.1.local_addr()?;
+        let relay = if relayed { Some(start_relay(directory.path(), n1, n2)?) } else { None };
+        let (to_n1, to_n2) = relay.as_ref().map_or((n1, n2), |(entrances, _)| *entrances);
         let ends = NodePair {
             there: join(directory.path(), "n1", &listeners.1, to_n2, "n2").await?,
             back: join(directory.path(), "n2", &listeners.0, to_n1, "n1").await?,
@@ -178,7 +179,8 @@ fn message() -> Message {
 /// Starts a message relay in front of n1 and n2, and returns their addresses behind it.
 fn start_relay(
     directory: &Path,
-    (n1, n2): (SocketAddr, SocketAddr),
+    n1: SocketAddr,
+    n2: SocketAddr,
 ) -> anyhow::Result<((SocketAddr, SocketAddr), ServerThread)> {
     let directory = directory.to_path_buf();
     let started = ServerThread::start(async move || {

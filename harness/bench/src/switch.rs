@@ -146,7 +146,7 @@ fn ping(path: Path, count: usize) -> anyhow::Result<Vec<Duration>> {
     let joined = Joined::open(path)?;
     let (client, server) = joined.sockets()?;
     let to = server.local_addr()?;
-    round_trips(path.name(), (client, server), to, count)
+    round_trips(path.name(), client, server, to, count)
 }
 
 /// Returns the bits per second that one TCP connection carries.

@@ -32,7 +32,8 @@ impl DirtyFiles {
     /// it. `read` returns the current bytes at an offset.
     pub(crate) fn keep(
         &mut self,
-        (inode, size): (u64, u64),
+        inode: u64,
+        size: u64,
         range: &Range<u64>,
         now: Duration,
         mut read: impl FnMut(u64, &mut [u8]) -> io::Result<()>,

@@ -37,6 +37,13 @@ pub(crate) struct Node {
     pub(crate) references: u64,
 }
 
+/// A name in a directory: one side of a rename.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Location<'a> {
+    pub(crate) directory: Inode,
+    pub(crate) name: &'a OsStr,
+}
+
 /// Type, permissions and owner of a new inode.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kind {
@@ -177,7 +184,8 @@ impl<S: ObjectStore> Disk<S> {
     /// Creates a file, folder or link.
     pub(crate) fn create(
         &mut self,
-        (folder, name): (Inode, &OsStr),
+        folder: Inode,
+        name: &OsStr,
         kind: Kind,
         target: PathBuf,
     ) -> io::Result<Inode> {
@@ -187,7 +195,7 @@ impl<S: ObjectStore> Disk<S> {
         let kind = self.inherit(folder, kind)?;
         let inode = self.node(kind, target);
         self.journal.resized(inode);
-        self.link(inode, (folder, name))?;
+        self.link(inode, folder, name)?;
         Ok(inode)
     }
 
@@ -211,39 +219,35 @@ impl<S: ObjectStore> Disk<S> {
     }
 
     /// Gives a file another name.
-    pub(crate) fn link(&mut self, inode: Inode, (folder, name): (Inode, &OsStr)) -> io::Result<()> {
+    pub(crate) fn link(&mut self, inode: Inode, folder: Inode, name: &OsStr) -> io::Result<()> {
         if self.journal.find(folder, name).is_some() {
             return Err(Errno::EXIST.into());
         }
         self.nameless.remove(&inode);
         self.get(inode)?.attributes.nlink += 1;
-        self.set_name((folder, name), Some(inode))
+        self.set_name(folder, name, Some(inode))
     }
 
     /// Removes a name.
     pub(crate) fn remove(&mut self, folder: Inode, name: &OsStr) -> io::Result<()> {
         let inode = self.find(folder, name)?;
         self.expect_empty(inode)?;
-        self.set_name((folder, name), None)?;
+        self.set_name(folder, name, None)?;
         self.lost_name(inode)
     }
 
     /// Renames a file or folder. What had the new name loses it.
-    pub(crate) fn rename(
-        &mut self,
-        (folder, name): (Inode, &OsStr),
-        (to, new): (Inode, &OsStr),
-    ) -> io::Result<()> {
-        let inode = self.find(folder, name)?;
-        let replaced = self.journal.find(to, new);
+    pub(crate) fn rename(&mut self, from: Location<'_>, to: Location<'_>) -> io::Result<()> {
+        let inode = self.find(from.directory, from.name)?;
+        let replaced = self.journal.find(to.directory, to.name);
         if replaced == Some(inode) {
             return Ok(()); // Two names of one file both stay (rename(2)).
         }
         if let Some(replaced) = replaced {
             self.expect_empty(replaced)?;
         }
-        self.set_name((folder, name), None)?;
-        self.set_name((to, new), Some(inode))?;
+        self.set_name(from.directory, from.name, None)?;
+        self.set_name(to.directory, to.name, Some(inode))?;
         if let Some(replaced) = replaced {
             let size = self.get(inode)?.attributes.size;
             self.journal.replaced(inode, size);
@@ -253,14 +257,15 @@ impl<S: ObjectStore> Disk<S> {
     }
 
     /// Swaps two files or folders. Unlike a rename, this makes ext4 write no content.
-    pub(crate) fn exchange(&mut self, a: (Inode, &OsStr), b: (Inode, &OsStr)) -> io::Result<()> {
-        let (first, second) = (self.find(a.0, a.1)?, self.find(b.0, b.1)?);
-        self.set_name(a, Some(second))?;
-        self.set_name(b, Some(first))
+    pub(crate) fn exchange(&mut self, a: Location<'_>, b: Location<'_>) -> io::Result<()> {
+        let first = self.find(a.directory, a.name)?;
+        let second = self.find(b.directory, b.name)?;
+        self.set_name(a.directory, a.name, Some(second))?;
+        self.set_name(b.directory, b.name, Some(first))
     }
 
     /// Changes what a name means. A folder has a link from each folder in it.
-    fn set_name(&mut self, (folder, name): (Inode, &OsStr), to: Option<Inode>) -> io::Result<()> {
+    fn set_name(&mut self, folder: Inode, name: &OsStr, to: Option<Inode>) -> io::Result<()> {
         let before = self.journal.set(folder, name, to);
         let [lost, won] = [before, to].map(|it| it.and_then(|it| self.journal.names(it)).is_some());
         let links = &mut self.get(folder)?.attributes.nlink;

@@ -172,7 +172,7 @@ impl Journal {
             self.dirty.take_all();
         }
         self.touched(inode);
-        self.dirty.keep((inode, size), range, self.now, read)
+        self.dirty.keep(inode, size, range, self.now, read)
     }
 
     /// Makes the content of a file durable, and names by the rule. `data_only` is `fdatasync`.

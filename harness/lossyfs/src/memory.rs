@@ -1,14 +1,13 @@
 //! A disk in memory.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use fuser::FileType;
 use rustix::io::Errno;
 
-use crate::disk::{Disk, Kind};
+use crate::disk::{Disk, Kind, Location};
 use crate::followed::{Followed, Follower};
 use crate::journal::{DirectoryEntries, Inode, ROOT};
 use crate::loss::Loss;
@@ -69,7 +68,7 @@ impl MemoryDisk {
             return Ok(inode);
         }
         let at = self.place(path)?;
-        self.disk.create(at, FILE, PathBuf::new())
+        self.disk.create(at.directory, at.name, FILE, PathBuf::new())
     }
 
     /// Creates a folder and those above it.
@@ -79,7 +78,7 @@ impl MemoryDisk {
             if let Component::Normal(name) = component {
                 folder = match self.disk.find(folder, name) {
                     Ok(inode) => inode,
-                    Err(_) => self.disk.create((folder, name), FOLDER, PathBuf::new())?,
+                    Err(_) => self.disk.create(folder, name, FOLDER, PathBuf::new())?,
                 };
             }
         }
@@ -129,8 +128,8 @@ impl MemoryDisk {
         for within in self.list(path).unwrap_or_default() {
             self.remove(&within)?;
         }
-        let (folder, name) = self.place(path)?;
-        self.disk.remove(folder, name)
+        let at = self.place(path)?;
+        self.disk.remove(at.directory, at.name)
     }
 
     /// Gives a file or folder another path.
@@ -213,9 +212,10 @@ impl MemoryDisk {
     }
 
     /// Returns the folder and the name that a path leads to.
-    fn place<'a>(&self, path: &'a Path) -> io::Result<(Inode, &'a OsStr)> {
+    fn place<'a>(&self, path: &'a Path) -> io::Result<Location<'a>> {
         let name = path.file_name().ok_or(Errno::INVAL)?;
-        Ok((self.open(path.parent().unwrap_or_else(|| Path::new("")))?, name))
+        let directory = self.open(path.parent().unwrap_or_else(|| Path::new("")))?;
+        Ok(Location { directory, name })
     }
 }
 

@@ -38,7 +38,7 @@ impl Disk {
                     Some(inode) => *inode,
                     None => disk.take(&path, &found)?,
                 };
-                disk.link(inode, (parent, &entry.file_name()))?;
+                disk.link(inode, parent, &entry.file_name())?;
                 if found.is_dir() {
                     open.push((inode, path.clone()));
                     folders.push(path);

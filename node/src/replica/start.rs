@@ -43,8 +43,10 @@ pub(crate) fn open_storage(
 
 /// Starts the core and the replica with what the data directory holds.
 pub(crate) fn start(
-    (options, limits): (&Options, &LowerLimits),
-    (storage, recovered): (Storage, Recovered),
+    options: &Options,
+    limits: &LowerLimits,
+    storage: Storage,
+    recovered: Recovered,
     ticker: &Ticker,
     trace: TraceFile,
     peers: Box<dyn Network>,

@@ -95,8 +95,10 @@ impl Segment {
     /// adds it to `structure`. Returns the checksum of its last frame too.
     pub(super) fn create(
         dir: &Directory,
-        (node, number): (NodeId, u64),
-        (structure, previous): (&mut LogStructure, u32),
+        node: NodeId,
+        number: u64,
+        structure: &mut LogStructure,
+        previous: u32,
         bytes_max: u64,
     ) -> Result<(Self, u32), Error> {
         let mut records = vec![Record::HardState(structure.hard_state)];
@@ -123,7 +125,8 @@ impl Segment {
     /// the page cache as clean, and another sync would succeed without writing it.
     pub(super) fn open(
         dir: &Directory,
-        (synced, end): (Position, Position),
+        synced: Position,
+        end: Position,
         bytes_max: u64,
     ) -> Result<Self, Error> {
         let path = dir.numbered(end.segment, EXTENSION);

@@ -226,9 +226,9 @@ impl Storage {
         let (sequence, synced) = found.slots.newest.expect("a sound directory has a watermark");
         let mut structure = found.structure.clone();
         let (segment, chain) = if found.end.segment == 0 {
-            Segment::create(dir, (id, 1), (&mut structure, 0), bytes_max)?
+            Segment::create(dir, id, 1, &mut structure, 0, bytes_max)?
         } else {
-            (Segment::open(dir, (synced.position, found.end), bytes_max)?, found.chain)
+            (Segment::open(dir, synced.position, found.end, bytes_max)?, found.chain)
         };
         let mut storage = Self {
             dir: dir.clone(),
@@ -303,7 +303,7 @@ impl Storage {
         let number = self.segment.position().segment + 1;
         let (id, bytes_max) = (self.id, self.settings.segment_bytes_max);
         (self.segment, self.chain) =
-            Segment::create(&self.dir, (id, number), (&mut self.structure, self.chain), bytes_max)?;
+            Segment::create(&self.dir, id, number, &mut self.structure, self.chain, bytes_max)?;
         self.write_watermark()?;
         self.watermark.sync()
     }

@@ -37,7 +37,8 @@ impl LossyFilesystem {
     /// Asks the faults about a request. `kind` is only called if there are any.
     pub(super) fn decide(
         &self,
-        (inode, thread): (Inode, u32),
+        inode: Inode,
+        thread: u32,
         kind: impl FnOnce(&mut Disk) -> AccessKind,
     ) -> Decision {
         let Some(faults) = self.active_faults() else { return Decision::Proceed };
@@ -51,12 +52,8 @@ impl LossyFilesystem {
         faults.decide(&access)
     }
 
-    pub(super) fn decide_write(
-        &self,
-        (inode, thread): (Inode, u32),
-        range: Range<u64>,
-    ) -> Decision {
-        self.decide((inode, thread), |disk| match disk.objects.has_blocks(inode, &range) {
+    pub(super) fn decide_write(&self, inode: Inode, thread: u32, range: Range<u64>) -> Decision {
+        self.decide(inode, thread, |disk| match disk.objects.has_blocks(inode, &range) {
             Ok(true) => AccessKind::Overwrite,
             _ => AccessKind::Allocate,
         })
@@ -92,7 +89,8 @@ impl LossyFilesystem {
 
     pub(super) fn write_file(&self, write: Write, data: &[u8], reply: ReplyWrite) {
         match self.decide_write(
-            (write.inode, write.thread),
+            write.inode,
+            write.thread,
             write.offset..write.offset + data.len() as u64,
         ) {
             Decision::Proceed => self.store(write, data, Ok(()), reply),
@@ -132,7 +130,7 @@ impl LossyFilesystem {
                 if let Some(open) = lock(&self.handles).open.get_mut(&handle.0) {
                     open.syncing_writers.insert(thread);
                 }
-                self.sync_unless_held((inode, handle), !flags.contains(OFlags::SYNC), answer);
+                self.sync_unless_held(inode, handle, !flags.contains(OFlags::SYNC), answer);
             }
             result => answer(result),
         }
@@ -140,8 +138,10 @@ impl LossyFilesystem {
 
     pub(super) fn sync_file(
         &self,
-        (inode, handle): (Inode, FileHandle),
-        (thread, data_only): (u32, bool),
+        inode: Inode,
+        handle: FileHandle,
+        thread: u32,
+        data_only: bool,
         answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {
         let ends_write = lock(&self.handles)
@@ -150,13 +150,13 @@ impl LossyFilesystem {
             .is_some_and(|open| open.syncing_writers.remove(&thread));
         let decision = match ends_write {
             true => Decision::Proceed,
-            false => self.decide((inode, thread), |_| AccessKind::Sync),
+            false => self.decide(inode, thread, |_| AccessKind::Sync),
         };
         if let Decision::Lose(error) = decision {
             self.lose_writes(inode, handle, errno(error));
         }
         self.after(decision, move |this, injected| match injected {
-            Ok(()) => this.sync_unless_held((inode, handle), data_only, answer),
+            Ok(()) => this.sync_unless_held(inode, handle, data_only, answer),
             failed => answer(failed),
         });
     }
@@ -164,7 +164,8 @@ impl LossyFilesystem {
     /// A sync that a power loss has waited for does not complete.
     fn sync_unless_held(
         &self,
-        (inode, handle): (Inode, FileHandle),
+        inode: Inode,
+        handle: FileHandle,
         data_only: bool,
         answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {

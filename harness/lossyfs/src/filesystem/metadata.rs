@@ -60,7 +60,8 @@ impl LossyFilesystem {
     /// Sets or removes an extended attribute.
     pub(super) fn change_xattr(
         &self,
-        (inode, name): (Inode, &OsStr),
+        inode: Inode,
+        name: &OsStr,
         value: Option<&[u8]>,
         flags: XattrFlags,
     ) -> Result<(), Errno> {

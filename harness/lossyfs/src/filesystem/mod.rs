@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use fuser::{Errno, FileAttr, FileHandle, FileType, INodeNo, RenameFlags};
 use rustix::fs::{FallocateFlags, SeekFrom};
 
-use crate::disk::{Disk, Kind};
+use crate::disk::{Disk, Kind, Location};
 use crate::journal::Inode;
 
 /// The file system of a disk.
@@ -76,9 +76,15 @@ impl LossyFilesystem {
     }
 
     /// Creates a file, folder or link.
-    fn make(&self, at: (INodeNo, &OsStr), kind: Kind, target: &Path) -> Result<FileAttr, Errno> {
-        self.may_create(at.0.0, at.1)?;
-        self.look_up(|disk| disk.create((at.0.0, at.1), kind, target.to_path_buf()))
+    fn make(
+        &self,
+        parent: INodeNo,
+        name: &OsStr,
+        kind: Kind,
+        target: &Path,
+    ) -> Result<FileAttr, Errno> {
+        self.may_create(parent.0, name)?;
+        self.look_up(|disk| disk.create(parent.0, name, kind, target.to_path_buf()))
     }
 
     /// Refuses what Linux supports, and reports that.
@@ -100,8 +106,8 @@ impl LossyFilesystem {
 
     fn rename_with(
         &self,
-        from: (Inode, &OsStr),
-        to: (Inode, &OsStr),
+        from: Location<'_>,
+        to: Location<'_>,
         flags: RenameFlags,
     ) -> Result<(), Errno> {
         if flags.contains(RenameFlags::RENAME_WHITEOUT) {
@@ -111,7 +117,9 @@ impl LossyFilesystem {
             if flags.contains(RenameFlags::RENAME_EXCHANGE) {
                 return disk.exchange(from, to);
             }
-            if flags.contains(RenameFlags::RENAME_NOREPLACE) && disk.find(to.0, to.1).is_ok() {
+            if flags.contains(RenameFlags::RENAME_NOREPLACE)
+                && disk.find(to.directory, to.name).is_ok()
+            {
                 return Err(rustix::io::Errno::EXIST.into());
             }
             disk.rename(from, to)

@@ -15,7 +15,7 @@ use rustix::fs::{FallocateFlags, OFlags, XattrFlags};
 
 use super::faulty::Write;
 use super::{LossyFilesystem, lock};
-use crate::disk::{Disk, Kind};
+use crate::disk::{Disk, Kind, Location};
 use crate::faults::AccessKind;
 
 /// How long the kernel may remember names and attributes. Nobody else changes them while the disk
@@ -165,7 +165,7 @@ impl Filesystem for LossyFilesystem {
             _ => FileType::RegularFile,
         };
         let kind = Kind { device, ..kind(of, mode, owner) };
-        entry(self.make((parent, name), kind, Path::new("")), reply);
+        entry(self.make(parent, name, kind, Path::new("")), reply);
     }
 
     fn mkdir(
@@ -179,7 +179,7 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyEntry,
     ) {
         let kind = kind(FileType::Directory, mode, owner);
-        entry(self.make((parent, name), kind, Path::new("")), reply);
+        entry(self.make(parent, name, kind, Path::new("")), reply);
     }
 
     fn symlink(
@@ -191,7 +191,7 @@ impl Filesystem for LossyFilesystem {
         owner: Owner,
         reply: ReplyEntry,
     ) {
-        entry(self.make((parent, name), kind(FileType::Symlink, 0o777, owner), target), reply);
+        entry(self.make(parent, name, kind(FileType::Symlink, 0o777, owner), target), reply);
     }
 
     fn create(
@@ -207,7 +207,7 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyCreate,
     ) {
         let kind = kind(FileType::RegularFile, mode, owner);
-        self.created(self.make((parent, name), kind, Path::new("")), reply);
+        self.created(self.make(parent, name, kind, Path::new("")), reply);
     }
 
     fn tmpfile(
@@ -227,7 +227,7 @@ impl Filesystem for LossyFilesystem {
     }
 
     fn link(&self, _: &Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(self.look_up(|disk| disk.link(inode.0, (parent.0, name)).map(|()| inode.0)), reply);
+        entry(self.look_up(|disk| disk.link(inode.0, parent.0, name).map(|()| inode.0)), reply);
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -249,7 +249,9 @@ impl Filesystem for LossyFilesystem {
         _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
-        done(self.rename_with((parent.0, name), (to.0, new), flags), reply);
+        let from = Location { directory: parent.0, name };
+        let to = Location { directory: to.0, name: new };
+        done(self.rename_with(from, to, flags), reply);
     }
 
     fn open(&self, _: &Request, inode: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
@@ -286,7 +288,7 @@ impl Filesystem for LossyFilesystem {
     ) {
         let is_direct = OFlags::from_bits_retain(flags.0 as u32).contains(OFlags::DIRECT);
         let read = if is_direct { Disk::read } else { Disk::read_cached };
-        let decision = self.decide((inode.0, request.pid()), |_| AccessKind::Read);
+        let decision = self.decide(inode.0, request.pid(), |_| AccessKind::Read);
         self.after(decision, move |this, injected| {
             match injected.and_then(|()| this.with(|disk| read(disk, inode.0, offset, size))) {
                 Ok(bytes) => reply.data(&bytes),
@@ -328,7 +330,7 @@ impl Filesystem for LossyFilesystem {
         data_only: bool,
         reply: ReplyEmpty,
     ) {
-        self.sync_file((inode.0, handle), (request.pid(), data_only), |result| done(result, reply));
+        self.sync_file(inode.0, handle, request.pid(), data_only, |result| done(result, reply));
     }
 
     fn fsyncdir(
@@ -339,7 +341,7 @@ impl Filesystem for LossyFilesystem {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        let decision = self.decide((inode.0, request.pid()), |_| AccessKind::Sync);
+        let decision = self.decide(inode.0, request.pid(), |_| AccessKind::Sync);
         self.after(decision, move |this, injected| {
             let sync = |disk: &mut Disk| {
                 disk.synced_folder(inode.0);
@@ -362,7 +364,7 @@ impl Filesystem for LossyFilesystem {
         let frees =
             FallocateFlags::from_bits_retain(mode as u32).contains(FallocateFlags::PUNCH_HOLE);
         let needed = if frees { 0..0 } else { offset..offset + length };
-        self.after(self.decide_write((inode.0, request.pid()), needed), move |this, injected| {
+        self.after(self.decide_write(inode.0, request.pid(), needed), move |this, injected| {
             done(injected.and_then(|()| this.allocate(inode.0, offset, length, mode)), reply);
         });
     }
@@ -393,11 +395,11 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyEmpty,
     ) {
         let flags = XattrFlags::from_bits_retain(flags as u32);
-        done(self.change_xattr((inode.0, name), Some(value), flags), reply);
+        done(self.change_xattr(inode.0, name, Some(value), flags), reply);
     }
 
     fn removexattr(&self, _: &Request, inode: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(self.change_xattr((inode.0, name), None, XattrFlags::REPLACE), reply);
+        done(self.change_xattr(inode.0, name, None, XattrFlags::REPLACE), reply);
     }
 
     fn getxattr(&self, _: &Request, inode: INodeNo, name: &OsStr, room: u32, reply: ReplyXattr) {

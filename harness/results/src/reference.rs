@@ -83,7 +83,9 @@ impl Group {
                     if kind == "commands" { "drivers: [[pytest, tests]]" } else { "keys: 8" };
                 Some(format!("workload: {{ kind: {kind}, {keys} }}"))
             }),
-            Self::Operations => OPERATIONS.iter().copied().map(operation).collect(),
+            Self::Operations => {
+                OPERATIONS.iter().map(|(name, text)| operation(name, text)).collect()
+            }
             Self::Bugs => PlantedBug::ALL.map(bug).into(),
             Self::Systems => systems(),
             Self::Mutants => Mutation::all().map(mutant).collect(),
@@ -256,7 +258,7 @@ const OPERATIONS: &[(&str, &str)] = &[
     ("peek", "Returns the next element of a queue or a stack without removing it."),
 ];
 
-fn operation((name, text): (&str, &str)) -> Entry {
+fn operation(name: &str, text: &str) -> Entry {
     let models = Model::all().filter(|model| model.names(name)).map(Model::name);
     let models = models.collect::<Vec<_>>().join(", ");
     Entry::new(name, format!("{text} Models: {models}."), None)

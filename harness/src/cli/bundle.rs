@@ -185,7 +185,7 @@ impl<'a> Request<'a> {
         let (seed, tries, trust) = (evidence.info.seed, self.arguments.tries, self.arguments.trust);
         let repetition = Repetition {
             rate: evidence.rate,
-            ..Repetition::of(&failure, &workload.system, (seed, tries), trust)
+            ..Repetition::of(&failure, &workload.system, seed, tries, trust)
         };
         let text = match (system, &workload.system.maelstrom) {
             (Some(_), _) => evidence.case.text_with_system(Path::new(SYSTEM)),
@@ -200,9 +200,10 @@ impl<'a> Request<'a> {
         bundle.add_workload(&format!("name: {}\n{text}{reproduces}", info.workload))?;
         let Evidence { directory, info, judgement, .. } = &evidence;
         let command = bundled_run(&failure, seed).command();
-        let recorded = bundle.add_recording(directory, info, judgement, &command)?;
+        let (bundled_info, bundled_verdict) =
+            bundle.add_recording(directory, info, judgement, &command)?;
         let about = About::of(workload, &repetition.check, info, self.may_run);
-        bundle.add_texts(&about, &repetition, &recorded)?;
+        bundle.add_texts(&about, &repetition, &bundled_info, &bundled_verdict)?;
         let file = format!("{name}.tar.gz");
         let file = self.arguments.output.clone().unwrap_or_else(|| file.into());
         for place in bundle.suspicious().iter().map(|place| sanitize::line(place)) {
@@ -282,7 +283,7 @@ impl<'a> Request<'a> {
         let BundleArguments { time, tries, no_shrink, printed, .. } = *self.arguments;
         let stop = interrupt_in_background()?;
         let shrinker =
-            Shrinker::new(failure, place.path(), (time, tries), printed.is_verbose(), stop);
+            Shrinker::new(failure, place.path(), time, tries, printed.is_verbose(), stop);
         let shrinks = !no_shrink && !self.recording.workload.is_test();
         let (best, journal) = (shrinker.most_reliable(shrinks)?, &shrinker.journal);
         journal.close();

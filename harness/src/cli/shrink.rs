@@ -108,9 +108,10 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     std::fs::create_dir_all(&arguments.out)
         .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
     let place = folder_for_runs(&arguments.out)?;
-    let (budget, is_verbose) = ((arguments.time, arguments.times), arguments.output.is_verbose());
+    let is_verbose = arguments.output.is_verbose();
     let stop = interrupt_in_background()?;
-    let shrinker = Shrinker::new(&failure, place.path(), budget, is_verbose, stop);
+    let shrinker =
+        Shrinker::new(&failure, place.path(), arguments.time, arguments.times, is_verbose, stop);
     let shrinker = shrinker.with_jobs(arguments.jobs.map(usize::from));
     let (found, journal) = (shrinker.smallest(&file)?, &shrinker.journal);
     journal.close();

@@ -201,7 +201,8 @@ impl Bundle {
         &mut self,
         about: &About,
         repetition: &Repetition,
-        (info, judgement): &(RunInfo, RunVerdict),
+        info: &RunInfo,
+        judgement: &RunVerdict,
     ) -> anyhow::Result<()> {
         let programs = repetition.programs.iter();
         let programs =

@@ -45,7 +45,8 @@ impl Repetition {
     pub fn of(
         failure: &Failure,
         system: &SystemSection,
-        (seed, tries): (u64, u32),
+        seed: u64,
+        tries: u32,
         is_trusted: bool,
     ) -> Self {
         let others = (0..tries.max(1)).map(|offset| failure.seed.wrapping_add(offset.into()));

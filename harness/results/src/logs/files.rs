@@ -26,7 +26,8 @@ pub(super) fn lines(
     run: &Path,
     info: &RunInfo,
     history: &History,
-    (moment, lines_max): (u64, usize),
+    moment: u64,
+    lines_max: usize,
     caveats: &mut Vec<String>,
 ) -> Vec<Line> {
     let (mut lines, mut names) = (Vec::new(), logs::names(run));

@@ -137,7 +137,7 @@ impl MergedLog {
             Selection { to: around.to.min(shutdown.max(first.proof.time.unwrap_or(0))), ..around }
         });
         let moment = around_violation.as_ref().map_or(0, |it| it.moment);
-        let mut lines = files::lines(run, info, history, (moment, lines_max), &mut caveats);
+        let mut lines = files::lines(run, info, history, moment, lines_max, &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
         lines.extend(events::of_traces(&read_traces(&run.join("wire"), &mut caveats), "wire"));
         assign_series(&mut lines, run, &info.nodes);

@@ -130,7 +130,7 @@ impl Jobs<'_> {
         let full =
             (subject.recovery(timing) + 2 * timing.wait_limit()) * (scenarios.len() as u32 + 1);
         let rules = scenarios.iter().map(Scenario::rule).collect();
-        let mut workload = subject.with_rules(&setup, rules, (timing, full), self.seed);
+        let mut workload = subject.with_rules(&setup, rules, timing, full, self.seed);
         if self.expects_failover() && purpose != Purpose::Failover {
             workload = with_progress_limit(workload);
         }

@@ -196,8 +196,9 @@ impl<'a> Writer<'a> {
     /// Whether the system, its links and the machine support the faults of a scenario.
     pub(super) fn supports(&self, scenario: &Scenario) -> bool {
         let Self { subject, timing, .. } = self;
-        let limits = (*timing, 10 * subject.recovery(timing));
-        let workload = || subject.with_rules(&scenario.setup, vec![scenario.rule()], limits, 0);
+        let duration = 10 * subject.recovery(timing);
+        let workload =
+            || subject.with_rules(&scenario.setup, vec![scenario.rule()], timing, duration, 0);
         scenario.needs.kinds().all(|kind| subject.allows(kind))
             && subject.validate(&workload()).is_ok()
     }

@@ -89,7 +89,8 @@ impl Subject {
         &self,
         setup: &Setup,
         rules: Vec<Value>,
-        (timing, duration): (&Timing, Duration),
+        timing: &Timing,
+        duration: Duration,
         seed: u64,
     ) -> Value {
         let needs = Needs::of_rules(&Value::Null, &rules);

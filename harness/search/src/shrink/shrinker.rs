@@ -47,7 +47,8 @@ impl<'a> Shrinker<'a> {
     pub fn new(
         failure: &'a Failure,
         scratch: &'a Path,
-        (time, times): (Duration, u32),
+        time: Duration,
+        times: u32,
         shows_progress: bool,
         stop: CancellationToken,
     ) -> Self {

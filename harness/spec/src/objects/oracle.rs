@@ -184,7 +184,8 @@ fn generate(object: &Object, initial: &Value, random: &mut Random) -> Vec<Operat
 fn has_order(
     object: &Object,
     operations: &[Operation],
-    (done, state): (u32, Value),
+    done: u32,
+    state: Value,
     tried: &mut HashSet<(u32, Value)>,
 ) -> bool {
     let left = || (0..).zip(operations).filter(|(bit, _)| done & 1 << bit == 0);
@@ -194,7 +195,7 @@ fn has_order(
     tried.insert((done, state.clone()))
         && next.any(|(bit, own)| {
             let outcomes = (object.outcomes)(&state, own.f, &own.argument);
-            let mut then = |state| has_order(object, operations, (done | 1 << bit, state), tried);
+            let mut then = |state| has_order(object, operations, done | 1 << bit, state, tried);
             match &own.ending {
                 Ending::Refused => outcomes.is_empty() && then(state.clone()),
                 Ending::Unknown => outcomes.into_iter().any(|(_, next)| then(next)),
@@ -248,7 +249,7 @@ fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
     let mut counts = [[0; 2]; 2];
     let verdict = |seed: u64| {
         let operations = generate(object, &file.state, &mut stream(seed, "oracle"));
-        let is_valid = has_order(object, &operations, (0, file.state.clone()), &mut HashSet::new());
+        let is_valid = has_order(object, &operations, 0, file.state.clone(), &mut HashSet::new());
         let (path, text) = (directory.path().join(seed.to_string()), write(&operations));
         std::fs::write(&path, &text).unwrap();
         let judged = judge(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));

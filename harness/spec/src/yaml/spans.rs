@@ -106,11 +106,11 @@ impl Node {
             }
         }
         let mut events = events.into_iter();
-        let Some(first) = events.next() else {
+        let Some((first, place)) = events.next() else {
             let message = "the file is empty".to_string();
             return Err(Problem { place: Place::in_file(1, 1), message });
         };
-        let root = node(first, &mut events, 0)?;
+        let root = node(first, place, &mut events, 0)?;
         match events.next() {
             None => Ok(root),
             Some((_, place)) => Err(Problem {
@@ -210,7 +210,8 @@ impl Node {
 type Events<'a> = std::vec::IntoIter<(Event<'a>, Place)>;
 
 fn node(
-    (event, place): (Event<'_>, Place),
+    event: Event<'_>,
+    place: Place,
     events: &mut Events<'_>,
     depth: usize,
 ) -> Result<Node, Problem> {
@@ -232,11 +233,11 @@ fn node(
 
 fn sequence(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
     let mut items = Vec::new();
-    while let Some(event) = events.next() {
-        if matches!(event.0, Event::SequenceEnd) {
+    while let Some((event, place)) = events.next() {
+        if matches!(event, Event::SequenceEnd) {
             break;
         }
-        items.push(node(event, events, depth + 1)?);
+        items.push(node(event, place, events, depth + 1)?);
     }
     Ok(Content::Sequence(items))
 }
@@ -253,8 +254,8 @@ fn mapping(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
             let message = format!("duplicate key `{key}` (first on line {})", first.line);
             return Err(Problem { place, message });
         }
-        let Some(value) = events.next() else { break };
-        let value = node(value, events, depth + 1)?;
+        let Some((value, value_place)) = events.next() else { break };
+        let value = node(value, value_place, events, depth + 1)?;
         entries.push((key, place, value));
     }
     Ok(Content::Mapping(entries))

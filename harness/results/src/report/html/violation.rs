@@ -37,7 +37,7 @@ pub(super) fn sections(
     for (number, violation) in (1..).zip(all) {
         let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
         let entry = place.map(|place| &story.entries[place]);
-        let mut html = section(recording, judgement, quotes, (number, violation), entry);
+        let mut html = section(recording, judgement, quotes, number, violation, entry);
         if place.is_none_or(|place| place >= OPEN_MAX) {
             html = format!(
                 "<details><summary>{}</summary>{html}</details>\n",
@@ -66,7 +66,8 @@ fn section(
     recording: &Recording,
     judgement: &RunVerdict,
     quotes: &Quotes,
-    (number, violation): (usize, &Violation),
+    number: usize,
+    violation: &Violation,
     entry: Option<&Entry<'_>>,
 ) -> String {
     let mut crashes = judgement.checks.iter().filter(|check| Class::of(check) == Class::Crash);

@@ -46,7 +46,7 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
             let ways =
                 WAYS.into_iter().filter(|it| gets_status || !matches!(it, Instead::Status(_)));
             for (way, is_late) in ways.flat_map(|way| [(way, true), (way, false)]) {
-                all.push(scenario(writer, family, (client, kind), way, is_late));
+                all.push(scenario(writer, family, client, kind, way, is_late));
             }
         }
     }
@@ -56,7 +56,8 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
 fn scenario(
     writer: &Writer<'_>,
     family: Family,
-    (client, kind): (&Client, &RequestKind),
+    client: &Client,
+    kind: &RequestKind,
     way: Instead,
     is_late: bool,
 ) -> Scenario {

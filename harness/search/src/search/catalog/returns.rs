@@ -68,7 +68,9 @@ pub(super) fn returns(writer: &Writer<'_>) -> Vec<Scenario> {
             let first = Faulty { name: "victim", fault, target: &target, nodes: victims };
             for (fault, target) in [("kill", &leader), ("partition", &follower)] {
                 let second = Faulty { name: "other", fault, target, nodes: others };
-                all.extend(MOMENTS.map(|moment| one_return(writer, &first, &second, moment)));
+                all.extend(
+                    MOMENTS.map(|(moment, when)| one_return(writer, &first, &second, moment, when)),
+                );
             }
         }
     }
@@ -79,7 +81,8 @@ fn one_return(
     writer: &Writer<'_>,
     first: &Faulty<'_>,
     second: &Faulty<'_>,
-    (moment, when): (Moment, &str),
+    moment: Moment,
+    when: &str,
 ) -> Scenario {
     let around = match moment {
         Moment::LongBefore => [second.inject(), writer.wait(1.0), first.heal()].concat(),

@@ -45,7 +45,7 @@ fn slow_system_gets_fewer_registers_to_read_at_the_end() {
     let subject = subject("etcd");
     let most = |rate| {
         let (timing, setup) = (Timing { rate, ..timing() }, subject.default_setup());
-        let of = |seed| subject.with_rules(&setup, vec![json!({})], (&timing, timing.t(9.0)), seed);
+        let of = |seed| subject.with_rules(&setup, vec![json!({})], &timing, timing.t(9.0), seed);
         (0..9).filter_map(|seed| of(seed)["workload"]["keys"].as_u64()).max()
     };
     assert_eq!([6.0, 60.0, 600.0].map(most), [5, 10, 40].map(Some));

@@ -80,7 +80,9 @@ impl Series {
             tally.trials += 1;
             tally.found += u64::from(found);
             tally.undecided += u64::from(!found && !outcome.decided);
-            tally.first = tally.first.or_else(|| found.then_some(effort));
+            if found && tally.first.is_none() {
+                tally.first = Some(effort);
+            }
         }
         tally
     }

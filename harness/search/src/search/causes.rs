@@ -113,7 +113,10 @@ fn have_one_check(one: &Group, other: &Group) -> bool {
 /// is also a line of a log has the signature of its exit.
 fn signature(group: &Group) -> Option<&str> {
     let is_line = check_of(&group.fingerprint) == node_logs::NAME;
-    let fingerprint = group.alias.as_ref().filter(|_| is_line).unwrap_or(&group.fingerprint);
+    let fingerprint = match &group.alias {
+        Some(alias) if is_line => alias,
+        _ => &group.fingerprint,
+    };
     fingerprint.strip_prefix(without_signature(fingerprint)).filter(|rest| !rest.is_empty())
 }
 

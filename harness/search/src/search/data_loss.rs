@@ -63,7 +63,10 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
         let written = if read.value.is_some() { *sources.get(&read.version())? } else { 0 };
         let is_gone = written < missed.time.start
             && last_reads.get(&missed.version()) < Some(&read.time.start);
-        let newer = by_node.last(read.node, read.time.start).filter(|_| is_gone)?;
+        if !is_gone {
+            return None;
+        }
+        let newer = by_node.last(read.node, read.time.start)?;
         let mut changes = faults.iter().flat_map(|it| it.began.into_iter().chain(it.ended));
         changes.find(|time| (missed.time.end..newer.time.start).contains(time))?;
         if missed_before.insert(missed.version()) {
@@ -97,7 +100,10 @@ struct Operation<'a> {
 
 impl<'a> Operation<'a> {
     fn of(view: View<'a>) -> Option<Self> {
-        let end = view.completed_time().filter(|_| view.outcome() == Outcome::Ok)?;
+        if view.outcome() != Outcome::Ok {
+            return None;
+        }
+        let end = view.completed_time()?;
         let value = if view.f() == "cas" { view.value().get(1)?.clone() } else { view.value() };
         Some(Self {
             key: view.key()?.into(),

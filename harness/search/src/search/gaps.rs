@@ -81,8 +81,10 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
         all.push(format!("the check for outages while the leader is away: {seen}"));
     }
     let is_unmeasured = |it: &&str| subject.allows(it) && !state.timing.failover.contains_key(*it);
-    for fault in ABSENCES.into_iter().filter(is_unmeasured).filter(|_| writer.voters() > 1) {
-        all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
+    if writer.voters() > 1 {
+        for fault in ABSENCES.into_iter().filter(is_unmeasured) {
+            all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
+        }
     }
     let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {

@@ -23,8 +23,10 @@ const WITH_REFUSALS_MAX: f64 = 200.0;
 /// A system with slow writes gets up to so many times the clients. If that only makes them queue,
 /// they still stay within their timeout.
 const MORE_CLIENTS_MAX: f64 = 3.0;
-/// The most clients, and the operations per second of each one in such a crowd.
-const CROWD: (usize, f64) = (30, 3.0);
+/// The most clients.
+const CROWD_MAX: usize = 30;
+/// The operations per second of each client in a crowd.
+const CROWD_RATE: f64 = 3.0;
 
 /// A client that has lost a response gets so much more time. What it reports after its retries is
 /// what is tested, and a timeout would hide that.
@@ -51,17 +53,18 @@ impl Subject {
         let more_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
         let more = (writes / timing.sustainable_writes()).clamp(1.0, more_max);
         let served = writes.min(more * timing.sustainable_writes()) / client.write_share();
-        let accepted = timing.accepting.filter(|_| routing != "leader").unwrap_or(1.0);
+        let accepted = if routing == "leader" { 1.0 } else { timing.accepting.unwrap_or(1.0) };
         let served = served.min(client.rate_max().into());
         let rate = (served / accepted).min(served.max(WITH_REFUSALS_MAX)).ceil();
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
         let is_crowd =
             !tests_library && routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
         let few = self.client_count(setup);
-        let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
+        let crowd = if is_crowd { ((rate / CROWD_RATE) as usize).min(CROWD_MAX) } else { 0 };
         let count = crowd.max(few * more.round() as usize);
-        let retries = needs.has("responses").then_some(RETRIES).filter(|_| self.is_program(client));
-        let timeout = duration_words(timing.timeout(few) + retries.unwrap_or_default());
+        let may_retry = needs.has("responses") && self.is_program(client);
+        let retries = if may_retry { RETRIES } else { Duration::ZERO };
+        let timeout = duration_words(timing.timeout(few) + retries);
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
         json!({

@@ -221,9 +221,11 @@ impl Observed<'_> {
 
     /// Returns the nodes whose crash messages are no news: a fault or a violation explains them.
     fn with_known_crashes(&self) -> BTreeSet<&str> {
-        let died = self.lines(Note::NodeDied).filter(|_| self.is_violated(nodes_alive::NAME));
-        let died = died.filter_map(|event| event.node.as_deref());
-        died.chain(self.with_broken_disks()).collect()
+        let mut nodes = BTreeSet::from_iter(self.with_broken_disks());
+        if self.is_violated(nodes_alive::NAME) {
+            nodes.extend(self.lines(Note::NodeDied).filter_map(|event| event.node.as_deref()));
+        }
+        nodes
     }
 
     /// Whether `node-logs` has a violation for the crash message with this signature.
@@ -355,8 +357,11 @@ impl Observed<'_> {
             self.lines(Note::Waited).chain(self.lines(Note::RuleStarted)).map(FaultLine::of);
         let waits = waits.filter(|it| it.missed().is_none() && it.event()["file"].is_null());
         let [heal, end] = ["heal", "final-reads"].map(|name| self.history.phase(name));
-        let last = heal.zip(end).filter(|_| self.judgement.verdict == Verdict::Valid);
-        let last = last.map(|(heal, end)| end.time.saturating_sub(heal.time));
+        let has_passed = self.judgement.verdict == Verdict::Valid;
+        let last = match (heal, end) {
+            (Some(heal), Some(end)) if has_passed => Some(end.time.saturating_sub(heal.time)),
+            _ => None,
+        };
         seconds(waits.filter_map(|wait| wait.waited_ns()).chain(last).max().unwrap_or_default())
     }
 

@@ -10,11 +10,14 @@ use super::job::Jobs;
 use super::scenario::Scenario;
 
 /// The fewest and the most moves of a new combination.
-const MOVES: (u64, u64) = (2, 5);
+const MOVES_MIN: u64 = 2;
+const MOVES_MAX: u64 = 5;
 /// How many combinations are drawn for one cluster at most.
 const DRAWS_MAX: usize = 100;
-/// The share that varies one of the latest so many combinations that reached a new situation.
-const VARIED: (f64, usize) = (0.4, 20);
+/// The chance to vary a combination that reached a new situation.
+const VARIED: f64 = 0.4;
+/// Only the latest so many of those are varied.
+const LATEST: usize = 20;
 /// The chance of a combination that may only trigger a known failure again.
 const KNOWN: f64 = 0.2;
 
@@ -46,15 +49,23 @@ pub(super) fn scenarios(
 
 /// Returns new seeds, or those of a fruitful combination with one move replaced or added.
 fn seeds(fruitful: &[Vec<u64>], random: &mut Random) -> Vec<u64> {
-    let latest = &fruitful[fruitful.len().saturating_sub(VARIED.1)..];
-    let Some(mut seeds) = random.pick(latest).filter(|_| random.chance(VARIED.0)).cloned() else {
-        let moves = MOVES.0 + random.below(MOVES.1 - MOVES.0 + 1);
-        return (0..=moves).map(|_| random.next_u64()).collect();
-    };
+    let latest = &fruitful[fruitful.len().saturating_sub(LATEST)..];
+    if let Some(seeds) = random.pick(latest)
+        && random.chance(VARIED)
+    {
+        return varied(seeds.clone(), random);
+    }
+    let moves = MOVES_MIN + random.below(MOVES_MAX - MOVES_MIN + 1);
+    (0..=moves).map(|_| random.next_u64()).collect()
+}
+
+fn varied(mut seeds: Vec<u64>, random: &mut Random) -> Vec<u64> {
     let place = random.below(seeds.len() as u64) as usize;
-    match seeds.len() as u64 <= MOVES.1 && random.chance(0.5) {
-        true => seeds.insert(place + 1, random.next_u64()),
-        false => seeds[place] = random.next_u64(),
+    let has_room = seeds.len() as u64 <= MOVES_MAX;
+    if has_room && random.chance(0.5) {
+        seeds.insert(place + 1, random.next_u64());
+    } else {
+        seeds[place] = random.next_u64();
     }
     seeds
 }

@@ -229,9 +229,11 @@ impl<'a> Writer<'a> {
     /// No target means any voter of several roles, so the largest one has to do.
     pub(super) fn any_voter(&self) -> String {
         let voting = self.layout.roles.iter().filter(|role| role.votes);
-        let role = voting.max_by_key(|role| role.nodes.len());
-        let role = role.filter(|_| self.voters() < self.layout.nodes.len());
-        role.map_or_else(|| "any".into(), |role| format!("any of {}", role.name))
+        let has_non_voters = self.voters() < self.layout.nodes.len();
+        match voting.max_by_key(|role| role.nodes.len()) {
+            Some(role) if has_non_voters => format!("any of {}", role.name),
+            _ => "any".into(),
+        }
     }
 
     pub(super) fn leader(&self) -> String {

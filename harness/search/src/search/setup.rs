@@ -163,8 +163,10 @@ impl Subject {
     /// Returns the change to `workload` for about so many registers, unless the user has chosen.
     fn register_keys(&self, client: &Client, wanted: u64) -> Value {
         let is_free = client.name == "register" && own_keys(self, "register")["keys"].is_null();
-        let most = client.work["keys"].as_u64().filter(|_| is_free);
-        most.map_or_else(|| json!({}), |most| json!({ "keys": wanted.max(KEYS_MIN).min(most) }))
+        match client.work["keys"].as_u64() {
+            Some(most) if is_free => json!({ "keys": wanted.max(KEYS_MIN).min(most) }),
+            _ => json!({}),
+        }
     }
 
     fn chooses_mix(&self, client: &Client) -> bool {

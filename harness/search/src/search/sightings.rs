@@ -46,7 +46,7 @@ pub(super) fn sightings(
     }
     let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
     let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
-    let loss = may_have_lost.then(|| first_loss(history, &judgement.faults)).flatten();
+    let loss = if may_have_lost { first_loss(history, &judgement.faults) } else { None };
     let loss = loss.map(|it| Sighting {
         alias: stale_read.and_then(|stale_read| stale_read.alias.clone()),
         ..attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans)

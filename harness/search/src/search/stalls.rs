@@ -104,8 +104,11 @@ pub(super) fn with_full_recovery_time(mut workload: Value) -> Value {
 /// time. That check knows which nodes were healthy, and whether the host was slow.
 pub(super) fn with_progress_limit(workload: Value) -> Value {
     let mut workload = with_full_recovery_time(workload);
+    if has_progress_limit(&workload) {
+        return workload;
+    }
     let limits = time(&workload["expect"]["stall_limit"]).zip(time(&workload["duration"]));
-    let Some((wait, duration)) = limits.filter(|_| !has_progress_limit(&workload)) else {
+    let Some((wait, duration)) = limits else {
         return workload;
     };
     workload["expect"]["progress"] = json!({ "within": duration_words(wait / 2), "of": "writes" });

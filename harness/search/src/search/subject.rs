@@ -127,9 +127,10 @@ impl Subject {
             let system = self.plain_workload()?.system;
             let program = |node: String| program_of(file, &system, &node, false);
             files.extend(system.node_names().into_iter().filter_map(program));
-            let companions = file.companions(&system, "", &file.folder).into_iter();
-            files
-                .extend(companions.filter(|_| file.folder.is_dir()).map(|it| file.folder.join(it)));
+            if file.folder.is_dir() {
+                let companions = file.companions(&system, "", &file.folder).into_iter();
+                files.extend(companions.map(|it| file.folder.join(it)));
+            }
             files.dedup();
             // An image that is missing fails the first run, with a better message.
             images = json!(image_digests(&system).unwrap_or_default());
@@ -239,7 +240,7 @@ impl Subject {
 
 /// Returns the keys of `system` that name a system, and its system file.
 fn locate(named: &Path) -> anyhow::Result<(Value, Option<SystemFile>)> {
-    let word = named.to_str().filter(|_| !named.is_file()).unwrap_or_default();
+    let word = if named.is_file() { "" } else { named.to_str().unwrap_or_default() };
     if word == REFERENCE {
         return Ok((json!({ "kind": REFERENCE, "election_timeout": "400ms" }), None));
     }

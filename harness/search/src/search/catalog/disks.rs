@@ -12,8 +12,10 @@ use crate::search::scenario::{
 pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut all = power_losses(writer);
     let partitions = writer.absences().into_iter().filter(|(_, fault)| *fault == "partition");
-    for (victim, _) in partitions.filter(|_| writer.voters() > 2) {
-        all.extend(around_return(writer, &victim));
+    if writer.voters() > 2 {
+        for (victim, _) in partitions {
+            all.extend(around_return(writer, &victim));
+        }
     }
     let all = all.into_iter().map(|(name, steps)| writer.scenario(Family::Disk, name, steps));
     all.chain(writer.victims().iter().flat_map(|victim| failing(writer, victim))).collect()

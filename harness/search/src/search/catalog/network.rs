@@ -18,6 +18,9 @@ const RESET_TIME: Duration = Duration::from_millis(200);
 
 /// Packets are duplicated and late, and then connections break or the leader changes.
 pub(super) fn links(writer: &Writer<'_>) -> Vec<Scenario> {
+    if writer.voters() <= 1 {
+        return Vec::new();
+    }
     let t = writer.timing.t(1.0);
     let unreliable = json!({ "packets": {
         "duplicate": "10%", "reorder": "5%", "reorder_by": duration_words(t / 2),
@@ -25,8 +28,9 @@ pub(super) fn links(writer: &Writer<'_>) -> Vec<Scenario> {
     // A round trip then outlasts a heartbeat, but no election timeout.
     let delay = duration_words(t / 10);
     let slow = json!({ "packets": { "delay": delay, "jitter": delay } });
-    let (mut all, states) = (Vec::new(), [(SLOW, slow), ("unreliable links", unreliable.clone())]);
-    for (state, packets) in states.into_iter().filter(|_| writer.voters() > 1) {
+
+    let mut all = Vec::new();
+    for (state, packets) in [(SLOW, slow), ("unreliable links", unreliable.clone())] {
         for (event, steps) in events(writer) {
             let steps = vec![
                 timed(writer.timing.t(1.5), unreliable.clone()),
@@ -70,8 +74,10 @@ pub(super) fn clocks(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut all = Vec::new();
     let can_partition = writer.voters() > 2 && writer.subject.allows("partition");
     // Leases promise their time only under a small drift.
-    let has_client = !writer.subject.clients.iter().all(Client::holds_locks);
-    for victim in writer.victims().into_iter().filter(|_| has_client) {
+    if writer.subject.clients.iter().all(Client::holds_locks) {
+        return all;
+    }
+    for victim in writer.victims() {
         // An outage that lasts as long as the skew must not look endless.
         for jump in ["+5s", "-5s"] {
             let steps = vec![

@@ -102,16 +102,16 @@ impl Observed<'_> {
 
     /// Returns the outage of a cluster that did not serve after the last heal.
     pub(super) fn final_outage(&self) -> Option<Stalled> {
-        let check = self.check(recovery::NAME).filter(|_| !self.is_below_baseline());
+        let check = if self.is_below_baseline() { None } else { self.check(recovery::NAME) };
         // A slow host explains a recovery that came late, and none that never came.
         let has_unread_key =
             self.check(final_reads::NAME).is_some_and(|it| it.verdict != Verdict::Valid);
         let never_came = self.gave_up() || has_unread_key;
         let check = check.filter(|it| it.verdict == Verdict::Invalid || never_came);
         let certainty = self.certainty(check, self.gave_up() || self.ended_in_outage())?;
-        let summary = match check.filter(|_| certainty > Certainty::Suspected) {
-            Some(check) => check.summary(),
-            None => "the healed cluster did not serve until its run ended",
+        let summary = match check {
+            Some(check) if certainty > Certainty::Suspected => check.summary(),
+            _ => "the healed cluster did not serve until its run ended",
         };
         Some(Stalled::new(Stall::Outage, certainty, summary))
     }
@@ -146,7 +146,10 @@ impl Observed<'_> {
     }
 
     fn violation_during(&self, wait: &Wait<'_>) -> Option<(Certainty, &str)> {
-        let check = self.check(progress::NAME).filter(|_| self.job.expects_failover)?;
+        if !self.job.expects_failover {
+            return None;
+        }
+        let check = self.check(progress::NAME)?;
         let violation = check.violations.iter().find(|it| {
             let first = it.operations.first().map(|operation| operation.invoked);
             first < Some(wait.time.end) && Some(wait.second_half().start) < it.time
@@ -160,12 +163,17 @@ impl Observed<'_> {
         if !wait.has_run_out() || self.had_operator() {
             return Some((self.certainty(None, true)?, missed));
         }
-        let doubt = self.check(progress::NAME).filter(|it| it.verdict != Verdict::Valid);
-        let warning = || self.warning(WarningKind::WriteOutage).map(|it| &it.message);
-        let why = doubt.map(|it| &it.detail).or_else(warning).map(String::as_str);
+        if let Some(check) = self.check(progress::NAME)
+            && check.verdict != Verdict::Valid
+        {
+            return Some((Certainty::Unexplained, check.detail.as_str()));
+        }
+        if let Some(warning) = self.warning(WarningKind::WriteOutage) {
+            return Some((Certainty::Unexplained, warning.message.as_str()));
+        }
         // A node that refuses its files is down, and may be needed.
         let is_whole = wait.is_after_rule && self.lines(Note::NodeDied).next().is_none();
-        Some((Certainty::Unexplained, why.or_else(|| is_whole.then_some(missed))?))
+        is_whole.then_some((Certainty::Unexplained, missed))
     }
 
     fn had_operator(&self) -> bool {
@@ -236,11 +244,16 @@ impl Observed<'_> {
                 is_stall.then(|| format!("writes succeeded again only after {length:.0} s"))
             }
         };
+        if let Some(summary) = self.waits().find_map(of_wait) {
+            return Some(Stalled::new(Stall::Other, Certainty::Suspected, summary));
+        }
+
         // A check that fails says more.
+        if self.judgement.verdict == Verdict::Invalid {
+            return None;
+        }
         let mut between = self.lines(Note::NoRecovery).map(FaultLine::of);
-        let between = between.find_map(|line| line.what().or_else(|| line.missed()));
-        let between = between.filter(|_| self.judgement.verdict != Verdict::Invalid);
-        let summary = self.waits().find_map(of_wait).or_else(|| between.map(String::from))?;
+        let summary = between.find_map(|line| line.what().or_else(|| line.missed()))?;
         Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))
     }
 

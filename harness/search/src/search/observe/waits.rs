@@ -63,7 +63,9 @@ impl Observed<'_> {
     /// Describes a wait in whose second half no write was acknowledged. With some, the cluster is
     /// only slow.
     pub(super) fn missed_writes<'a>(&self, wait: &Wait<'a>) -> Option<&'a str> {
+        let missed = wait.line.missed()?;
         let half = wait.second_half();
-        wait.line.missed().filter(|_| !self.write_times().any(|time| half.contains(&time)))
+        let is_only_slow = self.write_times().any(|time| half.contains(&time));
+        if is_only_slow { None } else { Some(missed) }
     }
 }

@@ -61,7 +61,9 @@ impl<'a> Combination<'a> {
     fn add_move(&mut self, random: &mut Random) {
         // The more faults are active, the less a further one has to affect.
         let heals = random.chance(0.35 * self.active.len() as f64);
-        if let Some(&(node, _)) = random.pick(&self.active).filter(|_| heals) {
+        if let Some(&(node, _)) = random.pick(&self.active)
+            && heals
+        {
             self.active.retain(|(other, _)| *other != node);
             self.add(format!("heal {node}"), heal(node));
         } else if let Some((entry, target)) = (0..DRAWS_MAX).find_map(|_| self.draw(random)) {
@@ -189,8 +191,9 @@ impl<'a> Combination<'a> {
         let is_faulty = |node: &&str| self.active.iter().any(|(other, _)| other == node);
         let (faulty, healthy): (Vec<_>, Vec<_>) = self.nodes.iter().copied().partition(is_faulty);
         let heals = Vec::from_iter(faulty.iter().flat_map(|node| heal(node)));
-        if let Some(node) =
-            random.pick(&healthy).filter(|_| !heals.is_empty() && random.chance(0.5))
+        if let Some(node) = random.pick(&healthy)
+            && !heals.is_empty()
+            && random.chance(0.5)
         {
             self.add(
                 format!("kill {node}; heal the others"),

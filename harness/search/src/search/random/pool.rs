@@ -91,9 +91,16 @@ impl Pool {
 impl Entry {
     /// Whether learning has found no sign that it has no effect.
     fn may_affect(&self, jobs: &Jobs<'_>) -> bool {
-        let operation = self.options["on"].as_str().filter(|_| self.kind == "disk");
-        let seen = jobs.state.points.as_deref().zip(operation);
-        jobs.may_affect(&self.kind) && seen.is_none_or(|(points, on)| ever_executes(points, on))
+        if !jobs.may_affect(&self.kind) {
+            return false;
+        }
+        if self.kind == "disk"
+            && let Some(operation) = self.options["on"].as_str()
+            && let Some(points) = &jobs.state.points
+        {
+            return ever_executes(points, operation);
+        }
+        true
     }
 
     fn can_work(&self, writer: &Writer<'_>) -> bool {
@@ -127,7 +134,10 @@ fn completed(subject: &Subject, kind: &str, options: &Value) -> Vec<(Value, Setu
         "hook" => subject.hooks().into_iter().map(|hook| with("name", hook)).collect(),
         "damage" => Vec::from_iter(subject.damage().map(|files| with("files", files))),
         "upgrade" => {
-            let file = subject.file.iter().filter(|_| subject.options.contains_key(VERSION));
+            if !subject.options.contains_key(VERSION) {
+                return Vec::new();
+            }
+            let file = subject.file.iter();
             let to =
                 |next: &str| Setup::default().with(VERSION, Value::Null).with("system.next", next);
             file.flat_map(|it| &it.search.upgrades).map(|it| (options.clone(), to(it))).collect()

@@ -121,7 +121,10 @@ impl TraceFile {
     /// Writes the lines of a step at once.
     pub(crate) fn write(&mut self, records: Vec<Record>) -> Result<(), Error> {
         let time = self.now();
-        let Some((file, path)) = self.file.as_mut().filter(|_| !records.is_empty()) else {
+        if records.is_empty() {
+            return Ok(());
+        }
+        let Some((file, path)) = self.file.as_mut() else {
             return Ok(());
         };
         let mut bytes = Vec::new();

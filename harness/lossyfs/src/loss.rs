@@ -133,7 +133,9 @@ impl<S: ObjectStore> Disk<S> {
         let Some(old) = self.journal.take_content(inode) else { return Ok(false) };
         restore(&mut self.objects, inode, &old, &[])?;
         self.get(inode)?.attributes.size = old.size;
-        if let Some(followed) = self.followed.as_mut().filter(|_| old.written > 0) {
+        if let Some(followed) = self.followed.as_mut()
+            && old.written > 0
+        {
             followed.forget(inode);
         }
         Ok(old.written > 0)

@@ -15,7 +15,10 @@ const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/workloads.rs"
 /// Returns the path of the file that `named` means if it is not on disk: `quickstart`,
 /// `planted/figure-8` or `workloads/quickstart.yaml`. [`text`] knows it.
 pub fn find(named: &Path) -> Option<PathBuf> {
-    let name = inside(named).filter(|_| !named.exists())?;
+    if named.exists() {
+        return None;
+    }
+    let name = inside(named)?;
     let file =
         FILES.iter().map(|(file, _)| file).find(|file| file.strip_suffix(".yaml") == Some(name))?;
     Some(Path::new("workloads").join(file))
@@ -23,7 +26,8 @@ pub fn find(named: &Path) -> Option<PathBuf> {
 
 /// Returns the text of a file that is not on disk.
 pub fn text(path: &Path) -> Option<&'static str> {
-    original(path).filter(|_| !path.exists())
+    let text = original(path)?;
+    if path.exists() { None } else { Some(text) }
 }
 
 /// Returns the text that the program has for a path, whatever is on disk.

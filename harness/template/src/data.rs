@@ -197,7 +197,10 @@ fn case_sensitive(options: &Kwargs) -> Result<Kwargs, Error> {
 }
 
 fn whole(number: &Number) -> Option<i64> {
-    let float = number.as_f64().filter(|_| number.is_f64())?;
+    if !number.is_f64() {
+        return None;
+    }
+    let float = number.as_f64()?;
     (float.fract() == 0.0 && float.abs() < (1_u64 << 53) as f64).then_some(float as i64)
 }
 

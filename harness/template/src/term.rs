@@ -163,7 +163,10 @@ fn path<'t, 's>(tokens: &'t [Token<'s>]) -> Option<(Vec<String>, &'t [Token<'s>]
 /// Returns the content of a string or an integer.
 fn literal(token: &str) -> Option<String> {
     let is_literal = token.starts_with(|it: char| it.is_ascii_digit() || it == '"' || it == '\'');
-    let expression = Expression::of_code(&ENVIRONMENT, token, token).ok().filter(|_| is_literal)?;
+    if !is_literal {
+        return None;
+    }
+    let expression = Expression::of_code(&ENVIRONMENT, token, token).ok()?;
     Some(expression.value(&context! {}).ok()?.to_string())
 }
 

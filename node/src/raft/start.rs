@@ -62,7 +62,10 @@ impl Raft {
     /// The first election time-out, if it is not random. A single voter need not wait.
     fn first_election_timeout(&self) -> Option<u32> {
         let is_alone = !self.configuration().is_joint() && self.voters() == [self.config.id];
-        self.config.first_election_timeout_ticks.or_else(|| is_alone.then_some(1))
+        match self.config.first_election_timeout_ticks {
+            None if is_alone => Some(1),
+            configured => configured,
+        }
     }
 
     /// Reads the configurations from the log.

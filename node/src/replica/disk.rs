@@ -28,7 +28,8 @@ impl Replica {
         let is_done =
             |write: &&LogWrite| matches!(write, LogWrite::Truncate { from } if *from <= covered);
         let done = log.iter().take_while(is_done).count();
-        self.storage.persist(hard_state.filter(|_| snapshot.is_none()), &log[done..])?;
+        let hard_state = if snapshot.is_none() { *hard_state } else { None };
+        self.storage.persist(hard_state, &log[done..])?;
         compact.map_or(Ok(()), |keep_from| self.storage.compact(keep_from))
     }
 

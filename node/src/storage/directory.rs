@@ -128,8 +128,8 @@ impl Directory {
 /// Parses the number in a file name `NUMBER.extension` with 20 digits.
 pub(super) fn number(path: &Path, extension: &str) -> Option<u64> {
     let stem = path.file_name()?.to_str()?.strip_suffix(extension)?.strip_suffix('.')?;
-    let digits = stem.len() == 20 && stem.bytes().all(|byte| byte.is_ascii_digit());
-    digits.then(|| stem.parse().ok()).flatten()
+    let is_number = stem.len() == 20 && stem.bytes().all(|byte| byte.is_ascii_digit());
+    if is_number { stem.parse().ok() } else { None }
 }
 
 /// Whether a file is left over from a crash within [`Directory::create_file`].

@@ -118,6 +118,6 @@ fn hard_state(salvaged: &Salvaged, id: NodeId) -> HardState {
     let Recovered { hard_state, snapshot, .. } = &salvaged.readable;
     let covered = snapshot.as_ref().map_or(Term(0), |snapshot| snapshot.term);
     let term = hard_state.term.max(salvaged.term_seen).max(covered);
-    let vote = hard_state.vote.filter(|_| hard_state.term == term);
+    let vote = if hard_state.term == term { hard_state.vote } else { None };
     HardState { term, vote: vote.or(Some(id)) }
 }

@@ -93,9 +93,9 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_borrowed_str<E: de::Error>(self, text: &'de str) -> Result<Value, E> {
-        match old_integer(text).filter(|_| self.is_plain(text)) {
-            Some(number) => self.visit_i64(number),
-            None => self.visit_str(text),
+        match old_integer(text) {
+            Some(number) if self.is_plain(text) => self.visit_i64(number),
+            _ => self.visit_str(text),
         }
     }
 
@@ -160,8 +160,12 @@ fn old_integer(text: &str) -> Option<i64> {
         return None;
     }
     let digits = text.replace('_', "");
-    let octal = i64::from_str_radix(&digits, 8).ok().filter(|_| unsigned.starts_with('0'));
-    octal.or_else(|| digits.parse().ok())
+    if unsigned.starts_with('0')
+        && let Ok(octal) = i64::from_str_radix(&digits, 8)
+    {
+        return Some(octal);
+    }
+    digits.parse().ok()
 }
 
 /// Formats a number like Go's `%g`.

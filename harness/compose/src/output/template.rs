@@ -58,7 +58,7 @@ impl Addresses {
             }
         }
         let only = |(address, mut all): (_, Vec<_>)| {
-            Some((address, all.pop().filter(|_| all.is_empty())?))
+            if all.len() == 1 { Some((address, all.remove(0))) } else { None }
         };
         Self(owners.into_iter().filter_map(only).collect())
     }
@@ -72,9 +72,13 @@ impl Addresses {
         let mut rests: Vec<_> = texts.iter().map(Vec::as_slice).collect();
         let mut pieces = Vec::new();
         while rests.iter().any(|rest| !rest.is_empty()) {
-            let name = differ.then(|| take_name(&mut rests, &name_tokens)).flatten();
-            let piece = name.or_else(|| take_token(&mut rests, &names));
-            pieces.push(piece.unwrap_or_else(|| take_difference(&mut rests)));
+            if differ && let Some(name) = take_name(&mut rests, &name_tokens) {
+                pieces.push(name);
+            } else if let Some(token) = take_token(&mut rests, &names) {
+                pieces.push(token);
+            } else {
+                pieces.push(take_difference(&mut rests));
+            }
         }
         join(pieces)
     }

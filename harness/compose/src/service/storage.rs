@@ -218,7 +218,7 @@ impl Service {
             let definition =
                 definition.with_context(|| format!("`{kind}.{name}` is not defined"))?;
             let definition = all.variables.budget.copy(definition)?;
-            let secret = definition["file"].as_str().filter(|_| kind == "secrets");
+            let secret = if kind == "secrets" { definition["file"].as_str() } else { None };
             self.secret_files.extend(secret.map(|file| (name.clone(), file.into())));
             self.add_file(target, Section::new(&format!("{kind}.{name}"), definition)?)?;
             self.ignored.extend(entry.rest());

@@ -111,7 +111,9 @@ impl<'a> Variables<'a> {
             Some(Origin::Environment) => self.secrets.hide(name, value.into(), None),
             _ => value.into(),
         };
-        if let Some(origin) = origin.filter(|_| secrets::placeholder_at(&value).is_none()) {
+        if let Some(origin) = origin
+            && secrets::placeholder_at(&value).is_none()
+        {
             self.record(origin, name);
         }
         Ok(Some(value))

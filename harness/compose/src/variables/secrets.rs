@@ -46,7 +46,9 @@ impl Secrets {
     /// Declares `X` secret after `PASSWORD=$X`, given before its interpolation.
     pub(super) fn note_assignment(&self, key: &str, value: &str) {
         let reference = value.trim_start_matches([' ', '"']).strip_prefix('$');
-        if let Some(reference) = reference.filter(|_| looks_secret(key, value)) {
+        if let Some(reference) = reference
+            && looks_secret(key, value)
+        {
             self.declare(name_at(reference.trim_start_matches('{')));
         }
     }

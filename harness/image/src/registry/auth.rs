@@ -35,7 +35,7 @@ impl<'a> Login<'a> {
     pub(super) fn answer(&self, client: &Client, refusal: &Reply) -> Result<Option<String>> {
         // A server to which the registry has redirected can only get an anonymous token.
         let is_registry = refusal.origin == client.origin();
-        let credential = is_registry.then(|| self.credential().as_ref().ok()).flatten();
+        let credential = if is_registry { self.credential().as_ref().ok() } else { None };
         let challenge = |scheme| {
             refusal.headers("www-authenticate").find_map(|header| parameters(header, scheme))
         };

@@ -15,7 +15,10 @@ pub(super) fn for_url(url: &Uri, read: impl Fn(&str) -> Option<String>) -> Resul
     let port = url.port_u16().unwrap_or(443);
     let exceptions = variable("NO_PROXY").unwrap_or_default().to_lowercase();
     let is_exempt = exceptions.split(',').any(|entry| matches(entry.trim(), &host, port));
-    let Some(address) = variable("HTTPS_PROXY").filter(|_| !is_exempt) else { return Ok(None) };
+    if is_exempt {
+        return Ok(None);
+    }
+    let Some(address) = variable("HTTPS_PROXY") else { return Ok(None) };
     let is_http = |it: &Proxy| matches!(it.protocol(), ProxyProtocol::Http | ProxyProtocol::Https);
     // The address is not quoted, because it may contain a password.
     Proxy::new(&address).ok().filter(is_http).map(Some).context(

@@ -153,7 +153,9 @@ impl LossyFilesystem {
     fn listing(&self, folder: Inode, handle: FileHandle, offset: u64) -> Result<Listing, Errno> {
         let open = &mut lock(&self.handles).open;
         let kept = &mut open.get_mut(&handle.0).ok_or(Errno::EBADF)?.listing;
-        if let Some(listing) = kept.as_ref().filter(|_| offset > 0) {
+        if let Some(listing) = kept.as_ref()
+            && offset > 0
+        {
             return Ok(listing.clone());
         }
         let listing = self.with(|disk| {

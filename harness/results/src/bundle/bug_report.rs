@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 use checker::judge::{Class, RunVerdict};
+use checker::linearizability;
 use checker::report::{Report, Violation};
 use checker::verdict::{FaultReport, OperationReport, Verdict};
 use faultline_base::run_directory::RunInfo;
@@ -126,7 +127,7 @@ fn promised(about: &About, check: &str) -> String {
 
 /// Says what a check demands of a system.
 fn expectation(check: &str) -> String {
-    if check == "linearizable" {
+    if check == linearizability::NAME {
         return "Each request takes effect atomically between its invocation and its response. So a \
              read returns the latest value that was acknowledged before it was sent, or a newer \
              one."

@@ -32,7 +32,10 @@ pub(super) fn copy(
     let mut directories = Vec::new();
     for word in own.into_iter().chain(&mut moved.arguments) {
         let path = program.folder.join(&*word);
-        let Some(directory) = path.parent().filter(|_| path.is_file()) else { continue };
+        if !path.is_file() {
+            continue;
+        }
+        let Some(directory) = path.parent() else { continue };
         // Files of different directories may have the same name.
         if !directories.iter().any(|known| known == directory) {
             directories.push(directory.to_path_buf());

@@ -55,12 +55,14 @@ impl Repetition {
         let program = failure.variant.program.as_ref();
         let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
         let mut programs = system_file.map_or_else(BTreeSet::new, |file| file.programs(system));
-        programs.extend((!node.is_empty()).then(|| node.to_string()));
+        if !node.is_empty() {
+            programs.insert(node.to_string());
+        }
         let of_maelstrom = system.maelstrom.iter().map(|program| program.program.clone());
         programs.extend(of_maelstrom.filter(|name| !name.contains('/')));
-        let script = system.maelstrom.as_deref().filter(|_| is_trusted);
-        programs
-            .extend(script.and_then(|script| interpreter(&script.folder.join(&script.program))));
+        if is_trusted && let Some(script) = &system.maelstrom {
+            programs.extend(interpreter(&script.folder.join(&script.program)));
+        }
         Self {
             arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
             seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),

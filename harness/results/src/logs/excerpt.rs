@@ -63,7 +63,7 @@ impl Selection {
     pub(crate) fn leading_to(Entry { group, incident, proof, .. }: &Entry<'_>) -> Self {
         let Some(first) = group.from else { return Self::between(0, u64::MAX) };
         // Nodes discard data when they restart or rejoin.
-        let heal = incident.filter(|_| group.is_loss).and_then(|(_, it)| it.healed);
+        let heal = if group.is_loss { incident.and_then(|(_, it)| it.healed) } else { None };
         let around = Self::around(first.max(heal.unwrap_or(0)));
         let from = around.from.min(first).min(incident.map_or(0, |(_, it)| it.began));
         let to = around.to.max(proof.time.unwrap_or(0));

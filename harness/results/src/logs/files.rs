@@ -134,7 +134,8 @@ fn exit_or_start(history: &History, node: &str, incarnation: u64) -> Option<u64>
     let start = || {
         history.nemesis().iter().find(|event| {
             FaultLine::of(event).nodes().any(|it| {
-                let failed = it.did_not_start().map(|_| incarnation).filter(|_| incarnation > 1);
+                let is_failed_restart = incarnation > 1 && it.did_not_start().is_some();
+                let failed = is_failed_restart.then_some(incarnation);
                 (it.node(), it.incarnation().or(failed)) == process
             })
         })

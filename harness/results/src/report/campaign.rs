@@ -26,7 +26,7 @@ pub fn record_line(record: &Record, screen: &Screen) -> String {
     let word = conclusion_word(record.conclusion());
     let title = record.plan.title();
     let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
-    let first = record.earlier.first().filter(|_| record.is_flaky()).map(|it| &it.reason);
+    let first = if record.is_flaky() { record.earlier.first().map(|it| &it.reason) } else { None };
     let found = record.violations.iter().chain(&record.reason).chain(first);
     let found = found.map(String::as_str).collect::<Vec<_>>().join("; ");
     if !found.is_empty() {

@@ -62,7 +62,10 @@ impl GitHub {
 
     /// Annotates the job with the warnings of a campaign or a search, if this runs in one.
     pub fn warn(warnings: impl Iterator<Item = String>) {
-        for warning in warnings.take(ANNOTATIONS_MAX).filter(|_| Self::detect().is_some()) {
+        if Self::detect().is_none() {
+            return;
+        }
+        for warning in warnings.take(ANNOTATIONS_MAX) {
             write_workflow_command(&format!("::warning::{}", workflow_message(&line(&warning))));
         }
     }

@@ -136,12 +136,12 @@ pub(crate) fn runs_page(
 
 /// Builds the page of a run, which may still go on.
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
-    match read_verdict(&run.path)?.filter(|_| !run.is_running()) {
-        Some(judgement) => {
+    match read_verdict(&run.path)? {
+        Some(judgement) if !run.is_running() => {
             let (info, judgement) = (sanitize::texts(&run.info), sanitize::texts(&judgement));
             html::page(&run.path, Some(&info), "", &judgement, &(*limits).into())
         }
-        None => html::unfinished_page(run, limits),
+        _ => html::unfinished_page(run, limits),
     }
 }
 
@@ -201,7 +201,10 @@ fn next_step(judgement: &RunVerdict) -> Option<String> {
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
 fn logs_command(directory: Option<&Path>, judgement: &RunVerdict) -> Option<String> {
-    let run = directory.filter(|_| judgement.verdict == Verdict::Invalid)?.to_string_lossy();
+    if judgement.verdict != Verdict::Invalid {
+        return None;
+    }
+    let run = directory?.to_string_lossy();
     let has_proof = judgement.checks.iter().any(|check| !check.violations.is_empty());
     let around = if has_proof { " --around violation" } else { "" };
     Some(sanitize::line(&format!("faultline logs {}{around}", shlex::try_quote(&run).ok()?)))
@@ -254,7 +257,10 @@ fn reason(judgement: &RunVerdict) -> String {
 
 /// Describes a pass of a run in which a skipped check does not hold.
 fn qualified_pass(judgement: &RunVerdict) -> Option<String> {
-    let caveat = skipped::caveat(judgement).filter(|_| judgement.verdict == Verdict::Valid)?;
+    if judgement.verdict != Verdict::Valid {
+        return None;
+    }
+    let caveat = skipped::caveat(judgement)?;
     Some(sanitize::line(&format!("only the selected checks hold; {caveat}")))
 }
 

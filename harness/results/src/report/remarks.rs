@@ -31,8 +31,10 @@ fn failed_hook(verdict: &RunVerdict) -> Option<&String> {
 /// Names the files that the last power loss before the first violation damaged. An unknown verdict
 /// has those of the last power loss.
 fn damaged_files(verdict: &RunVerdict) -> Option<String> {
-    let check =
-        verdict.check(faults_effective::NAME).filter(|_| verdict.verdict != Verdict::Valid)?;
+    if verdict.verdict == Verdict::Valid {
+        return None;
+    }
+    let check = verdict.check(faults_effective::NAME)?;
     let violations = verdict.checks.iter().flat_map(|check| &check.violations);
     let first = violations.filter_map(|violation| violation.time).min().unwrap_or(u64::MAX);
     verdict.faults.iter().rev().find_map(|fault| {

@@ -61,7 +61,7 @@ pub enum Outcome {
 impl RunRecord {
     /// Notes whether the run has found one of these fingerprints, if there are any.
     pub fn reproducing(self, wanted: &[String]) -> Self {
-        let verdict = self.judgement().filter(|_| !wanted.is_empty());
+        let verdict = if wanted.is_empty() { None } else { self.judgement() };
         Self { reproduction: verdict.map(|it| Reproduction::of(wanted, it)), ..self }
     }
 

@@ -199,17 +199,21 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
         format!("the system {}", summary.learned),
     ];
     let shares = time_shares(summary).map(|(name, _, percent)| format!("{percent:.0} % {name}"));
-    lines.extend(figures.then(|| format!("time: {}", Vec::from_iter(shares).join(", "))));
-    for Coverage { family, scenarios, played, not_reached, plays, .. } in
-        summary.coverage.iter().filter(|_| figures)
-    {
-        let again = if plays > played { format!(", {plays} times in all") } else { String::new() };
-        let missed =
-            if *not_reached > 0 { format!("; {not_reached} not reached") } else { String::new() };
-        lines.push(format!(
-            "{family}: {played} of {}{again}{missed}",
-            counted(*scenarios, "scenario")
-        ));
+    if figures {
+        lines.push(format!("time: {}", Vec::from_iter(shares).join(", ")));
+        for Coverage { family, scenarios, played, not_reached, plays, .. } in &summary.coverage {
+            let again =
+                if plays > played { format!(", {plays} times in all") } else { String::new() };
+            let missed = if *not_reached > 0 {
+                format!("; {not_reached} not reached")
+            } else {
+                String::new()
+            };
+            lines.push(format!(
+                "{family}: {played} of {}{again}{missed}",
+                counted(*scenarios, "scenario")
+            ));
+        }
     }
     lines
         .extend(summary.setups.iter().map(|(key, values)| format!("{key}: {}", values.join(", "))));

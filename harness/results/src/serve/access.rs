@@ -49,8 +49,10 @@ fn token_of(authorization: &str) -> Option<Vec<u8>> {
     if scheme.eq_ignore_ascii_case("bearer") {
         return Some(value.into());
     }
-    let credentials =
-        STANDARD.decode(value).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+    if !scheme.eq_ignore_ascii_case("basic") {
+        return None;
+    }
+    let credentials = STANDARD.decode(value).ok()?;
     let colon = credentials.iter().position(|byte| *byte == b':')?;
     Some(credentials[colon + 1..].to_vec())
 }

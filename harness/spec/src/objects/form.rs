@@ -115,7 +115,7 @@ impl ObjectForm {
     /// Returns the fields that a next state changes, unless it replaces the whole state.
     fn changed_fields<'a>(&self, change: &'a Value) -> Option<&'a Map<String, Value>> {
         let has_fields = self.state.as_object().is_some_and(|fields| !fields.is_empty());
-        change.as_object().filter(|_| has_fields)
+        if has_fields { change.as_object() } else { None }
     }
 
     /// Compiles all operations, or returns everything that is wrong.

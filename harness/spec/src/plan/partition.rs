@@ -125,7 +125,7 @@ fn by_shape(shape: Shape, mut nodes: Vec<String>, random: &mut Random) -> Betwee
         Shape::Bridge => (all - 1) / 2,
     };
     let mut rest = nodes.split_off(size);
-    let bridge = (shape == Shape::Bridge).then(|| rest.pop()).flatten();
+    let bridge = if shape == Shape::Bridge { rest.pop() } else { None };
     let groups = [nodes, rest].map(|group| sorted(&group)).into_iter();
     // The bridge is the last group, and is cut off from no node.
     Between::Groups(shape.words(), groups.chain(bridge.map(|node| vec![node])).collect())

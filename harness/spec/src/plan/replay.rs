@@ -109,7 +109,7 @@ fn step(
     Step {
         waits_for: Some(waits_for),
         lasts,
-        until: until.filter(|_| !first.forever).map(Condition::Progress),
+        until: if first.forever { None } else { until.map(Condition::Progress) },
         next,
         faults: faults
             .into_iter()

@@ -228,8 +228,11 @@ impl SystemSection {
 
     /// Returns the protocol between nodes that somebody else wrote, if the run can read it.
     pub fn protocol(&self) -> Option<Protocol> {
-        let file = self.facts.as_ref().filter(|_| !self.is_existing_cluster())?;
-        file.protocol().filter(|_| !self.uses_host_network())
+        if self.is_existing_cluster() {
+            return None;
+        }
+        let protocol = self.facts.as_ref()?.protocol()?;
+        if self.uses_host_network() { None } else { Some(protocol) }
     }
 
     /// Whether `links` puts the nodes of a system file on the host's loopback interface.

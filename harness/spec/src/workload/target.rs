@@ -183,14 +183,15 @@ impl Target {
         }
         if let Some((part, role)) = text.split_once(" of ") {
             let part = Part::ALL.into_iter().find(|known| known.target().to_string() == part);
-            let target =
-                part.filter(|_| Self::is_name(role)).map(|it| Self::OfRole(it, role.into()));
-            return target.ok_or_else(|| {
-                format!(
-                    "invalid target `{text}`: write `any of ROLE`, `minority of ROLE`, `majority \
-                     of ROLE`, `all of ROLE` or `leader of KEY`"
-                )
-            });
+            if let Some(part) = part
+                && Self::is_name(role)
+            {
+                return Ok(Self::OfRole(part, role.into()));
+            }
+            return Err(format!(
+                "invalid target `{text}`: write `any of ROLE`, `minority of ROLE`, `majority \
+                 of ROLE`, `all of ROLE` or `leader of KEY`"
+            ));
         }
         if let Some(name) = text.strip_prefix('$').filter(|name| Self::is_name(name)) {
             return Ok(Self::Variable(name.into()));

@@ -200,7 +200,9 @@ fn number(text: &str) -> Option<(u64, &str)> {
     let end = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
     let (digits, unit) = text.split_at(end);
     // A fraction would look like a unit.
-    (!unit.starts_with('.')).then_some(())?;
+    if unit.starts_with('.') {
+        return None;
+    }
     Some((digits.parse().ok().filter(|number| *number <= u64::from(u32::MAX))?, unit))
 }
 

@@ -32,17 +32,21 @@ impl FileKind {
         let Ok(map) = Node::map(text) else { return Some(Self::Workload) };
         let keys: Vec<&str> = map.keys().collect();
         let kinds = Self::value_variants().iter().copied();
-        let certain = kinds.clone().find(|kind| keys.contains(&kind.keys()[0]));
+        if let Some(certain) = kinds.clone().find(|kind| keys.contains(&kind.keys()[0])) {
+            return Some(certain);
+        }
         let has_other_nodes = keys.contains(&"roles") || keys.contains(&"extends");
-        certain.or_else(|| has_other_nodes.then_some(Self::System)).or_else(|| {
-            let likeness = |kind: Self| {
-                let is_meant = |known: &&&str| keys.iter().any(|key| is_misspelt(key, known));
-                let has_first = kind.keys().first().is_some_and(|first| is_meant(&first));
-                kind.keys().iter().filter(is_meant).count() + usize::from(has_first)
-            };
-            // Of equals the last one counts.
-            kinds.rev().max_by_key(|kind| likeness(*kind)).filter(|kind| likeness(*kind) > 1)
-        })
+        if has_other_nodes {
+            return Some(Self::System);
+        }
+
+        let likeness = |kind: Self| {
+            let is_meant = |known: &&&str| keys.iter().any(|key| is_misspelt(key, known));
+            let has_first = kind.keys().first().is_some_and(|first| is_meant(&first));
+            kind.keys().iter().filter(is_meant).count() + usize::from(has_first)
+        };
+        // Of equals the last one counts.
+        kinds.rev().max_by_key(|kind| likeness(*kind)).filter(|kind| likeness(*kind) > 1)
     }
 }
 

@@ -83,7 +83,8 @@ impl Setting {
         };
         let place = here(*place);
         // A seed draws one of these mappings, so each gets the value.
-        for index in 0..drawn_mappings(value).filter(|_| key != "draw").unwrap_or_default() {
+        let mappings = if key == "draw" { 0 } else { drawn_mappings(value).unwrap_or_default() };
+        for index in 0..mappings {
             let map = map.enter(&Segment::Key("draw".into()), place);
             let map = map.and_then(|map| map.enter(&Segment::Index(index), place));
             let map = map.expect("the map has the shape of the file");

@@ -21,7 +21,10 @@ impl Place {
     /// Returns the position of the code that a message quotes first, on this line of the text or
     /// below. This position if there is none.
     pub fn of_quoted(self, text: &str, message: &str) -> Self {
-        let Some(quoted) = message.split('`').nth(1).filter(|_| !self.is_in_setting()) else {
+        if self.is_in_setting() {
+            return self;
+        }
+        let Some(quoted) = message.split('`').nth(1) else {
             return self;
         };
         let lines = text.lines().enumerate().skip(self.line.saturating_sub(1));

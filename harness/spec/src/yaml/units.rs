@@ -100,8 +100,11 @@ pub(crate) fn bytes_words(bytes: u64) -> String {
 /// Parses a bandwidth: `200kB/s` is 200000.
 fn parse_byte_rate(text: &str) -> Result<u64, String> {
     let (bytes, unit) = text.split_once('/').unwrap_or_default();
-    let bytes = parse_bytes(bytes.trim()).ok().filter(|_| matches!(unit.trim(), "s" | "sec"));
-    bytes.ok_or_else(|| format!("`{text}` is not a speed; write 200kB/s"))
+    let is_per_second = matches!(unit.trim(), "s" | "sec");
+    match parse_bytes(bytes.trim()) {
+        Ok(bytes) if is_per_second => Ok(bytes),
+        _ => Err(format!("`{text}` is not a speed; write 200kB/s")),
+    }
 }
 
 /// Parses a plain decimal number, with space around it. Rejects other forms that Rust's parser

@@ -54,5 +54,5 @@ fn comparison(clause: &[Token<'_>], fields: &[Term]) -> Option<Comparison> {
 fn constant(token: &str) -> Option<Value> {
     let value = ENVIRONMENT.compile_expression(token).ok()?.eval(()).ok()?;
     let is_literal = !value.is_undefined() && value.as_object().is_none();
-    serde_json::to_value(value).ok().filter(|_| is_literal)
+    if is_literal { serde_json::to_value(value).ok() } else { None }
 }

@@ -238,7 +238,10 @@ fn violations(recording: &Recording, judgement: &RunVerdict, tick: u64) -> Vec<V
     let shown = of_checks.map(|(check, violation)| {
         // Without operations, a violation has only one moment of its outage.
         let is_outage = Class::of(check) == Class::Outage && violation.operations.is_empty();
-        let outage = violation.time.filter(|_| is_outage).and_then(|at| recording.outage_at(at));
+        let outage = match violation.time {
+            Some(time) if is_outage => recording.outage_at(time),
+            _ => None,
+        };
         json!({
             "check": check.name, "summary": violation.summary,
             "time": violation.time.map(|time| time / tick),

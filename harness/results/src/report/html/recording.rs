@@ -42,7 +42,10 @@ impl Point {
     /// How long the operation took, if it got an answer.
     pub(super) fn latency(&self) -> Option<u64> {
         let has_answer = matches!(self.outcome, Outcome::Ok | Outcome::Fail);
-        self.ended.filter(|_| has_answer).map(|ended| ended - self.invoked)
+        if !has_answer {
+            return None;
+        }
+        self.ended.map(|ended| ended - self.invoked)
     }
 }
 

@@ -105,8 +105,11 @@ fn time(summary: &Summary) -> String {
 
 fn list(directory: &Path, items: &[Item<'_>], with_logs: bool) -> String {
     let entry = |it: &Item<'_>| {
-        let logs = it.path.filter(|_| with_logs).map(|run| Quotes::of_trial(directory, run, false));
-        format!("<li>{}{}</li>\n", item(directory, it), logs.unwrap_or_default())
+        let logs = match it.path {
+            Some(run) if with_logs => Quotes::of_trial(directory, run, false),
+            _ => String::new(),
+        };
+        format!("<li>{}{logs}</li>\n", item(directory, it))
     };
     format!("<ul>{}</ul>\n", String::from_iter(items.iter().map(entry)))
 }

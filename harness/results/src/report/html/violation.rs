@@ -75,7 +75,7 @@ fn section(
     let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
     let steps = String::from_iter(parts.iter().map(|it| explanation(it, recording, quotes)));
     // A violation without operations is one of what nodes did.
-    let moment = violation.time.filter(|_| violation.operations.is_empty());
+    let moment = if violation.operations.is_empty() { violation.time } else { None };
     let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
     let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
     let situation = violation.time.map_or_else(Default::default, |time| {

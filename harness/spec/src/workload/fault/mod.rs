@@ -113,7 +113,10 @@ impl Requirement {
     /// Returns that of a fault, which may be a variant of its kind.
     fn of<F: FaultSpec>(fault: &F, name: &'static str) -> Self {
         let kind = Self { name, needs: F::NEEDS };
-        F::VARIANT.filter(|_| fault.is_variant()).unwrap_or(kind)
+        match F::VARIANT {
+            Some(variant) if fault.is_variant() => variant,
+            _ => kind,
+        }
     }
 }
 

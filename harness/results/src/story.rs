@@ -189,7 +189,9 @@ impl IncidentRow<'_> {
             None => fault.action.clone(),
         };
         let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).map(named));
-        all.extend((self.faults.len() > FAULTS_MAX).then(|| "…".into()));
+        if self.faults.len() > FAULTS_MAX {
+            all.push("…".into());
+        }
         match self.faults.len() {
             0 => "none active".into(),
             1 => all.concat(),

@@ -33,7 +33,9 @@ pub(super) fn find(
         match loaded.entry(service.image.clone()).or_insert_with_key(|name| load(name, images)) {
             Ok((reference, image)) => {
                 let has_template = image.root.join(&TEMPLATES[1..]).symlink_metadata().is_ok();
-                found.extend(has_template.then(|| service.name.clone()));
+                if has_template {
+                    found.insert(service.name.clone());
+                }
                 service.has_image_volume = !image.config.volumes.is_empty();
                 service.image.clone_from(reference);
             }

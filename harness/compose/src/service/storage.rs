@@ -78,7 +78,9 @@ impl Service {
         for entry in keys.texts("tmpfs")? {
             let (path, options) = entry.split_once(':').unwrap_or((&entry, ""));
             self.tmpfs.insert(absolute("/", path));
-            self.ignored.extend((!options.is_empty()).then(|| format!("tmpfs: {options}")));
+            if !options.is_empty() {
+                self.ignored.push(format!("tmpfs: {options}"));
+            }
         }
         if keys.take("volumes_from").is_some() {
             self.todos.push("`volumes_from` cannot be kept: add its paths to `shared`".into());
@@ -112,7 +114,9 @@ impl Service {
         let read_only = keys.flag("read_only")? == Some(true);
         match keys.required("type")?.as_str() {
             "volume" => {
-                self.read_only.extend(read_only.then(|| target.clone()));
+                if read_only {
+                    self.read_only.insert(target.clone());
+                }
                 self.add_volume(target, &mut keys, all)?;
             }
             "tmpfs" => drop(self.tmpfs.insert(target)),

@@ -32,7 +32,9 @@ pub(super) fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let (mut found, mut open) = (Vec::new(), vec![folder.to_path_buf()]);
     while let Some(folder) = open.pop() {
         let mut entries = std::fs::read_dir(&folder)?.peekable();
-        found.extend(entries.peek().is_none().then_some(folder));
+        if entries.peek().is_none() {
+            found.push(folder);
+        }
         for entry in entries {
             let entry = entry?;
             let list = if entry.file_type()?.is_dir() { &mut open } else { &mut found };

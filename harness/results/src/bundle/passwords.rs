@@ -53,7 +53,9 @@ impl Passwords {
         let code =
             String::from_iter(text.lines().filter(|line| !line.trim_start().starts_with('#')));
         found.retain(|name, _| code.contains(&placeholder(name)));
-        self.files.extend((!found.is_empty()).then(|| file.into()));
+        if !found.is_empty() {
+            self.files.insert(file.into());
+        }
         self.withheld.extend(found);
         text
     }

@@ -78,7 +78,9 @@ impl Invocation {
         let flaky = self.runs.iter().filter(|run| run.is_flaky()).count();
         let warned = self.runs.iter().filter(|run| !run.warnings().is_empty()).count();
         for (count, what) in [(flaky, "flaky"), (warned, "with warnings")] {
-            text.extend((count > 0).then(|| format!("\n  {count} {what}")));
+            if count > 0 {
+                text.push_str(&format!("\n  {count} {what}"));
+            }
         }
         let mut violated = BTreeMap::new();
         for check in self.runs.iter().flat_map(RunRecord::violated) {

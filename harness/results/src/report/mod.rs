@@ -196,7 +196,10 @@ fn next_step(judgement: &RunVerdict) -> Option<String> {
     if denied::is_denied(judgement) {
         return Some(denied::NEXT_STEP.into());
     }
-    Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
+    if !is_run(judgement) {
+        return None;
+    }
+    Unknown::of(judgement).map(|unknown| unknown.next_step())
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.

@@ -222,7 +222,9 @@ fn closing(
     ];
     text.extend(verbatim.into_iter().filter_map(|(label, it)| Some(labelled(label, &it?) + "\n")));
     let is_bare = info.is_none() && directory.is_none();
-    text.extend(is_bare.then(|| prose("verdict", &finding(verdict))));
+    if is_bare {
+        text.push_str(&prose("verdict", &finding(verdict)));
+    }
     text
 }
 

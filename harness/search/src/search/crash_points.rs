@@ -168,7 +168,9 @@ fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
     let mut ways = vec![("power_loss", false), ("kill", false), ("fail", false)];
     // A power loss undoes a write, and a kill is the same on both sides of a sync.
     ways.push((if point.on == "write" { "tear" } else { "power_loss" }, true));
-    ways.extend((point.on != "fsync").then_some(("kill", true)));
+    if point.on != "fsync" {
+        ways.push(("kill", true));
+    }
     let with = |(nth, third)| {
         ways.iter().map(move |&(how, is_after)| Crash { point, how, is_after, nth, third })
     };

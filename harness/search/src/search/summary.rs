@@ -308,7 +308,9 @@ fn coverage(state: &State) -> Vec<Coverage> {
             (false, false) => ScenarioResult::NotReached,
             (false, true) => ScenarioResult::Passed,
         };
-        row.results.extend((plays.tries > 0).then(|| (name.clone(), result)));
+        if plays.tries > 0 {
+            row.results.insert(name.clone(), result);
+        }
     }
     families.into_values().collect()
 }
@@ -352,6 +354,8 @@ fn not_reached(state: &State) -> Vec<Note> {
     });
     notes.extend(missed.by_ref().take(MISSED_MAX));
     let others = missed.count() as u64;
-    notes.extend((others > 0).then(|| line(counted(others, "more scenario"), 1)));
+    if others > 0 {
+        notes.push(line(counted(others, "more scenario"), 1));
+    }
     notes
 }

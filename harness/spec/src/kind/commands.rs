@@ -196,7 +196,9 @@ impl Suite {
     pub fn objections(&self) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         let mut refuse = |is_wrong: bool, key, message: &str| {
-            found.extend(is_wrong.then(|| (key, message.to_string())));
+            if is_wrong {
+                found.push((key, message.to_string()));
+            }
         };
         let has_drivers = self.listed().any(|(key, _)| key == "drivers");
         let message =

@@ -32,8 +32,12 @@ impl Workload {
                 }
             }
         }
-        self.adapted.extend(targets.then(|| "`leader` and `follower` meant `any`".into()));
-        self.adapted.extend(events.then(|| format!("an election meant {OPERATIONS} operations")));
+        if targets {
+            self.adapted.push("`leader` and `follower` meant `any`".into());
+        }
+        if events {
+            self.adapted.push(format!("an election meant {OPERATIONS} operations"));
+        }
     }
 }
 

@@ -179,7 +179,9 @@ fn reference(name: &str, text: &str, is_number: bool) -> Value {
     }
     set_variable(&variable, text);
     let mut reference = Mapping::from_iter([("secret_env".into(), variable.into())]);
-    reference.extend(is_number.then(|| ("number".into(), true.into())));
+    if is_number {
+        reference.insert("number".into(), true.into());
+    }
     reference.into()
 }
 

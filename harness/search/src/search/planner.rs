@@ -217,7 +217,7 @@ impl<'a> SearchPlanner<'a> {
         output_file::write_text(&workload, &file_text(&label, &job.workload))
             .with_context(|| format!("cannot write {}", workload.display()))?;
 
-        // A workload that repeats the whole life of a cluster brings the seed of that run.
+        // A workload may have its own seed, such as that of the run which it repeats.
         let seed = job.workload["seed"].as_u64().unwrap_or_else(|| self.jobs().seed);
         let plan = RunPlan { workload, seed, variant: self.search.subject.variant.clone() };
         self.running.insert(plan.clone(), job);

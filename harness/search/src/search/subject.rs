@@ -24,7 +24,8 @@ use crate::shrink::workload_text;
 /// The name of the reference node.
 const REFERENCE: &str = "raft";
 /// The bounds on `ready.within` as a limit for recovery. Converted Compose files allow minutes.
-const RECOVERY: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(120));
+const RECOVERY_MIN: Duration = Duration::from_secs(60);
+const RECOVERY_MAX: Duration = Duration::from_secs(120);
 
 /// The system under test.
 #[derive(Debug)]
@@ -163,7 +164,7 @@ impl Subject {
     pub(super) fn recovery(&self, timing: &Timing) -> Duration {
         let declared = self.file.as_ref().map_or(Duration::ZERO, SystemFile::ready_limit);
         let wait_limit = Timing { shortens_waits: false, ..timing.clone() }.wait_limit();
-        (2 * wait_limit).max(declared.clamp(RECOVERY.0, RECOVERY.1))
+        (2 * wait_limit).max(declared.clamp(RECOVERY_MIN, RECOVERY_MAX))
     }
 
     /// Returns how long a cluster waits before it ends as stalled: at least the user's limit.

@@ -13,11 +13,13 @@ use crate::search::setup::CLIENT;
 const WAYS: [Instead; 3] = [Instead::Status(500), Instead::Close, Instead::Reset];
 /// Responses are lost for so many operations, but at most for so long. Most bugs need a race after
 /// the loss, so one hit is seldom enough.
-const LENGTH: (u64, Duration) = (30, Duration::from_secs(10));
+const LOSS_OPERATIONS: u64 = 30;
+const LOSS_TIME_MAX: Duration = Duration::from_secs(10);
 /// The retry of a request must have a good chance to get its response.
 const SHARE: &str = "40%";
 /// Of a protocol that cannot be read, each of so many requests is hit in turn, each for so long.
-const POSITIONS: (u64, Duration) = (8, Duration::from_secs(1));
+const POSITIONS: u64 = 8;
+const POSITION_TIME: Duration = Duration::from_secs(1);
 
 /// The kinds of request that runs have seen, each with the client of its run.
 pub(in crate::search) type Requests = BTreeSet<(String, RequestKind)>;
@@ -91,12 +93,14 @@ fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {
         step
     };
     match &kind.pattern {
-        Some(pattern) => {
-            step(LENGTH.1, LENGTH.0, &[("request", json!(pattern)), ("share", json!(SHARE))])
-        }
+        Some(pattern) => step(
+            LOSS_TIME_MAX,
+            LOSS_OPERATIONS,
+            &[("request", json!(pattern)), ("share", json!(SHARE))],
+        ),
         None => {
-            let of = |nth: u64| step(POSITIONS.1, nth + 2, &[("nth", json!(nth))]);
-            (1..=POSITIONS.0).flat_map(of).collect()
+            let of = |nth: u64| step(POSITION_TIME, nth + 2, &[("nth", json!(nth))]);
+            (1..=POSITIONS).flat_map(of).collect()
         }
     }
 }

@@ -20,7 +20,8 @@ pub(super) async fn record_log_positions(
     nodes: &[String],
     untouched: &[String],
     recorder: &Recorder,
-    (limit, is_judged): (Duration, bool),
+    limit: Duration,
+    is_judged: bool,
 ) {
     let mut monitors: BTreeMap<_, _> =
         nodes.iter().map(|node| (node, system.monitor(node))).collect();

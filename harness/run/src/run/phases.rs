@@ -1,6 +1,7 @@
 //! The phases of a run after its nodes have started, in their order.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -13,7 +14,7 @@ use faultline_spec::workload::{When, Workload, duration_words};
 use faultline_systems::StateDigest;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
-use tokio::task::JoinSet;
+use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -27,6 +28,7 @@ use super::limits::{
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
+use crate::faults::Census;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
@@ -62,12 +64,14 @@ impl TestBed {
         if !self.system.has_leaders() {
             return true;
         }
+
         let agreement = self.observer.settled(&self.names, settle_limit(workload));
         let settled = tokio::select! {
             biased; // A simulation has to repeat itself.
             leader = self.injector.while_alive(agreement) => leader.flatten().is_some(),
             () = interrupt.cancelled() => false,
         };
+
         if !settled
             && !interrupt.is_cancelled()
             && let Some(why) = self.system.why_no_leader().await
@@ -79,9 +83,31 @@ impl TestBed {
         settled
     }
 
+    /// Does what must precede the first operation. Returns whether the run can go on.
+    pub(super) async fn set_up(&mut self, workload: &Workload) -> anyhow::Result<bool> {
+        if !self.prepare(workload).await {
+            return Ok(false);
+        }
+        if workload.system.sync_after_start {
+            self.injector.cluster().sync_disks()?;
+        }
+
+        // After the sync, which would hide bugs in the creation of files.
+        if let Some(suite) = &self.suite
+            && !self.injector.noting_deaths(suite.run_first()).await
+        {
+            return Ok(false);
+        }
+
+        if workload.is_test() {
+            self.publish()?;
+        }
+        Ok(true)
+    }
+
     /// Creates the objects that clients will use, where the system needs that. Returns whether the
     /// run can go on.
-    pub(super) async fn prepare(&mut self, workload: &Workload) -> bool {
+    async fn prepare(&mut self, workload: &Workload) -> bool {
         if let Some(suite) = &self.suite {
             return self.injector.while_alive(suite.await_setup()).await == Some(true);
         }
@@ -93,21 +119,45 @@ impl TestBed {
         prepared.is_ok()
     }
 
+    /// Starts to count the requests that cross the switch, if the workload asks for that.
+    pub(super) fn start_census(&self, workload: &Workload) -> anyhow::Result<Option<Arc<Census>>> {
+        if !workload.system.observe_requests {
+            return Ok(None);
+        }
+        let Some(switch) = self.injector.network().switch() else { return Ok(None) };
+        let census = Census::start(switch).context("cannot observe requests")?;
+        Ok(Some(census))
+    }
+
+    /// Records the requests that were counted.
+    pub(super) fn finish_census(&self, census: Option<Arc<Census>>) {
+        if let Some(census) = census
+            && let Some(switch) = self.injector.network().switch()
+        {
+            census.finish(switch, &self.recorder);
+        }
+    }
+
     /// Lets clients work and faults strike for the duration of the workload. The clients go on
     /// afterwards.
     pub(super) async fn drive(
         &mut self,
         workload: &Workload,
         seed: u64,
-        (schedule, options): (Schedule, &Options),
+        schedule: Schedule,
+        options: &Options,
         interrupt: &CancellationToken,
     ) -> Driving {
         self.recorder.record(Line::nemesis(Demands::F, json!(demands(workload))));
         self.injector.accept_requests();
-        let (stop, faults_end) = (CancellationToken::new(), interrupt.child_token());
-        let clients = AbortOnDropHandle::new(if let Some(suite) = &self.suite {
+
+        // An interruption ends only the faults. The clients work until `heal` stops them.
+        let stop = CancellationToken::new();
+        let faults_end = interrupt.child_token();
+        let clients = if let Some(suite) = &self.suite {
             phase(&self.recorder, "drive");
             if workload.is_test() {
+                // A single test decides how long the faults last.
                 let test = self.test(suite.clone(), workload, options);
                 let ends_faults = faults_end.clone().drop_guard();
                 tokio::spawn(async move {
@@ -118,25 +168,43 @@ impl TestBed {
                 tokio::spawn(suite.clone().drive(seed, stop.clone()))
             }
         } else {
-            let clients = self.clients.open(workload, seed).await;
-            phase(&self.recorder, "drive");
-            let first_fault = self.injector.has_begun.clone();
-            let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
-            tokio::spawn(async move {
-                if workload.faults.iter().any(|rule| rule.when == When::AfterStart) {
-                    let _ = tokio::time::timeout(HEAD_START, first_fault.cancelled()).await;
-                }
-                pool.run(clients, &workload, seed, &stop).await
-            })
-        });
+            self.start_clients(workload, seed, stop.clone()).await
+        };
+        let clients = AbortOnDropHandle::new(clients);
+
         let end = Instant::now() + workload.duration;
-        let (recovery, _watch) =
-            (self.wait_between_rules(workload), self.end_after_crash(workload, &faults_end));
+        let recovery = self.wait_between_rules(workload);
+        let _crash_watch = self.end_after_crash(workload, &faults_end);
         let catch_up = self.start_catch_up(workload, &schedule, interrupt);
         let _digest_samples = self.sample_digests(workload);
+
+        // The run spends its duration here.
         self.injector.run(schedule, end, recovery, &faults_end).await;
         self.await_requesters(workload, interrupt).await;
         Driving { clients, stop, catch_up, _digest_samples }
+    }
+
+    /// Opens the clients, begins the phase, and lets them send operations until `stop`.
+    async fn start_clients(
+        &mut self,
+        workload: &Workload,
+        seed: u64,
+        stop: CancellationToken,
+    ) -> JoinHandle<()> {
+        let clients = self.clients.open(workload, seed).await;
+        phase(&self.recorder, "drive");
+
+        let first_fault = self.injector.has_begun.clone();
+        let pool = self.clients.clone();
+        let workload = workload.clone();
+        tokio::spawn(async move {
+            let fault_comes_first =
+                workload.faults.iter().any(|rule| rule.when == When::AfterStart);
+            if fault_comes_first {
+                let _ = tokio::time::timeout(HEAD_START, first_fault.cancelled()).await;
+            }
+            pool.run(clients, &workload, seed, &stop).await
+        })
     }
 
     /// Stops a run with `after` rules once most nodes have crashed, until the task is dropped.
@@ -147,16 +215,19 @@ impl TestBed {
         stop: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chained = workload.faults.iter().any(|rule| rule.when.is_chained());
-        (is_chained && !self.injector.has_operator()).then(|| {
-            let lost = self.injector.cluster().majority_lost(&workload.system.layout().voters());
-            let (recorder, stop) = (self.recorder.clone(), stop.clone());
-            AbortOnDropHandle::new(tokio::spawn(async move {
-                lost.await;
-                let what = "most nodes are down, so the run did not wait for recovery";
-                recorder.record_problem(what);
-                stop.cancel();
-            }))
-        })
+        if !is_chained || self.injector.has_operator() {
+            return None;
+        }
+
+        let lost = self.injector.cluster().majority_lost(&workload.system.layout().voters());
+        let recorder = self.recorder.clone();
+        let stop = stop.clone();
+        Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            lost.await;
+            let what = "most nodes are down, so the run did not wait for recovery";
+            recorder.record_problem(what);
+            stop.cancel();
+        })))
     }
 
     /// Waits until the healed cluster serves as it did before, and stops the clients.
@@ -170,10 +241,13 @@ impl TestBed {
         self.suite.iter().for_each(|suite| suite.note_heal());
         self.clients.acknowledged.note_heal();
         phase(&self.recorder, "heal");
+
+        // Further writes could repair a replica that has stayed behind, and so hide it.
         self.behind_since = self.finish_catch_up(driving.catch_up.take()).await;
         if !self.has_lagging_replica() {
             self.await_service(workload, &passed, interrupt).await;
         }
+
         driving.stop.cancel();
         let ended = match &self.suite {
             Some(suite) => self.injector.noting_deaths(suite.stop_drivers(driving.clients)).await,
@@ -195,16 +269,22 @@ impl TestBed {
             let is_starting = |node: &&String| !self.injector.cluster().was_ready(node);
             suite.avoid(self.names.iter().filter(is_starting).cloned().collect());
         }
+
+        // First the nodes must be back.
         self.await_operator(workload, interrupt).await;
         if let Some(suite) = self.suite.clone() {
             // Nothing else tells when the nodes are back, and a command may not retry.
             self.await_readiness(workload, interrupt).await;
             suite.avoid(Vec::new());
         }
+
+        // Then the cluster as a whole must serve.
         self.recover(workload, interrupt).await;
         if self.has_stalled(workload) {
             return self.give_up(workload, interrupt);
         }
+
+        // A majority can serve while a link or a node is still broken, so look at each.
         self.verify_links(passed, interrupt).await;
         if let Some(suite) = &self.suite {
             let (nodes, has_leader) = (self.injector.expected_nodes(), self.system.has_leaders());
@@ -259,9 +339,12 @@ impl TestBed {
             None if workload.workload.is_eventual() => self.read_every_node(workload, stop).await,
             None => self.read_every_object(workload, since_heal, stop).await,
         }
+
         if workload.system.facts.is_some() && self.suite.is_none() {
             self.await_readiness(workload, stop).await;
         }
+
+        // Replicas may differ in ways that no read shows.
         match SystemFile::of(&workload.system) {
             Some(system) if system.tells_digests() => {
                 self.record_digests(workload, system, first_digest, stop).await;
@@ -271,9 +354,15 @@ impl TestBed {
             None => {
                 let members = self.injector.connected_majority();
                 let untouched = self.injector.untouched_majority();
-                let limit = (FINAL_READS_LIMIT, self.knows_timeouts);
-                let (system, recorder) = (&*self.system, &self.recorder);
-                record_log_positions(system, &members, &untouched, recorder, limit).await;
+                record_log_positions(
+                    &*self.system,
+                    &members,
+                    &untouched,
+                    &self.recorder,
+                    FINAL_READS_LIMIT,
+                    self.knows_timeouts,
+                )
+                .await;
                 self.injector.note_reads().await;
             }
         }
@@ -304,7 +393,8 @@ impl TestBed {
         let mut limit = final_reads_limit(workload);
         if let Some(since) = self.behind_since {
             // The nodes have had their time already.
-            (phase["quiet_since"], limit) = (json!(since.as_nanos() as u64), Duration::ZERO);
+            phase["quiet_since"] = json!(since.as_nanos() as u64);
+            limit = Duration::ZERO;
         }
         self.recorder.record(Line::nemesis("phase", phase));
         let reads = self.clients.read_every_node(workload, &nodes, limit, stop);
@@ -344,16 +434,19 @@ impl TestBed {
     async fn recover(&mut self, workload: &Workload, interrupt: &CancellationToken) {
         let limit =
             if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_wait(workload) };
-        let (began, deadline) = (self.recorder.now(), self.recorder.slow.deadline(limit));
+        let began = self.recorder.now();
+        let deadline = self.recorder.slow.deadline(limit);
         // The check counts the limit from the first request of each kind.
         let is_over =
             || deadline.has_passed_by(self.recorder.all_requested().saturating_sub(began));
+
         if self.system.has_leaders() {
             let alive = self.injector.connected_majority();
             self.injector
                 .while_alive(self.observer.settled(&alive, limit.min(RECOVERY_LIMIT)))
                 .await;
         }
+
         if workload.clients.rate == 0.0 {
             return; // Nobody asks for anything.
         }

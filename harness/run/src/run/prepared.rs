@@ -20,10 +20,10 @@ use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-use super::Options;
 use super::inputs::keep_inputs;
 use super::limits::deadline;
 use super::test_bed::TestBed;
+use super::{Options, Run};
 use crate::cluster::OptionalDisks;
 
 /// The seed with which every cluster is formed, whichever run needs it first.
@@ -97,15 +97,25 @@ impl Preparation<'_> {
 
     async fn run_nodes(&self, workload: &Workload, place: &RunDirectory) -> anyhow::Result<()> {
         let recorder = Arc::new(Recorder::create(&place.file("history.jsonl"))?);
-        let (schedule, stop) = (Schedule { occurrences: Vec::new() }, self.interrupt);
-        let faults = (&schedule, &OptionalDisks::Omit);
-        let mut bed =
-            TestBed::start(workload, SEED, self.options, place, &recorder, faults, stop).await?;
-        let stopped = match !stop.is_cancelled() && bed.settle(workload, stop).await {
-            true => bed.injector.stop_in_order().await,
-            false => Err(anyhow::anyhow!("no leader was elected")),
+        let run = Run {
+            workload,
+            seed: SEED,
+            options: self.options,
+            directory: place,
+            disks: &OptionalDisks::Omit,
+        };
+        let no_faults = Schedule { occurrences: Vec::new() };
+        let stop = self.interrupt;
+        let mut bed = TestBed::start(&run, &no_faults, &recorder, stop).await?;
+
+        let has_settled = !stop.is_cancelled() && bed.settle(workload, stop).await;
+        let stopped = if has_settled {
+            bed.injector.stop_in_order().await
+        } else {
+            Err(anyhow::anyhow!("no leader was elected"))
         };
         bed.shut_down().await;
+
         // No check reads this history.
         let history = std::fs::read_to_string(place.file("history.jsonl"))?;
         ensure!(!history.contains(r#""f":"log-match""#), "a node logged what `logs` forbids");

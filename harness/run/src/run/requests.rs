@@ -27,7 +27,8 @@ impl TestBed {
         seed: u64,
         options: &Options,
         directory: &RunDirectory,
-        (links, spawner): (Arc<dyn Links>, Spawner),
+        links: Arc<dyn Links>,
+        spawner: Spawner,
     ) {
         let suite = self.suite.clone();
         let note_request: RequestHook = Box::new(move |execution, is_late| {

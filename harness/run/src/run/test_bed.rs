@@ -32,12 +32,12 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::Options;
 use super::description::{is_routed, knows_election_timeout};
 use super::limits::election_timeout;
 use super::progress::{Progress, Snapshot};
+use super::{Options, Run};
 use crate::clients::{ClientPool, Router};
-use crate::cluster::{Cluster, OptionalDisks, Platform};
+use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
 use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
@@ -67,28 +67,24 @@ pub(super) struct TestBed {
 impl TestBed {
     /// Opens the links and starts the nodes. After `stop` they may not all be ready.
     pub(super) async fn start(
-        workload: &Workload,
-        seed: u64,
-        options: &Options,
-        directory: &RunDirectory,
+        run: &Run<'_>,
+        schedule: &Schedule,
         recorder: &Arc<Recorder>,
-        (schedule, optional_disks): (&Schedule, &OptionalDisks),
         stop: &CancellationToken,
     ) -> anyhow::Result<Self> {
+        let Run { workload, seed, options, directory, disks: optional_disks } = *run;
         phase(recorder, "settle");
         let names = workload.system.node_names();
+
+        // The links come first, because they decide at which addresses nodes reach each other.
         let surroundings = Surroundings::open(workload, seed, options, directory, recorder)?;
         let Surroundings { system, links, platform } = surroundings;
         let spawner =
             if let Platform::Machine(spawner) = &platform { Some(spawner.clone()) } else { None };
+        record_existing_nodes(workload, recorder);
+
+        // The cluster reports each exit to the injector, which knows whether a fault explains it.
         let (exit_sender, exits) = mpsc::unbounded_channel();
-        if let Some(file) =
-            SystemFile::of(&workload.system).filter(|file| file.is_existing_cluster())
-        {
-            let addresses = file.nodes.iter().map(|node| (&node.name, &node.address));
-            let value = json!({ "nodes": addresses.collect::<BTreeMap<_, _>>() });
-            recorder.record(Line::nemesis("nodes-found", value));
-        }
         let mut cluster = Cluster::new(
             &names,
             system.clone(),
@@ -100,21 +96,17 @@ impl TestBed {
         )
         .with_disks(disks(workload, schedule, recorder));
         cluster.intercept(workload, recorder, optional_disks);
+
         let waiting = options.progress.then(|| show_start(system.clone()));
         start_nodes(&mut cluster, stop).await?;
         drop(waiting);
 
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
-        let for_clients = system.clone();
-        let connect = Box::new(move |number| for_clients.client(number));
-        let router = is_routed(workload)
-            .then(|| Router { observer: observer.clone(), system: system.clone() });
-        let clients =
-            ClientPool::new(recorder.clone(), connect, workload.system.layout().serving());
-        let clients = Arc::new(ClientPool { router, ..clients });
-        let runner =
-            |suite| SuiteRunner::new(suite, workload, &cluster, (directory, recorder), stop);
+        let clients = client_pool(workload, &system, &observer, recorder);
+        let runner = |suite| SuiteRunner::new(suite, workload, &cluster, directory, recorder, stop);
         let suite = system.suite().cloned().map(runner).transpose()?;
+
+        // From here on the injector owns the cluster, so only one task ever changes it.
         let tested = TestedSystem {
             operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
             system: system.clone(),
@@ -126,24 +118,25 @@ impl TestBed {
         };
         let schedule_log = ScheduleLog::create(&directory.file("schedule.jsonl"))?;
         let injector = FaultInjector::new(tested, workload.budget, exits, schedule_log);
-        let knows_timeouts = knows_election_timeout(workload, options);
-        let recorder = recorder.clone();
-        let has_unready_node = false.into();
+
         let mut bed = Self {
             injector,
             clients,
             suite,
             system,
             observer,
-            recorder,
+            recorder: recorder.clone(),
             names,
-            knows_timeouts,
-            has_unready_node,
+            knows_timeouts: knows_election_timeout(workload, options),
+            has_unready_node: false.into(),
             behind_since: None,
             server: None,
         };
-        if let Some(spawner) = spawner.filter(|_| bed.suite.is_some() || options.hold) {
-            bed.listen(workload, seed, options, directory, (links, spawner));
+
+        // Test commands can request faults, and so can the user of a held cluster.
+        let takes_requests = bed.suite.is_some() || options.hold;
+        if takes_requests && let Some(spawner) = spawner {
+            bed.listen(workload, seed, options, directory, links, spawner);
         }
         Ok(bed)
     }
@@ -167,6 +160,30 @@ impl TestBed {
             }
         }))
     }
+}
+
+/// Records the addresses of the nodes, if they belong to an existing cluster.
+fn record_existing_nodes(workload: &Workload, recorder: &Recorder) {
+    let Some(file) = SystemFile::of(&workload.system) else { return };
+    if file.is_existing_cluster() {
+        let addresses = file.nodes.iter().map(|node| (&node.name, &node.address));
+        let value = json!({ "nodes": addresses.collect::<BTreeMap<_, _>>() });
+        recorder.record(Line::nemesis("nodes-found", value));
+    }
+}
+
+fn client_pool(
+    workload: &Workload,
+    system: &Arc<dyn System>,
+    observer: &Arc<Observer>,
+    recorder: &Arc<Recorder>,
+) -> Arc<ClientPool> {
+    let for_clients = system.clone();
+    let connect = Box::new(move |number| for_clients.client(number));
+    let router =
+        is_routed(workload).then(|| Router { observer: observer.clone(), system: system.clone() });
+    let clients = ClientPool::new(recorder.clone(), connect, workload.system.layout().serving());
+    Arc::new(ClientPool { router, ..clients })
 }
 
 /// How long an interrupted run still waits for nodes that start.

@@ -118,7 +118,8 @@ impl SuiteRunner {
         suite: Arc<InstalledSuite>,
         workload: &Workload,
         cluster: &Cluster,
-        (directory, recorder): (&RunDirectory, &Arc<Recorder>),
+        directory: &RunDirectory,
+        recorder: &Arc<Recorder>,
         stop: &CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
         let log =

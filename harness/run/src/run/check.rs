@@ -1,0 +1,70 @@
+//! The last phase of a run: checks its directory, and stores the verdict there.
+
+use std::path::Path;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use anyhow::Context;
+use checker::judge::{JudgeOptions, RunVerdict};
+use faultline_base::console::err;
+use faultline_base::run_directory::{RunDirectory, RunInfo, write_json};
+use faultline_spec::objects;
+
+use super::{Finished, Options};
+
+/// Checks a recorded run on a thread of its own, because that may keep a CPU busy for long.
+pub(super) async fn finish(
+    directory: RunDirectory,
+    mut info: RunInfo,
+    options: &Options,
+) -> anyhow::Result<Finished> {
+    let path = directory.path().to_path_buf();
+    let check_options = JudgeOptions {
+        limits: options.limits,
+        measure_power: options.tests_mutants,
+        ..JudgeOptions::default()
+    };
+    let task = tokio::task::spawn_blocking(move || {
+        let judgement = judge_run(&path, &mut info, &check_options)?;
+        anyhow::Ok((info, judgement))
+    });
+    let (info, judgement) = task.await.context("the checker panicked")??;
+    Ok(Finished { directory, info, judgement })
+}
+
+/// Judges the recording in a run directory. Writes the verdict into it, and what the run reached.
+pub fn judge_run(
+    directory: &Path,
+    info: &mut RunInfo,
+    question: &JudgeOptions,
+) -> anyhow::Result<RunVerdict> {
+    let analysis =
+        with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
+    let judgement = analysis.run_verdict().clone();
+
+    info.coverage = analysis.judged.coverage;
+    let is_judged = |name: &String| judgement.checks.iter().any(|check| check.name == *name);
+    info.blind_checks.retain(|name| !is_judged(name));
+
+    write_json(&directory.join("run.json"), info)?;
+    write_json(&directory.join("verdict.json"), &judgement)?;
+    Ok(judgement)
+}
+
+/// How long something may take before its user is told.
+const TOLD_AFTER: Duration = Duration::from_secs(2);
+
+/// Does something, and says so if it takes long.
+fn with_status<T>(what: &str, work: impl FnOnce() -> T) -> T {
+    let (done, ended) = mpsc::channel::<()>();
+    std::thread::scope(|scope| {
+        scope.spawn(move || {
+            if ended.recv_timeout(TOLD_AFTER) == Err(RecvTimeoutError::Timeout) {
+                err!("faultline: {what}");
+            }
+        });
+        let result = work();
+        drop(done);
+        result
+    })
+}

@@ -1,0 +1,64 @@
+//! The options of a run.
+
+use std::path::PathBuf;
+use std::sync::mpsc;
+
+use checker::judge::{Limits, RunVerdict};
+use checker::verdict::Verdict;
+use faultline_base::sabotage::Sabotage;
+use faultline_os::processes::Programs;
+use faultline_spec::plan::Schedule;
+
+use crate::on_demand::Publication;
+
+/// The options of a run, from the command line.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The parent of the run directories.
+    pub out: PathBuf,
+    /// The binaries under test.
+    pub programs: Programs,
+    /// The planted bug, if any.
+    pub plant: Option<String>,
+    /// The deliberate defect of the harness itself, if any.
+    pub sabotage: Option<Sabotage>,
+    /// The folder in which relative paths of the workload begin.
+    pub folder: PathBuf,
+    /// The command that repeats the run.
+    pub command: String,
+    /// The commit that the binary was built from, if that is known.
+    pub commit: Option<&'static str>,
+    /// Whether the first violation ends the run.
+    pub fail_fast: bool,
+    /// Whether the cluster of a failing run stays alive.
+    pub hold: bool,
+    /// The ports that the host can reach during a test, or while the cluster is held.
+    pub publish: Vec<Publication>,
+    /// For `faultline up`: gets the run directory when the cluster takes requests.
+    pub ready: Option<mpsc::Sender<PathBuf>>,
+    pub limits: Limits,
+    /// Whether to pack the recording if the run passes, and to remove the data of the nodes.
+    pub packs: bool,
+    /// Whether runs that pass get a report page, too.
+    pub reports_passes: bool,
+    /// Whether to measure the mutation score of a run that passes.
+    pub tests_mutants: bool,
+    /// Whether to show progress on standard error.
+    pub progress: bool,
+    /// Whether the cluster is simulated. The run must then have a runtime whose clock is paused.
+    pub simulated: bool,
+    /// Overrides the schedule derived from workload and seed.
+    pub schedule: Option<Schedule>,
+    /// The folder in which runs share prepared clusters. Without it, each forms its own.
+    pub prepared: Option<PathBuf>,
+    /// Whether each rule of the workload must take effect. Old schedules do not name the rules of
+    /// their faults.
+    pub rules_must_strike: bool,
+}
+
+impl Options {
+    /// Whether a run with this judgement gets a report page.
+    pub fn reports(&self, judgement: &RunVerdict) -> bool {
+        self.reports_passes || judgement.verdict != Verdict::Valid
+    }
+}

@@ -15,13 +15,17 @@ const GONE_POLL: Duration = Duration::from_millis(5);
 impl Cluster {
     /// Kills a node with SIGKILL, paused or not. A node that does not end keeps its state.
     pub async fn kill(&mut self, name: &str) -> anyhow::Result<Ended> {
-        let real = self.sabotage != Some(Sabotage::KillKillsNothing);
         let process = self.nodes[name].state.process();
         let Some(process) = process else { bail!("node {name} is down already") };
         let pid = process.pid();
-        if real {
+
+        // A mutant of the harness sends nothing, to test that the checks detect such a fault.
+        let sends_signal = self.sabotage != Some(Sabotage::KillKillsNothing);
+        if sends_signal {
             process.end_by(Signal::KILL);
         }
+
+        // The node counts as down only once its exit was seen.
         let Some(status) = process.ended_within(KILL_LIMIT).await else {
             return Ok(Ended::alive(pid));
         };

@@ -29,20 +29,27 @@ impl FaultInjector {
     ) {
         let events = Events::new(&self.system, self.running.subscribe());
         let (sender, mut commands) = mpsc::channel(1);
-        let (began, slow_before) = (Instant::now(), self.system.recorder.slow.total());
+        let began = Instant::now();
+        let slow_before = self.system.recorder.slow.total();
+
+        // The scheduler does all the waiting, and sends a command whenever a fault is due.
         let ends_early = schedule.ends_with_last_rule();
         let scheduler = Scheduler::start(schedule, recovery, &events, &sender);
         // Without this sender, the channel closes when the last rule has ended.
         let _keeps_open = (!ends_early).then_some(sender);
+
         self.schedule_log.begin(events);
         self.disk_use = DiskUse::start(&self.system.recorder);
         self.outages = OutageMonitor::start(&self.system);
         self.note_conditions();
         self.serve(&mut commands, end, stop).await;
+
+        // Record the faults that never began, so that the checks know what was not tested.
         let was_stalled = self.system.recorder.slow.total() - slow_before > began.elapsed() / 2;
         // The end may cut the repetitions of a rule short, unless they could be most of the test.
         let is_needed = |fault: &PlannedFault| {
-            was_stalled || fault.rule.occurrence == 1 && !stop.is_cancelled()
+            let is_first = fault.rule.occurrence == 1;
+            was_stalled || (is_first && !stop.is_cancelled())
         };
         lines::remainder(&self.system.recorder, scheduler.stop(is_needed));
         if let Ok(Command::Begin { fault, .. }) = commands.try_recv()
@@ -59,6 +66,7 @@ impl FaultInjector {
         self.serve(&mut nothing, Instant::now() + time, stop).await;
     }
 
+    /// Handles one event at a time, so that no fault is half applied when another begins.
     async fn serve(
         &mut self,
         scheduled: &mut mpsc::Receiver<Command>,
@@ -68,11 +76,13 @@ impl FaultInjector {
         let mut look = tokio::time::interval(CONDITIONS_PAUSE);
         loop {
             let again = self.next_repeat().unwrap_or(end);
-            let (observer, follows) = (self.system.observer.clone(), self.follows_roles());
+            let observer = self.system.observer.clone();
+            let follows = self.follows_roles();
             let followed = self.followed;
             // A node that takes long to come back may hold the injector up beyond the end. A fault
             // that began then would be healed at once.
             let is_over = Instant::now() >= end;
+
             tokio::select! {
                 biased; // A simulation has to repeat itself.
                 command = scheduled.recv(), if !is_over => match command {

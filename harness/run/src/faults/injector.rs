@@ -246,97 +246,117 @@ impl FaultInjector {
         }
     }
 
+    /// Injects a fault that is due, unless it is withheld. `done` gets the outcome.
     pub(super) async fn begin(&mut self, due: DueFault, done: oneshot::Sender<Begun>) {
         let late = due.at.elapsed();
-        self.last_heal.iter_mut().for_each(|heal| _ = heal.faults_to_come.remove(&due.planned.id));
-        let roles = Roles { running: self.running(&due.planned.fault), ..due.roles.clone() };
         let planned = &due.planned;
+        if let Some(last_heal) = &mut self.last_heal {
+            last_heal.faults_to_come.remove(&planned.id);
+        }
+
+        // The scheduler has found the leader, but other faults may have stopped nodes since.
+        let roles = Roles { running: self.running(&planned.fault), ..due.roles.clone() };
         let damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));
         let beyond_budget = self.beyond_budget(&damage);
-        let is_suspended =
-            !due.is_requested && self.suspensions.iter().any(|it| !it.is_cancelled());
-        let suspension = is_suspended.then_some("a command has suspended the faults");
-        let excess = beyond_budget.as_deref().filter(|_| self.budget == Budget::Minority);
-        if let Some(why) = excess.or(suspension) {
-            let value = FaultLine::default().rule(planned.rule.rule as u64);
-            let value = value.detail("fault", plan(planned)).detail("why", why);
-            let value = if is_suspended { value.suspended(true) } else { value };
-            self.system.recorder.record(Line::note(Note::Withheld, value));
-            let _ = done.send(Err(format!("it is withheld, because {why}")));
+        if let Err(refusal) = self.admit(&due, beyond_budget.as_deref()) {
+            let _ = done.send(Err(refusal));
             return;
         }
+
+        // The plan is recorded first, so that no effect precedes its cause in the history.
         lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);
-        // In a replay, the command requests it again.
+        // A requested fault stays out of the schedule: in a replay, the command requests it again.
         let start = self.schedule_log.fault_start().filter(|_| !due.is_requested);
         // What is being broken is not healthy any more, however long that takes.
         self.under_way.insert(planned.id.clone(), damage.clone());
         let starting = Starting { due, done, start, late, damage, beyond_budget };
+
         let planned = &starting.due.planned;
         let Some(fault) = self.direct(&planned.fault) else {
-            let (operator, layout) = (self.system.operator.clone(), self.system.layout.clone());
-            let turn = self.turn();
-            self.operations.spawn(async move {
-                let _turn = turn.await;
-                let planned = &starting.due.planned;
-                let injection = dispatch::by_operator(&operator, planned, &roles, &layout).await;
-                Operation::Began(Box::new(starting), injection)
-            });
-            return self.note_conditions();
+            self.begin_by_operator(starting, roles);
+            return;
         };
+
         self.note_conditions();
         let context = InjectionContext { system: &mut self.system, planned, roles: &roles };
         let injection = fault.inject(context).await;
-        let follows = planned.fault.follows_leader();
+        let follows_leader = planned.fault.follows_leader();
         self.began(starting, injection);
-        if follows {
-            // The leader may have changed since the target was resolved.
+
+        // The leader may have changed since the target was resolved.
+        if follows_leader {
             self.follow_roles();
         }
     }
 
+    /// Decides whether a fault may begin. If it is withheld, records and returns the reason.
+    fn admit(&self, due: &DueFault, beyond_budget: Option<&str>) -> Result<(), String> {
+        // A command that has suspended the schedule may still request faults of its own.
+        let is_suspended =
+            !due.is_requested && self.suspensions.iter().any(|it| !it.is_cancelled());
+        let enforces_budget = self.budget == Budget::Minority;
+        let why = match beyond_budget {
+            Some(excess) if enforces_budget => excess,
+            _ if is_suspended => "a command has suspended the faults",
+            _ => return Ok(()),
+        };
+
+        let mut line = FaultLine::default()
+            .rule(due.planned.rule.rule as u64)
+            .detail("fault", plan(&due.planned))
+            .detail("why", why);
+        if is_suspended {
+            line = line.suspended(true);
+        }
+        self.system.recorder.record(Line::note(Note::Withheld, line));
+        Err(format!("it is withheld, because {why}"))
+    }
+
+    /// Leaves a fault to a task, because an operator may take seconds while other faults are due.
+    fn begin_by_operator(&mut self, starting: Starting, roles: Roles) {
+        let operator = self.system.operator.clone();
+        let layout = self.system.layout.clone();
+        let turn = self.turn();
+        self.operations.spawn(async move {
+            let _turn = turn.await;
+            let planned = &starting.due.planned;
+            let injection = dispatch::by_operator(&operator, planned, &roles, &layout).await;
+            Operation::Began(Box::new(starting), injection)
+        });
+        self.note_conditions();
+    }
+
+    /// Records the outcome of an injection. If it succeeded, the fault is active from now on.
     fn began(&mut self, starting: Starting, injection: anyhow::Result<Injection>) {
         let Starting { due, done, start, late, damage, beyond_budget } = starting;
         self.under_way.remove(&due.planned.id);
+
         let begun = match injection {
             Ok(Injection { action, evidence, injected }) => {
                 if let Some(start) = start {
                     self.schedule_log.began(&due, start, &action);
                 }
                 self.disk_use.note_fault(&due.planned.fault);
-                let RuleOccurrence { rule, occurrence } = due.planned.rule;
-                let value = evidence.action(&action).rule(rule as u64);
-                let mut value = note_late(value.occurrence(occurrence as u64), late);
-                if due.forever {
-                    value = value.forever(true);
-                }
-                if due.is_optional {
-                    value = value.optional(true);
-                }
-                if let Some(why) = &due.unmatched {
-                    value = value.unmatched(why);
-                }
-                if let Some(beyond) = beyond_budget {
-                    value = value.beyond_budget(&beyond);
-                }
-                lines::record(&self.system.recorder, &due.planned, Stage::Done, value, None);
-                let (planned, forever, names) = (due.planned, due.forever, due.roles.names);
-                let (is_requested, begun) = (due.is_requested, Ok(action.clone()));
+                let line = with_circumstances(evidence.action(&action), &due, late, beyond_budget);
+                lines::record(&self.system.recorder, &due.planned, Stage::Done, line, None);
+
                 self.active.push(ActiveFault {
-                    planned,
-                    forever,
-                    is_requested,
-                    action,
+                    planned: due.planned,
+                    forever: due.forever,
+                    is_requested: due.is_requested,
+                    action: action.clone(),
                     injected,
                     damage,
-                    names,
+                    names: due.roles.names,
                 });
-                begun
+                Ok(action)
             }
             Err(error) => {
                 lines::not_applied(&self.system.recorder, &due.planned, &error, due.is_requested);
                 Err(format!("{error:#}"))
             }
         };
+
         self.changed();
         let _ = done.send(begun);
     }
@@ -380,19 +400,22 @@ impl FaultInjector {
         }
     }
 
+    /// Heals the active fault at `index`, and records its effect.
     pub(super) async fn end(&mut self, index: usize, ending: Ending) {
-        let (late, progress) = (ending.at.elapsed(), self.schedule_log.progress());
+        let late = ending.at.elapsed();
+        let progress = self.schedule_log.progress();
         self.hold_writes_before_last_heal().await;
         self.note_deaths();
+
         // An end that comes just now is still what the fault did, and no death.
         let healing = Instant::now();
         while healing.elapsed() < self.ending_grace(index) {
             tokio::time::sleep(ENDING_LOOK).await;
             self.note_deaths();
         }
+
         let was_missed = self.serves_without_nodes();
-        let ActiveFault { planned, mut injected, damage, is_requested, .. } =
-            self.active.remove(index);
+        let ActiveFault { planned, injected, damage, is_requested, .. } = self.active.remove(index);
         let ended = Ended {
             late,
             progress: progress.filter(|_| !is_requested),
@@ -400,16 +423,29 @@ impl FaultInjector {
             is_cut_short: ending.is_requested && !is_requested,
             healed: ending.healed,
         };
-        if !injected.must_ask(self.system.cluster.is_over()) {
-            let mut effect = injected.heal(&mut self.system).await;
-            if was_missed && matches!(planned.fault.harm(), Harm::NodesDown) {
-                effect.effective = false;
-                effect.effect += "; but writes were acknowledged while no node ran";
-            }
-            return self.ended(&planned, ended, effect);
+        if injected.must_ask(self.system.cluster.is_over()) {
+            self.under_way.insert(planned.id.clone(), damage);
+            self.end_by_operator(planned, ended, injected);
+            return;
         }
+
+        let mut effect = injected.heal(&mut self.system).await;
+        // If something served while all nodes were down, the fault missed the real servers.
+        if was_missed && matches!(planned.fault.harm(), Harm::NodesDown) {
+            effect.effective = false;
+            effect.effect += "; but writes were acknowledged while no node ran";
+        }
+        self.ended(&planned, ended, effect);
+    }
+
+    /// Asks the cluster to undo a fault, in a task. The fault heals when that task has ended.
+    fn end_by_operator(
+        &mut self,
+        planned: PlannedFault,
+        ended: Ended,
+        mut injected: Box<dyn Injected>,
+    ) {
         let operator = self.system.operator.clone();
-        self.under_way.insert(planned.id.clone(), damage);
         // Operator actions take turns, and the end of one is another.
         let turn = self.direct(&planned.fault).is_none().then(|| self.turn());
         self.operations.spawn(async move {
@@ -425,10 +461,12 @@ impl FaultInjector {
         self.changed();
     }
 
+    /// Records the end of a fault, with the evidence that the check `faults-effective` reads.
     fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
         self.under_way.remove(&planned.id);
         self.schedule_log.ended(planned, ended.progress);
         self.has_death |= effect.evidence.read().nodes().any(|it| it.did_not_start().is_some());
+
         let value = effect
             .evidence
             .clone()
@@ -443,9 +481,12 @@ impl FaultInjector {
             value = value.cut_short(true);
         }
         lines::record(&self.system.recorder, planned, Stage::End, value, None);
+
         self.changed();
         self.announce_last_heal();
-        let _ = ended.healed.map(|healed| healed.send(effect));
+        if let Some(healed) = ended.healed {
+            let _ = healed.send(effect);
+        }
     }
 
     pub(super) async fn operation_ended(
@@ -502,4 +543,28 @@ impl FaultInjector {
         self.outages.iter_mut().for_each(OutageMonitor::reset);
         self.note_conditions();
     }
+}
+
+/// Adds to the line of an injected fault which rule it belongs to, and how it came to begin.
+fn with_circumstances(
+    line: FaultLine,
+    due: &DueFault,
+    late: Duration,
+    beyond_budget: Option<String>,
+) -> FaultLine {
+    let RuleOccurrence { rule, occurrence } = due.planned.rule;
+    let mut line = note_late(line.rule(rule as u64).occurrence(occurrence as u64), late);
+    if due.forever {
+        line = line.forever(true);
+    }
+    if due.is_optional {
+        line = line.optional(true);
+    }
+    if let Some(why) = &due.unmatched {
+        line = line.unmatched(why);
+    }
+    if let Some(beyond) = beyond_budget {
+        line = line.beyond_budget(&beyond);
+    }
+    line
 }

@@ -6,6 +6,14 @@
 //! each `occurrence` of a rule. `events` observes the run for it. Tests send `requests`.
 //!
 //! Each fault has a file, which implements the traits of `injection`, and a row in `dispatch`.
+//!
+//! A scheduled fault, such as a partition or the kill of a leader, takes this path:
+//!
+//! 1. `occurrence` waits for its time, finds out who leads, and sends `Command::Begin`.
+//! 2. `event_loop` receives that. `injector` applies the fault budget, and records the plan.
+//! 3. `dispatch` finds its code: `network` for a partition, `process::end` for a kill. That code
+//!    resolves the target to nodes, and changes the links or signals the processes.
+//! 4. `occurrence` sends `Command::End`. `injector` heals the fault, and records its effect.
 
 mod by_command;
 mod conditions;

@@ -55,19 +55,35 @@ trait LinkFault: Send + Sync {
 impl<F: LinkFault + Clone + 'static> Inject for F {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let InjectionContext { system, planned, roles } = context;
-        let (network, id) = (&system.network, planned.id.as_str());
+        let network = &system.network;
+        let id = planned.id.as_str();
+
+        // Only now does a target such as `leader` become nodes, and the links between them.
         let view = roles.view(&system.layout, planned.seed);
         let NetworkPlan { action, links, rule, mode, rebinds } = self.plan(&view, roles)?;
+
+        // Once the links have the rule, they apply it to every packet.
         let probe = ProtocolSnapshot::start(system, &links);
         apply(&**network, id, &links, &rule);
-        let rebound = match (mode, rebinds) {
-            (Some(Mode::Reject), _) => network.refuse(&links).map(|()| BTreeMap::new()),
-            (_, true) => network.rebind(&links),
-            _ => Ok(BTreeMap::new()),
+
+        // Rejecting and rebinding need more than a rule, and may fail. No heal follows a failed
+        // injection, so the rule must not stay behind.
+        let rebound = if mode == Some(Mode::Reject) {
+            network.refuse(&links).map(|()| BTreeMap::new())
+        } else if rebinds {
+            network.rebind(&links)
+        } else {
+            Ok(BTreeMap::new())
         };
-        let rebound = rebound.inspect_err(|_| drop(network.end(id)))?;
-        let (line, names) = (FaultLine::default(), Vec::from_iter(links.iter().map(link_name)));
-        let evidence = if mode.is_some() { line.cut(&names) } else { line.links(names) };
+        if rebound.is_err() {
+            network.end(id);
+        }
+        let rebound = rebound?;
+
+        let names = Vec::from_iter(links.iter().map(link_name));
+        let is_partition = mode.is_some();
+        let line = FaultLine::default();
+        let evidence = if is_partition { line.cut(&names) } else { line.links(names) };
         let fault = NetworkFault {
             spec: Box::new(self.clone()),
             id: id.to_string(),
@@ -87,6 +103,8 @@ impl LinkFault for Partition {
     fn plan(&self, view: &ClusterView<'_>, roles: &Roles) -> anyhow::Result<NetworkPlan> {
         let cut = plan::partition(self, view)?;
         let action = cut.describe(|node| roles.describe(node));
+
+        // A link that rejects also drops what reaches it. `inject` adds the refusals.
         let mode = match self.mode {
             Mode::Drop | Mode::Reject => CutMode::Drop,
             Mode::Hold => CutMode::Hold,
@@ -106,6 +124,7 @@ impl LinkFault for Packets {
     }
 }
 
+/// Activates one rule on all these links, under the id by which the heal ends it.
 fn apply(network: &dyn Links, id: &str, links: &[LinkName], rule: &Rule) {
     let rules: Vec<_> = links.iter().map(|link| (link.clone(), rule.clone())).collect();
     network.begin(id, &rules);
@@ -121,9 +140,15 @@ fn impairment(packets: &Packets) -> Impairment {
         within: bursts.within,
         between: bursts.between,
     });
+    let loss = match bursts {
+        Some(bursts) => Some(Loss::Bursts(bursts)),
+        None if *loss > 0.0 => Some(Loss::Share(*loss)),
+        None => None,
+    };
+
     Impairment {
         port: packets.port,
-        loss: bursts.map(Loss::Bursts).or_else(|| (*loss > 0.0).then_some(Loss::Share(*loss))),
+        loss,
         delay: is_late.then_some(Delay {
             base: *delay,
             jitter: *jitter,
@@ -159,6 +184,7 @@ impl Injected for NetworkFault {
         if links == self.links {
             return Ok(None);
         }
+
         for (link, tally) in system.network.end(&planned.id) {
             self.earlier.entry(link).or_default().add(&tally);
         }
@@ -173,11 +199,14 @@ impl Injected for NetworkFault {
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe, .. } = *self;
         let network = &system.network;
+
         // The kernel stops refusing before the links are whole: what comes in between is dropped
         // and counted.
         let rejects = mode == Some(Mode::Reject);
         let accepted = if rejects { network.accept(&cut) } else { Ok(true) };
         let mut links = network.end(&id);
+
+        // A fault that followed the leader has also affected links that it has left.
         for (link, tally) in &earlier {
             links.entry(link.clone()).or_default().add(tally);
         }
@@ -185,6 +214,7 @@ impl Injected for NetworkFault {
         for tally in links.values() {
             total.add(tally);
         }
+
         let touched = links.values().filter(|tally| tally.counters.touched()).count();
         let mut effect = match mode {
             Some(mode) => cut_words(mode, &total, touched, cut.len()),
@@ -194,6 +224,8 @@ impl Injected for NetworkFault {
             let times = if moves == 1 { "once".into() } else { format!("{moves} times") };
             effect += &format!(", moved {times} with the leader, at last: {moved}");
         }
+
+        // A fault that hit only keep-alives has tested nothing, so ask what the links carried.
         let names: Vec<_> = links.keys().cloned().collect();
         let concerns_clients = cut.iter().any(|(from, to)| from == CLIENTS || to == CLIENTS);
         let protocol = match network.data_packets(&total) {
@@ -201,12 +233,14 @@ impl Injected for NetworkFault {
             Some(count) => Touched::Data(count),
             None => probe.end(system, &names),
         };
+
         let evidence = evidence(&links, &rebound, rejects.then_some(&cut), &accepted);
         let effective = match protocol {
             // A program that needs no messages has to keep its promises in a partition, too.
             Touched::Silence => mode.is_some(),
             _ => {
-                (total.counters.touched() || !rebound.is_empty() || rejects) && protocol.is_effect()
+                let has_interfered = total.counters.touched() || !rebound.is_empty() || rejects;
+                has_interfered && protocol.is_effect()
             }
         };
         Effect {

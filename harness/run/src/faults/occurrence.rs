@@ -94,6 +94,8 @@ impl OccurrenceTask {
         if let Some(end) = previous_end {
             let _ = end.await;
         }
+
+        // The next occurrence of a periodic rule waits for this task, and so for its heals.
         let is_periodic = occurrence.periodic_rule.is_some();
         self.rounds(occurrence).await;
         if is_periodic {
@@ -124,7 +126,8 @@ impl OccurrenceTask {
 
     /// Waits until the cluster has recovered, or says what it lacks.
     async fn recovery(&self, wait: &RecoveryWait) -> Result<(), FaultLine> {
-        let (events, end) = (&self.events, Instant::now() + wait.limit);
+        let events = &self.events;
+        let end = Instant::now() + wait.limit;
         let serves = async {
             events.started(&Target::All, 0).await;
             if wait.is_strict {
@@ -135,13 +138,19 @@ impl OccurrenceTask {
         let line = FaultLine::default;
         let has_served = timeout_at(end, serves).await;
         has_served.map_err(|_| line().missed("the healed cluster did not serve in time"))?;
+
         let Some(full) = &wait.full else { return Ok(()) };
         let is_back = timeout_at(end, full.await_baseline(events.start())).await;
         is_back.map_err(|_| line().what("the healed cluster was slow to reach its baseline"))?;
+
         let agree = full.replicas_agree().await;
-        agree.then_some(()).ok_or_else(|| line().what("the replicas were slow to agree"))
+        if !agree {
+            return Err(line().what("the replicas were slow to agree"));
+        }
+        Ok(())
     }
 
+    /// Runs the steps once for each round. A rule with `on` begins a round at each event.
     async fn rounds(&mut self, occurrence: Occurrence) {
         let seed = occurrence.rounds.iter().flatten().map(seed).next().unwrap_or_default();
         let new = |trigger| EventStream::new(self.events.clone(), trigger, seed);
@@ -157,6 +166,7 @@ impl OccurrenceTask {
             self.heal(&Target::All).await;
             self.events.names.clear();
         }
+
         drop(stream);
         while let Some(heals) = self.ends.join_next().await {
             self.heals.extend(heals.unwrap_or_default());
@@ -179,6 +189,7 @@ impl OccurrenceTask {
         Start { waits_for, unmatched: None, arrivals: vec![arrival] }
     }
 
+    /// Runs steps in order. If one cannot begin, the rest are skipped, because they build on it.
     async fn round(&mut self, mut steps: VecDeque<Step>, mut start: Start, required: bool) {
         let round_seed = steps.iter().flat_map(|step| &step.faults).map(|fault| fault.seed).next();
         let mut watched = None;
@@ -192,6 +203,7 @@ impl OccurrenceTask {
                 Err(why) if required => return self.skip(&steps, &why),
                 Err(_) => return,
             }
+
             let Some(step) = steps.pop_front() else { return };
             // A restart or a hook causes its events before the next step begins.
             if step.heal.is_some() || step.next == Some(Duration::ZERO) {
@@ -319,31 +331,41 @@ impl OccurrenceTask {
         }
     }
 
+    /// Injects the faults of a step, and arranges their end. Returns when the next step may begin.
     async fn step(&mut self, step: Step, start: Start) {
         let begin = Instant::now();
         if let Some(target) = &step.heal {
             return self.heal(target).await;
         }
-        let Some(in_force) = self.inject(&step, &start, begin).await else { return };
+
+        let Some(activations) = self.inject(&step, &start, begin).await else { return };
         self.place += 1;
         let injected = async move {
-            for begun in in_force {
-                // A sender that was dropped says that the fault will never be in force.
+            for begun in activations {
+                // A sender that was dropped says that the fault will never be active.
                 let _ = begun.await;
             }
+            // The event may have held a file operation until now.
             drop(start);
         };
+
+        // A later step heals these faults, or else the end of the round.
         if step.lasts == Lasts::UntilHealed {
             self.injected.extend(step.faults);
             return injected.await;
         }
-        let (events, commands, next) = (self.events.clone(), self.commands.clone(), step.next);
+
+        // The duration counts from when the faults are active, however long their injection takes.
+        let events = self.events.clone();
+        let commands = self.commands.clone();
+        let next = step.next;
         let end = async move {
             injected.await;
             end(events, commands, step).await
         };
         match next {
             None => self.heals.extend(end.await),
+            // The next step has a time of its own, so it may overlap with this one.
             Some(next) => {
                 self.ends.spawn(end);
                 tokio::time::sleep_until(begin + next).await;
@@ -362,7 +384,8 @@ impl OccurrenceTask {
         // All faults of a step strike at the same moment, so they mean the same leader. It is
         // awaited here and not by the injector, which has other faults to end meanwhile.
         let roles = self.events.find_roles(&step.faults).await;
-        let mut in_force = Vec::new();
+
+        let mut activations = Vec::new();
         for planned in &step.faults {
             let fault = Box::new(DueFault {
                 planned: planned.clone(),
@@ -376,11 +399,11 @@ impl OccurrenceTask {
                 unmatched: start.unmatched.clone(),
             });
             let (done, begun) = oneshot::channel();
-            in_force.push(begun);
+            activations.push(begun);
             self.commands.send(Command::Begin { fault, done }).await.ok()?;
             let _ = self.report.send(Report::Handled(planned.id.clone()));
         }
-        Some(in_force)
+        Some(activations)
     }
 
     /// Ends the faults from `inject` on a target, the latest first, and waits until they have
@@ -423,6 +446,7 @@ async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) -> Vec
             None => std::future::pending().await,
         }
     };
+
     if step.lasts == Lasts::Ever && step.until.is_none() {
         return Vec::new();
     }
@@ -431,7 +455,9 @@ async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) -> Vec
         () = over => WaitOutcome::Happened,
         outcome = ended => outcome,
     };
-    let (at, unmatched) = (Instant::now(), outcome.unmatched());
+
+    let at = Instant::now();
+    let unmatched = outcome.unmatched();
     let mut heals = Vec::new();
     for fault in step.faults.into_iter().rev() {
         let (healed, heal) = oneshot::channel();

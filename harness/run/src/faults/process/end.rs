@@ -28,12 +28,16 @@ struct StoppedNodes {
 #[async_trait]
 impl Inject for Kill {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        // `leader` means the node that the observer knew as the leader when the fault was due.
         let (cluster, names, roles) = context.resolve(&self.node)?;
+
+        // No heal follows a failed injection, so refuse before the first node is killed.
         cluster.ensure_up(&names)?;
         let mut nodes = Vec::new();
         for name in &names {
             nodes.push((name.clone(), cluster.kill(name).await?));
         }
+
         let action = format!("kill {}", roles.describe_all(&names));
         Ok(stopped(action, StoppedNodes { how: EndedBy::Kill, nodes, succession: None }))
     }
@@ -49,6 +53,8 @@ impl Inject for Terminate {
         for name in &names {
             nodes.push((name.clone(), cluster.terminate(name).await?));
         }
+
+        // A leader that shuts down in order may hand over, so note who leads next.
         let terminated = roles.leader.clone().filter(|leader| names.contains(&leader.node));
         let succession = terminated.map(|leader| {
             let before = leader.clone();
@@ -58,6 +64,7 @@ impl Inject for Terminate {
             };
             (leader, AbortOnDropHandle::new(tokio::spawn(next)))
         });
+
         let action = format!("terminate {}", roles.describe_all(&names));
         Ok(stopped(action, StoppedNodes { how: EndedBy::Terminate, nodes, succession }))
     }
@@ -78,6 +85,8 @@ impl Injected for StoppedNodes {
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;
         let Self { how, nodes, succession } = *self;
+
+        // The exit status is the evidence that the fault ended the process, and nothing else did.
         let mut report = Report::new();
         for (name, ended) in &nodes {
             let Ended { pid, status } = ended;
@@ -85,6 +94,7 @@ impl Injected for StoppedNodes {
             let done = format!("pid {pid} {} ({status})", past(how));
             report.bring_back(cluster, name, done, exit_line(name, ended)).await;
         }
+
         let Some((leader, next)) = succession else { return report.effect() };
         let next = next.await.unwrap_or_default();
         report.words.push(match &next {
@@ -94,6 +104,7 @@ impl Injected for StoppedNodes {
             Some(Leader { node, .. }) => format!("{node} led next"),
             None => "no later leader was seen".into(),
         });
+
         let mut effect = report.effect();
         let led =
             json!({ "before": leader_value(&leader), "after": next.as_ref().map(leader_value) });

@@ -86,7 +86,8 @@ impl Fault {
     pub(super) fn new(
         id: &str,
         number: u64,
-        (concern, rule): (Concern, Rule),
+        concern: Concern,
+        rule: Rule,
         seed: u64,
         component: &str,
         now: Duration,
@@ -142,11 +143,14 @@ impl Fault {
         if !self.selects(item) {
             return Decision::Change(Change::default());
         }
+
         self.tally.counters.seen += 1;
         self.tally.counters.bytes += item.bytes as u64;
-        if self.concern.nth.is_some_and(|nth| nth != self.tally.counters.seen) {
+        let awaits_another = self.concern.nth.is_some_and(|nth| nth != self.tally.counters.seen);
+        if awaits_another {
             return Decision::Change(Change::default());
         }
+
         match &self.rule {
             Rule::Cut { .. } => self.cut(now),
             Rule::Impair(impairment) => {
@@ -176,15 +180,18 @@ impl Fault {
         (includes && self.stops(now)).then(|| self.cut(now))
     }
 
+    /// Decides what a partition does to an item.
     fn cut(&self, now: Duration) -> Decision {
         let Rule::Cut { mode, flapping } = &self.rule else {
             return Decision::Change(Change::default());
         };
         let down_for = flapping.map(|flapping| flapping.down_for(now.saturating_sub(self.began)));
         match (mode, down_for) {
+            // A flapping link is up at the moment.
             (_, Some(Duration::ZERO)) => Decision::Change(Change::default()),
             (CutMode::Drop, _) => Decision::Lose,
             (CutMode::Hold, None) => Decision::Hold,
+            // It is known when a flapping link comes up again, so holding is a delay.
             (CutMode::Hold, Some(late)) => Decision::Change(Change { late, ..Change::default() }),
         }
     }

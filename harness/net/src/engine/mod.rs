@@ -140,8 +140,7 @@ impl<T> Link<T> {
     /// Puts a fault in force for the selected items.
     pub(crate) fn begin_for(&mut self, concern: Concern, id: &str, rule: Rule, now: Duration) {
         let component = format!("{} {id}", self.name);
-        let rule = (concern, rule);
-        self.faults.push(Fault::new(id, self.begun, rule, self.seed, &component, now));
+        self.faults.push(Fault::new(id, self.begun, concern, rule, self.seed, &component, now));
         self.begun += 1;
     }
 
@@ -216,12 +215,17 @@ impl<T> Link<T> {
     ) -> Result<Passage, Gone> {
         self.arrivals += 1;
         let arrival = self.arrivals;
+
+        // Every fault decides, even if another drops the item, so that its random draws do not
+        // depend on the others.
         let is_full = self.late.len() + self.held.len() >= WAITING_MAX;
-        let judge = |fault: &mut Fault| match fault.judge(item, now) {
-            decision if is_full => decision.without_room(),
-            decision => decision,
+        let decide = |fault: &mut Fault| {
+            let decision = fault.judge(item, now);
+            if is_full { decision.without_room() } else { decision }
         };
-        let decisions: Vec<_> = self.faults.iter_mut().map(judge).collect();
+        let decisions: Vec<_> = self.faults.iter_mut().map(decide).collect();
+
+        // One fault suffices to drop the item. It is counted first, as the evidence of that fault.
         let is_lost = decisions.contains(&Decision::Lose);
         let mut passage = Passage {
             ecn: item.ecn,
@@ -236,14 +240,18 @@ impl<T> Link<T> {
         if is_lost {
             return Err(Gone::Lost);
         }
+
         passage.duplicated = passage.times > 1 || !copies.is_empty();
         let judged_until = self.begun;
         for behind in copies {
             self.copy(&passage, item, now + late + behind, keep());
         }
+
         if late.is_zero() && held_by.is_empty() {
             return Ok(passage);
         }
+
+        // A delayed item waits for its time, and a held one for the end of its partitions.
         let waiting = Waiting { passage, item, judged_until, held_by, content: keep() };
         if waiting.held_by.is_empty() {
             self.late.insert((now + late, arrival), waiting);
@@ -343,6 +351,7 @@ impl<T> Link<T> {
                 None => {}
             }
         }
+
         waiting.judged_until = self.begun;
         if lost {
             return None;

@@ -201,6 +201,8 @@ impl Flow {
         let mut link = self.wire.lock();
         let now = self.wire.now();
         let due_before = link.next_due();
+
+        // Without a fault, whole batches pass, which keeps a healthy link fast.
         let mut outbox = Outbox::new(&port, to, now, buffer);
         for batch in inbox.batches().filter(|batch| Some(batch.source) == source) {
             if link.is_idle() || self.ignores_faults {
@@ -210,6 +212,8 @@ impl Flow {
             }
         }
         outbox.flush(&mut link);
+
+        // The task that releases delayed datagrams may have to wake up earlier.
         if link.next_due() != due_before {
             self.wire.changed.notify_one();
         }
@@ -231,8 +235,10 @@ impl Flow {
                 single: false,
                 ports: None,
             };
-            let (pair, way) = (&self.pair, self.way);
-            let keep = || Datagram { bytes: bytes.to_vec(), pair: pair.clone(), way };
+            let keep =
+                || Datagram { bytes: bytes.to_vec(), pair: self.pair.clone(), way: self.way };
+
+            // To drop a datagram is not to send it. One that only waits is kept by the link.
             if let Ok(passage) = link.offer(item, now, keep) {
                 outbox.push(link, bytes, passage);
             }

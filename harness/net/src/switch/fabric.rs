@@ -397,6 +397,9 @@ impl Fabric {
             }
             return;
         }
+
+        // A frame may hold many packets, and faults decide about each. To drop one is not to send
+        // it.
         let mut outbox = Outbox { packets, port, now: self.now(), run: 0..0, cut, passages };
         let mut is_refused = false;
         for packet in 0..packets.count() {
@@ -411,6 +414,8 @@ impl Fabric {
             }
         }
         outbox.flush(guard);
+
+        // A partition that rejects responds as a host on which nothing listens.
         if is_refused
             && self.is_refusing(link)
             && let Some(answer) = packets.refusal()

@@ -43,11 +43,12 @@ impl<T: Clone> Mesh<T> {
     /// Applies the faults in force to an item. Late ones come from [`Self::release`].
     pub fn offer(
         &mut self,
-        (from, to): (usize, usize),
+        link: (usize, usize),
         item: Item,
         now: Duration,
         content: &T,
     ) -> Result<Arrival, Gone> {
+        let (from, to) = link;
         let link = &mut self.links[from * self.ends.len() + to];
         if link.is_idle() {
             link.pass_unjudged(1);
@@ -115,7 +116,8 @@ impl<T: Clone> Mesh<T> {
     }
 
     /// Returns the numbers of the two ends of a link.
-    pub fn numbers(&self, (from, to): &LinkName) -> (usize, usize) {
+    pub fn numbers(&self, link: &LinkName) -> (usize, usize) {
+        let (from, to) = link;
         let number = |name| self.number(name).expect("faults are planned for links of the run");
         (number(from), number(to))
     }

@@ -273,7 +273,8 @@ impl Cluster {
         let mut reason = "no node was asked".to_string();
         while Instant::now() < deadline {
             let mut leader = None;
-            match self.ask_one(places[0], request, deadline).await {
+            let (node, address) = places[0];
+            match self.ask_one(node, address, request, deadline).await {
                 Ok(Response::NotLeader { leader: Some(known) }) => {
                     reason = format!("{} was not the leader", known.0);
                     leader = Some(known);
@@ -298,7 +299,8 @@ impl Cluster {
 
     async fn ask_one(
         &self,
-        (node, address): (NodeId, SocketAddr),
+        node: NodeId,
+        address: SocketAddr,
         request: &Request,
         deadline: Instant,
     ) -> Result<Response, Reply> {
@@ -336,7 +338,8 @@ impl Cluster {
         place: (NodeId, SocketAddr),
         timeout: Duration,
     ) -> Result<Status, String> {
-        match self.ask_one(place, &Request::Status, Instant::now() + timeout).await {
+        let (node, address) = place;
+        match self.ask_one(node, address, &Request::Status, Instant::now() + timeout).await {
             Ok(Response::Status(status)) => Ok(*status),
             Err(Reply::NotDone(reason) | Reply::Unknown(reason)) => Err(reason),
             other => Err(format!("unexpected response {other:?}")),

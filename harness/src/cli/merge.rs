@@ -94,7 +94,7 @@ impl MergeArguments {
         let mut summary = summarize(&archive, known).map_err(run_failed)?;
         errors.iter().for_each(|error| summary.add_error(usage(error), error));
         let nights = self.compare(|| Night::of_search(out, &summary), known);
-        show(summary, nights.as_ref(), (out, known), self.output, self.warnings).map_err(run_failed)
+        show(summary, nights.as_ref(), out, known, self.output, self.warnings).map_err(run_failed)
     }
 
     fn compare(&self, tonight: impl FnOnce() -> Night, known: &Known) -> Option<Nights> {

@@ -30,10 +30,10 @@ pub(super) fn of_campaign(path: &Path) -> Result<(), Diagnostics> {
     for (place, named) in campaign.workloads.iter().enumerate() {
         let at = [key("workloads"), Segment::Index(place)];
         if campaign.set.is_empty() {
-            files.workloads(&at, named, (&at, &[]));
+            files.workloads(&at, named, &at, &[]);
         }
         for (number, set) in campaign.set.iter().enumerate() {
-            files.workloads(&at, named, (&[key("set"), Segment::Index(number)], set));
+            files.workloads(&at, named, &[key("set"), Segment::Index(number)], set);
         }
     }
     files.result()
@@ -48,7 +48,7 @@ pub(super) fn of_audit(path: &Path) -> Result<(), Diagnostics> {
     }
     for (place, named) in list.generic.iter().enumerate() {
         let at = [key("generic"), Segment::Index(place)];
-        files.workloads(&at, named, (&at, &[]));
+        files.workloads(&at, named, &at, &[]);
     }
     for (name, bug) in &list.bugs {
         let at = |word| [key("bugs"), key(name), key(word)];
@@ -56,12 +56,12 @@ pub(super) fn of_audit(path: &Path) -> Result<(), Diagnostics> {
             files.program(&at("program"), program);
         }
         if let Some(recipe) = &bug.recipe {
-            files.workloads(&at("recipe"), recipe, (&at("set"), &bug.set));
+            files.workloads(&at("recipe"), recipe, &at("set"), &bug.set);
         }
     }
     for (mutant, recipe) in &list.harness {
         let at = [key("harness"), key(&mutant.name())];
-        files.workloads(&at, recipe, (&at, &[]));
+        files.workloads(&at, recipe, &at, &[]);
     }
     files.result()
 }
@@ -91,7 +91,7 @@ impl<'a> NamedFiles<'a> {
     }
 
     /// Checks the workloads that a path or a pattern means, with settings that stand elsewhere.
-    fn workloads(&mut self, at: At<'_>, named: &PathBuf, (set, settings): (At<'_>, &[String])) {
+    fn workloads(&mut self, at: At<'_>, named: &PathBuf, set: At<'_>, settings: &[String]) {
         let files = match load::find(std::slice::from_ref(named), &[FileKind::Workload]) {
             Ok(files) => files,
             Err(reason) => return self.problem(at, reason),

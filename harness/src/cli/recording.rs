@@ -96,7 +96,7 @@ impl Recording {
         // Runs of older versions have no copies.
         let has_copies = copies.exists() || self.trust != Trust::Start;
         let from = if has_copies { &copies } else { &system.folder };
-        let omitted = system.copy_companions(&self.workload, &self.dir, (from, folder))?;
+        let omitted = system.copy_companions(&self.workload, &self.dir, from, folder)?;
         if let Some(object) = &self.workload.workload.custom {
             std::fs::write(folder.join(objects::COPY), &object.text)?;
         }

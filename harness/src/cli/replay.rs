@@ -103,7 +103,7 @@ async fn replay_all(
         arguments.output.announce(&format!("{name} with seed {}, time {time}", info.seed));
         let options = options(arguments, recording, programs);
         let file = recording.dir.join("workload.yaml");
-        let run = perform(workload, (&file, info.seed), &options, &interrupt, &mut None).await;
+        let run = perform(workload, &file, info.seed, &options, &interrupt, &mut None).await;
         // The first violation is the one that a report shows.
         let run = run.reproducing(judgement.first_fingerprint().as_slice());
         arguments.output.show(&run);

@@ -251,7 +251,8 @@ pub(super) fn load(
 /// Carries out one run. Prints why, if the run itself fails.
 pub(super) async fn perform(
     workload: &Workload,
-    (file, seed): (&Path, u64),
+    file: &Path,
+    seed: u64,
     options: &Options,
     interrupt: &CancellationToken,
     held: &mut Option<Held>,
@@ -415,8 +416,7 @@ impl RunOptions {
                 self.output.announce(&format!("{} with seed {seed}", workload.name));
                 let options = self.options(request, file, (request.command)(file, workload, seed));
                 let mut held = None;
-                let run =
-                    self.attempt(workload, (file, seed), &options, &interrupt, &mut held).await;
+                let run = self.attempt(workload, file, seed, &options, &interrupt, &mut held).await;
                 self.output.show(&run);
                 if self.hold && held.is_none() && run.exit_code() != ExitCode::Valid {
                     err!(
@@ -444,14 +444,15 @@ impl RunOptions {
     async fn attempt(
         &self,
         workload: &Workload,
-        case: (&Path, u64),
+        file: &Path,
+        seed: u64,
         options: &Options,
         interrupt: &CancellationToken,
         held: &mut Option<Held>,
     ) -> RunRecord {
         let mut earlier = Vec::new();
         loop {
-            let run = perform(workload, case, options, interrupt, held).await;
+            let run = perform(workload, file, seed, options, interrupt, held).await;
             let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
             if !has_retries || !run.may_repeat() {
                 let run = run.reproducing(&workload.reproduces);

@@ -149,8 +149,8 @@ impl SearchArguments {
         let error = error.map(|error| (run_failed(&error), error));
         let mut summary = summarize(&archive, &search.known)?;
         error.iter().for_each(|(code, error)| summary.add_error(*code, error));
-        let place = (archive.folder(), &search.known);
-        let code = show(summary, None, place, self.output, self.warnings)?;
+        let code =
+            show(summary, None, archive.folder(), &search.known, self.output, self.warnings)?;
         if interrupt.is_cancelled() {
             let folder = archive.folder().display();
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
@@ -178,7 +178,8 @@ pub(super) fn summarize(archive: &Archive, known: &Known) -> anyhow::Result<Summ
 pub(super) fn show(
     mut summary: Summary,
     earlier: Option<&Nights>,
-    (folder, known): (&Path, &Known),
+    folder: &Path,
+    known: &Known,
     output: OutputArguments,
     warnings: WarningArguments,
 ) -> anyhow::Result<ExitCode> {

@@ -75,6 +75,13 @@ pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
     Ok(simulated.fold(ExitCode::Valid, ExitCode::merge))
 }
 
+/// How one simulation was started, and how long it took.
+struct Attempt {
+    seed: u64,
+    options: Options,
+    took: Duration,
+}
+
 impl SimulateArguments {
     /// Simulates a workload with each seed, one on each processor at a time. Of several runs, keeps
     /// those that are worse than all before: the first that is undecided, and the first with a
@@ -93,17 +100,17 @@ impl SimulateArguments {
         let began = Instant::now();
         let seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
         let simulate = |seed| {
-            let (options, began) = (self.options(file, seed), Instant::now());
-            (faultline_run::simulate(workload, seed, &options), seed, options, began.elapsed())
+            let options = self.options(file, seed);
+            let began = Instant::now();
+            let run = faultline_run::simulate(workload, seed, &options);
+            (run, Attempt { seed, options, took: began.elapsed() })
         };
         // A simulation starts no processes, so a signal may end it at once.
         let runner = Runner::new(None, CancellationToken::new());
-        let ended = runner.run_in_order(seeds, simulate, |(run, seed, options, took)| {
-            let kept = run.and_then(|run| {
-                self.keep((file, workload), (seed, took), &options, run, &mut summary)
-            });
+        let ended = runner.run_in_order(seeds, simulate, |(run, attempt)| {
+            let kept = run.and_then(|run| self.keep(file, workload, &attempt, run, &mut summary));
             kept.inspect_err(|_| {
-                err!("faultline: again with: {}", sanitize::line(&options.command))
+                err!("faultline: again with: {}", sanitize::line(&attempt.options.command))
             })
         });
         if let Err(error) = ended {
@@ -119,12 +126,13 @@ impl SimulateArguments {
     /// Counts a run, and shows or removes it.
     fn keep(
         &self,
-        (file, workload): (&Path, &Workload),
-        (seed, took): (u64, Duration),
-        options: &Options,
+        file: &Path,
+        workload: &Workload,
+        attempt: &Attempt,
         simulated: Simulated,
         summary: &mut Summary<'_>,
     ) -> anyhow::Result<()> {
+        let Attempt { seed, ref options, took } = *attempt;
         let is_worst = summary.add(seed, &simulated);
         let Finished { directory, info, judgement } = simulated.finished;
         if self.repeat > 1 && !is_worst {

@@ -116,11 +116,12 @@ impl State {
     fn write(
         &mut self,
         now: Duration,
-        (from, to): &LinkName,
+        link: &LinkName,
         message: &Message,
         sent: Option<Duration>,
         fate: Option<&str>,
     ) {
+        let (from, to) = link;
         self.lines += 1;
         let Some(file) = self.file.as_mut().filter(|_| self.lines <= LINES_MAX) else { return };
         let line = MessageLine {

@@ -157,7 +157,8 @@ impl Relay {
         }
     }
 
-    async fn dial(&self, (from, to): &LinkName) -> io::Result<TcpStream> {
+    async fn dial(&self, link: &LinkName) -> io::Result<TcpStream> {
+        let (from, to) = link;
         let socket = self.stand_ins[from].namespace.within(TcpSocket::new_v4)?;
         let address = (self.stand_ins[to].address, self.port).into();
         let stream = tokio::time::timeout(DIAL_LIMIT, socket.connect(address)).await??;

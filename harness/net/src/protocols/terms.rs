@@ -53,17 +53,20 @@ pub(super) struct Bounds {
 
 impl Terms {
     /// Returns the bounds of a connection that has just been opened.
-    pub(super) fn open(&self, (dialer, listener): &LinkName, opened: Duration) -> Bounds {
+    pub(super) fn open(&self, link: &LinkName, opened: Duration) -> Bounds {
+        let (dialer, listener) = link;
         Bounds { opened, ends: [self.of(dialer), self.of(listener)], replies: VecDeque::new() }
     }
 
     /// Takes the next message of a connection. Returns a regression that its order proves.
     pub(super) fn take(
         &mut self,
-        (from, to): &LinkName,
+        link: &LinkName,
         message: &Message,
-        (bounds, end): (&mut Bounds, End),
+        bounds: &mut Bounds,
+        end: End,
     ) -> Option<Regression> {
+        let (from, to) = link;
         let sent = &mut bounds.ends[end as usize];
         let (term, bound) = match message.order {
             Order::None => (message.term, Reached::default()),

@@ -28,7 +28,8 @@ pub struct Reading {
 
 impl Reading {
     /// Whether the messages on a link are read.
-    pub(super) fn includes(&self, (from, to): &LinkName) -> bool {
+    pub(super) fn includes(&self, link: &LinkName) -> bool {
+        let (from, to) = link;
         [from, to].iter().all(|end| self.nodes.values().any(|node| node == *end))
     }
 }
@@ -70,9 +71,9 @@ impl Transcript {
     }
 
     /// Takes down a message from one end of a connection.
-    fn take(&mut self, link: &LinkName, message: &Message, sender: (&mut Bounds, End)) {
+    fn take(&mut self, link: &LinkName, message: &Message, bounds: &mut Bounds, end: End) {
         let time = self.reading.recorder.now();
-        if let Some(regression) = self.terms.take(link, message, sender)
+        if let Some(regression) = self.terms.take(link, message, bounds, end)
             && !self.said.is_withdrawal(&link.0, regression)
         {
             self.said.regressed(&link.0, time, regression);
@@ -96,7 +97,8 @@ pub(super) struct Conversation {
 }
 
 impl Conversation {
-    pub(super) fn new(protocol: Protocol, (dialer, listener): LinkName) -> Self {
+    pub(super) fn new(protocol: Protocol, link: LinkName) -> Self {
+        let (dialer, listener) = link;
         let back = (listener.clone(), dialer.clone());
         let links = [(dialer, listener), back];
         Self { decoder: super::decoder(protocol), links, bounds: None, is_of_protocol: false }
@@ -126,7 +128,7 @@ impl Conversation {
             match piece {
                 Piece::Message(message, _) => {
                     self.is_of_protocol = true;
-                    transcript.take(&self.links[end as usize], message, (bounds, end));
+                    transcript.take(&self.links[end as usize], message, bounds, end);
                 }
                 Piece::Unreadable if self.is_of_protocol => transcript.missed(),
                 Piece::Unreadable | Piece::Bytes(_) | Piece::End(_) => {}

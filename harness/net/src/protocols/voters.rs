@@ -21,7 +21,8 @@ pub(super) struct Voters {
 }
 
 impl Voters {
-    pub(super) fn take(&mut self, (from, to): &LinkName, message: &Message) {
+    pub(super) fn take(&mut self, link: &LinkName, message: &Message) {
+        let (from, to) = link;
         for node in [from, to].into_iter().filter(|_| message.term > 0) {
             let first = self.first_terms.entry(node.clone()).or_insert(message.term);
             *first = message.term.min(*first);

@@ -455,7 +455,8 @@ impl Fabric {
         self.epoch.elapsed()
     }
 
-    fn wire(&self, (from, to): (usize, usize)) -> &Wire {
+    fn wire(&self, link: (usize, usize)) -> &Wire {
+        let (from, to) = link;
         &self.wires[from * self.ports.len() + to]
     }
 

@@ -230,7 +230,8 @@ impl Switch {
         result
     }
 
-    fn link(&self, (from, to): &LinkName) -> (usize, usize) {
+    fn link(&self, link: &LinkName) -> (usize, usize) {
+        let (from, to) = link;
         (self.ends[from].port, self.ends[to].port)
     }
 }

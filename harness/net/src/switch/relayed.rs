@@ -19,14 +19,16 @@ pub(super) struct RelayedPort {
 
 impl RelayedPort {
     /// Returns the port at the switch at which a segment of a link leaves.
-    pub(super) fn exit(self, (from, to): (usize, usize), segment: Segment) -> usize {
+    pub(super) fn exit(self, link: (usize, usize), segment: Segment) -> usize {
+        let (from, to) = link;
         let ports = [segment.from.port(), segment.to.port()];
         let is_for_relay = from < self.nodes && ports.contains(&self.number);
         self.stand_in(to).filter(|_| is_for_relay).unwrap_or(to)
     }
 
     /// Returns the link on which the relay passes on what it took from this one.
-    pub(super) fn onward(self, (from, to): (usize, usize)) -> Option<(usize, usize)> {
+    pub(super) fn onward(self, link: (usize, usize)) -> Option<(usize, usize)> {
+        let (from, to) = link;
         Some((self.stand_in(from)?, to)).filter(|_| to < self.nodes)
     }
 
@@ -35,9 +37,10 @@ impl RelayedPort {
     /// breaks that one as well.
     pub(super) fn link_of_dialer(
         self,
-        (from, to): (usize, usize),
+        link: (usize, usize),
         segment: Segment,
     ) -> Option<(usize, usize)> {
+        let (from, to) = link;
         let of_stand_in = from.checked_sub(self.nodes + 1);
         let is_answer = segment.from.port() == self.number;
         match of_stand_in {

@@ -66,8 +66,10 @@ impl ClientPool {
         &self,
         workload: &Workload,
         nodes: &[String],
-        (start_limit, limit): (Duration, Duration),
-        (faults_end, stop): (&CancellationToken, &CancellationToken),
+        start_limit: Duration,
+        limit: Duration,
+        faults_end: &CancellationToken,
+        stop: &CancellationToken,
     ) -> Option<Duration> {
         let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
         let (mut responding, mut deadline, mut pause) = (None, None, PAUSE);

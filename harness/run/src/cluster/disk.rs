@@ -152,7 +152,9 @@ impl Cluster {
     pub(crate) fn damage_files(
         &mut self,
         name: &str,
-        (fault, change, seed): (&FileDamage, FileChange, u64),
+        fault: &FileDamage,
+        change: FileChange,
+        seed: u64,
     ) -> anyhow::Result<(Damaged, String)> {
         self.ensure_down(name)?;
         // A disk that may lose its power is mounted where only nodes see it. From now on it is an
@@ -195,7 +197,8 @@ impl Cluster {
         &self,
         name: &str,
         copies: &Copies,
-        (fault, seed): (&FileDamage, u64),
+        fault: &FileDamage,
+        seed: u64,
     ) -> anyhow::Result<(Damaged, String)> {
         self.ensure_down(name)?;
         if copies.files == 0 {

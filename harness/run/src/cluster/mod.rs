@@ -176,11 +176,11 @@ impl Cluster {
     pub fn new(
         names: &[String],
         system: Arc<dyn System>,
-        (directory, epoch): (RunDirectory, u64),
+        directory: RunDirectory,
+        epoch: u64,
         links: Arc<dyn Links>,
         platform: Platform,
         exits: mpsc::UnboundedSender<Exit>,
-        sabotage: Option<Sabotage>,
     ) -> Self {
         let nodes: BTreeMap<_, _> =
             names.iter().map(|name| (name.clone(), Node::default())).collect();
@@ -206,8 +206,14 @@ impl Cluster {
             hosts: Hosts::default(),
             bootstrap: None,
             is_over: false,
-            sabotage,
+            sabotage: None,
         }
+    }
+
+    /// Sets the deliberate defect of the harness, if any.
+    pub(crate) fn with_sabotage(mut self, sabotage: Option<Sabotage>) -> Self {
+        self.sabotage = sabotage;
+        self
     }
 
     /// Returns the cluster with disks that may lose their power.

@@ -15,7 +15,8 @@ pub(super) struct Effect {
 }
 
 /// Formats a link as in the history: `n1->n2`.
-pub(super) fn link_name((from, to): &LinkName) -> String {
+pub(super) fn link_name(link: &LinkName) -> String {
+    let (from, to) = link;
     format!("{from}->{to}")
 }
 

@@ -36,10 +36,8 @@ impl TestBed {
         }
         let healed =
             self.injector.hold_writes_at_last_heal(schedule, self.clients.steering.clone());
-        let limits = (
-            self.readiness_limit(workload).max(catch_up_limit(workload)),
-            catch_up_limit(workload),
-        );
+        let start_limit = self.readiness_limit(workload).max(catch_up_limit(workload));
+        let limit = catch_up_limit(workload);
         let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
         let (faults_end, mut running) = (CancellationToken::new(), self.injector.watch_running());
         let has_ended = faults_end.clone();
@@ -50,8 +48,14 @@ impl TestBed {
             let look = stop.child_token();
             let exited =
                 running.wait_for(|now| !healed.nodes.iter().all(|node| now.contains(node)));
-            let mut reads =
-                pin!(pool.await_catch_up(&workload, &healed.nodes, limits, (&has_ended, &look)));
+            let mut reads = pin!(pool.await_catch_up(
+                &workload,
+                &healed.nodes,
+                start_limit,
+                limit,
+                &has_ended,
+                &look
+            ));
             let behind_since = tokio::select! {
                 biased; // A simulation has to repeat itself.
                 behind_since = &mut reads => behind_since,

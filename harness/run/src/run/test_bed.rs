@@ -88,12 +88,13 @@ impl TestBed {
         let mut cluster = Cluster::new(
             &names,
             system.clone(),
-            (directory.clone(), recorder.epoch()),
+            directory.clone(),
+            recorder.epoch(),
             links.clone(),
             platform,
             exit_sender,
-            options.sabotage,
         )
+        .with_sabotage(options.sabotage)
         .with_disks(disks(workload, schedule, recorder));
         cluster.intercept(workload, recorder, optional_disks);
 

@@ -31,7 +31,7 @@ impl SuiteRunner {
             let command = self.suite.with(&[Prefix::Test])[0];
             let (mut execution, mut output) =
                 (self.journal().begin(0, command, None), Output::default());
-            let status = self.attend(command, &execution, (limit, owns_output), &mut output);
+            let status = self.attend(command, &execution, limit, owns_output, &mut output);
             execution.output = ESCAPES.replace_all(&output.text(), "").into();
             execution.has_ok_output = self.rules.shows_work(&execution.output);
             (execution.end, execution.status) = match status {
@@ -57,7 +57,8 @@ impl SuiteRunner {
         &self,
         command: &Command,
         execution: &Execution,
-        (limit, owns_output): (Duration, bool),
+        limit: Duration,
+        owns_output: bool,
         output: &mut Output,
     ) -> anyhow::Result<Option<ExitStatus>> {
         let (mut program, placement) = self.program(command, None, 0)?;

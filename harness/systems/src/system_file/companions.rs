@@ -55,7 +55,8 @@ impl SystemFile {
         &self,
         workload: &Workload,
         run: &Path,
-        (from, to): (&Path, &Path),
+        from: &Path,
+        to: &Path,
     ) -> io::Result<Omissions> {
         let Workload { system, text, .. } = workload;
         let filter = Filter::new(self, system);

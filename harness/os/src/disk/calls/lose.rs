@@ -13,7 +13,8 @@ impl FileCalls {
     /// Fails a sync for a fault that loses writes, and counts whether they could be lost.
     pub(super) fn fail_losing(
         &self,
-        (held, call): (&Notification, Call),
+        held: &Notification,
+        call: Call,
         fault: &str,
         error: DiskError,
     ) -> Answer {

@@ -143,7 +143,7 @@ impl Supervisor {
         let loses = self.calls.rules().is_losing(&fault);
         let due = match disturbance {
             Disturbance::Fail(error) if loses => {
-                return self.answer(&held, self.calls.fail_losing((&held, call), &fault, error));
+                return self.answer(&held, self.calls.fail_losing(&held, call, &fault, error));
             }
             Disturbance::Fail(error) => {
                 return self.answer(&held, Answer::Fail(errno(error).raw_os_error()));

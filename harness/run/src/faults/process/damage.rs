@@ -56,7 +56,7 @@ impl Inject for FileDamage {
             let stage = match self.change() {
                 Some(change) => {
                     let ended = cluster.kill(name).await?;
-                    let files = cluster.damage_files(name, (self, change, seed));
+                    let files = cluster.damage_files(name, self, change, seed);
                     Stage::Damaged(Damage { ended, files })
                 }
                 None => Stage::Copied(cluster.copy_files(name, self).await),
@@ -121,7 +121,7 @@ impl Injected for DamagedNodes {
         for (name, stage) in self.nodes {
             let damage = match stage {
                 Stage::Damaged(damage) => Ok(damage),
-                Stage::Copied(copies) => restore(cluster, &name, copies, (fault, seed)).await,
+                Stage::Copied(copies) => restore(cluster, &name, copies, fault, seed).await,
             };
             let damage = match damage {
                 Ok(damage) => damage,
@@ -150,10 +150,11 @@ async fn restore(
     cluster: &mut Cluster,
     name: &str,
     copies: anyhow::Result<Copies>,
-    fault: (&FileDamage, u64),
+    fault: &FileDamage,
+    seed: u64,
 ) -> anyhow::Result<Damage> {
     let copies = copies?;
     let ended = cluster.kill(name).await?;
-    let files = cluster.restore_files(name, &copies, fault);
+    let files = cluster.restore_files(name, &copies, fault, seed);
     Ok(Damage { ended, files })
 }

@@ -14,7 +14,14 @@ use crate::faults::system::TestedSystem;
 
 /// Nodes that were killed and whose data was set aside.
 struct WipedNodes {
-    nodes: Vec<(String, Ended, Result<String, String>)>,
+    nodes: Vec<WipedNode>,
+}
+
+struct WipedNode {
+    name: String,
+    ended: Ended,
+    /// Where its data is now, or why that could not be moved.
+    aside: Result<String, String>,
 }
 
 #[async_trait]
@@ -26,7 +33,7 @@ impl Inject for Wipe {
         for name in &names {
             let ended = cluster.kill(name).await?;
             let aside = cluster.set_data_aside(name).map_err(|error| format!("{error:#}"));
-            nodes.push((name.clone(), ended, aside));
+            nodes.push(WipedNode { name: name.clone(), ended, aside });
         }
         let lines = nodes.iter().map(line).collect();
         let action = format!("wipe {}", roles.describe_all(&names));
@@ -34,13 +41,12 @@ impl Inject for Wipe {
     }
 }
 
-fn line((node, ended, aside): &(String, Ended, Result<String, String>)) -> NodeLine {
-    let mut line = exit_line(node, ended);
-    match aside {
-        Ok(aside) => line = line.aside(aside),
-        Err(why) => line = line.error(why),
+fn line(node: &WipedNode) -> NodeLine {
+    let line = exit_line(&node.name, &node.ended);
+    match &node.aside {
+        Ok(aside) => line.aside(aside),
+        Err(why) => line.error(why),
     }
-    line
 }
 
 #[async_trait]
@@ -50,7 +56,7 @@ impl Injected for WipedNodes {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
         for node in self.nodes {
-            let (name, Ended { pid, status }, aside) = &node;
+            let WipedNode { name, ended: Ended { pid, status }, aside } = &node;
             report.effective &= is_wanted(EndedBy::Kill, status) && aside.is_ok();
             let aside = match aside {
                 Ok(aside) => format!("its data set aside as {aside}"),

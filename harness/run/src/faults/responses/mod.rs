@@ -121,7 +121,8 @@ impl Injected for Arc<ResponseFault> {
 }
 
 impl ResponseFault {
-    fn record_hit(&self, (server, client): &LinkName, request: &str) {
+    fn record_hit(&self, link: &LinkName, request: &str) {
+        let (server, client) = link;
         let Self { id, fault: Responses { instead, .. }, .. } = self;
         let what =
             format!("{id}: {client} got {instead} instead of {server}'s response to {request}");

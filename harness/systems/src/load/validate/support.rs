@@ -136,7 +136,8 @@ impl Validation<'_> {
     pub(super) fn supported(&mut self, path: &[Segment], fault: &Fault) {
         let system = &self.workload.system;
         let platform = Platform::of(system);
-        let needs = (fault.needs_leader(), fault.needs_candidate());
+        let needs =
+            NeededRoles { leader: fault.needs_leader(), candidate: fault.needs_candidate() };
         let error = unknown_role(needs, platform).or_else(|| unsupported(fault, platform, system));
         if let Some(message) = error {
             self.require(false, path, message);
@@ -154,7 +155,8 @@ impl Validation<'_> {
 
     /// Refuses a target that depends on a leader or candidate that the system does not report.
     pub(super) fn role_is_reported(&mut self, path: &[Segment], node: &Target) {
-        let needs = (node.depends_on_leader(), *node == Target::Candidate);
+        let needs =
+            NeededRoles { leader: node.depends_on_leader(), candidate: *node == Target::Candidate };
         if let Some(message) = unknown_role(needs, Platform::of(&self.workload.system)) {
             self.require(false, path, message);
         }
@@ -205,8 +207,16 @@ impl Validation<'_> {
     }
 }
 
+/// The roles that a system must report, so that a target can be resolved.
+#[derive(Clone, Copy)]
+struct NeededRoles {
+    leader: bool,
+    candidate: bool,
+}
+
 /// Refuses a target whose role the nodes do not report.
-fn unknown_role((leader, candidate): (bool, bool), platform: Platform<'_>) -> Option<String> {
+fn unknown_role(needs: NeededRoles, platform: Platform<'_>) -> Option<String> {
+    let NeededRoles { leader, candidate } = needs;
     match platform {
         Reference | Simulation => None,
         Maelstrom => (leader || candidate)

@@ -43,7 +43,8 @@ impl LastWriteWinsStore {
         let key = self.keys.entry(request.key.clone()).or_default();
         // Nobody saw the key since, so its exchanges can be made up for now.
         for _ in 0..(self.requests - key.request).min(EXCHANGES_MAX) {
-            key.exchange(two(random));
+            let (from, to) = two(random);
+            key.exchange(from, to);
         }
         key.request = self.requests;
         let replica = random.below(REPLICAS as u64) as usize;
@@ -59,7 +60,7 @@ impl LastWriteWinsStore {
 
 impl Replicated {
     /// Lets one replica tell another what it has.
-    fn exchange(&mut self, (from, to): (usize, usize)) {
+    fn exchange(&mut self, from: usize, to: usize) {
         let time = |replica: usize| self.values[replica].as_ref().map(|(time, _)| *time);
         if time(from) > time(to) {
             self.values[to] = self.values[from].clone();

@@ -27,7 +27,10 @@ fn decode(bytes: Vec<u8>) -> Result<String, String> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         let (units, rest) = bytes[2..].as_chunks();
         let text = String::from_utf16(&units.iter().copied().map(unit).collect::<Vec<_>>());
-        text.ok().filter(|_| rest.is_empty()).ok_or_else(|| "damaged UTF-16 text".to_string())
+        match text {
+            Ok(text) if rest.is_empty() => Ok(text),
+            _ => Err("damaged UTF-16 text".to_string()),
+        }
     };
     match bytes.as_slice() {
         [0xff, 0xfe, ..] => return utf16(u16::from_le_bytes),

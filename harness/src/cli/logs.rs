@@ -105,9 +105,13 @@ impl LogsArguments {
             Some(failed) => failed.incidents.is_empty() && !failed.faults.is_empty(),
             None => matches!(self.around, Some(Moment::Violation)),
         };
-        let check = || objects::analyze(&self.run, &JudgeOptions::default().into()).ok();
-        let again = is_outdated.then(check).flatten().map(|it| it.run_verdict().clone());
-        Ok(again.filter(|it| it.verdict == Verdict::Invalid).or(stored))
+        if is_outdated
+            && let Ok(analysis) = objects::analyze(&self.run, &JudgeOptions::default().into())
+            && analysis.run_verdict().verdict == Verdict::Invalid
+        {
+            return Ok(Some(analysis.run_verdict().clone()));
+        }
+        Ok(stored)
     }
 
     fn selection(&self, log: &MergedLog) -> anyhow::Result<Selection> {

@@ -170,7 +170,10 @@ impl<'a> Packets<'a> {
 
     /// Returns the addresses of the sender and the target, if this is ARP.
     pub(super) fn arp(&self) -> Option<(Ipv4Addr, Ipv4Addr)> {
-        let arp = self.bytes.get(IP..IP + 28).filter(|_| ether_type(self.bytes) == ARP)?;
+        let arp = self.bytes.get(IP..IP + 28)?;
+        if ether_type(self.bytes) != ARP {
+            return None;
+        }
         Some((address(&arp[14..]), address(&arp[24..])))
     }
 
@@ -224,7 +227,10 @@ impl<'a> Packets<'a> {
 
     /// Returns what concerns the connection, if these are packets of TCP over IPv4.
     pub(super) fn segment(&self) -> Option<Segment> {
-        let [from, to] = self.ports.filter(|_| self.is_tcp() && self.is_ipv4())?;
+        let [from, to] = self.ports?;
+        if !self.is_tcp() || !self.is_ipv4() {
+            return None;
+        }
         Some(Segment {
             from: SocketAddrV4::new(address(&self.bytes[IP + 12..]), from),
             to: SocketAddrV4::new(address(&self.bytes[IP + 16..]), to),
@@ -322,7 +328,11 @@ impl<'a> Packets<'a> {
     /// port unreachable for UDP. `None` if no answer is due, as for multicast, and for IPv6.
     pub(super) fn refusal(&self) -> Option<Vec<u8>> {
         let is_unicast = self.destination()[0] & 1 == 0;
-        match self.protocol().filter(|_| is_unicast && self.is_ipv4())? {
+        let protocol = self.protocol()?;
+        if !is_unicast || !self.is_ipv4() {
+            return None;
+        }
+        match protocol {
             TCP if self.is_tcp() => self.reset(),
             UDP if self.data > self.transport => Some(self.port_unreachable()),
             _ => None,

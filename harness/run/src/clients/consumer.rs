@@ -65,7 +65,10 @@ impl ClientProcess {
 /// Returns the commit of the last entry that a poll got. At the end of a stream, returns the
 /// question for the committed offset.
 fn commit(key: Option<String>, polled: &Outcome) -> Option<Operation> {
-    let entries = polled.value.as_array().filter(|_| polled.event_type == EventType::Ok)?;
+    if polled.event_type != EventType::Ok {
+        return None;
+    }
+    let entries = polled.value.as_array()?;
     let action = entries.last().map_or(Action::Committed, |last| Action::Commit(last[0].clone()));
     Some(Operation { key, action })
 }

@@ -71,9 +71,13 @@ fn http(request: &[u8]) -> Option<Request> {
     let line = head.next()?;
     let (method, target) = line.split_once(" HTTP/1.")?.0.split_once(' ')?;
     let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
+    if !is_verb {
+        return None;
+    }
+
     // First of all, because a secret that is cut or generalised is no longer recognised.
     let target = masked(target);
-    let target = is_verb.then(|| target.split(['?', ';']).next())??;
+    let target = target.split(['?', ';']).next()?;
     // A request to a proxy has a whole URL, perhaps with a password.
     let path = match target.starts_with('/') {
         true => target,

@@ -264,8 +264,13 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
 /// timeout nobody knows has none.
 fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimit> {
     let Progress::On { within, premise, .. } = workload.expect.progress else { return None };
-    let default = || (20 * election_timeout(workload)).max(Duration::from_secs(5));
-    let within = within.or_else(|| knows_election_timeout(workload, options).then(default))?;
+    let within = match within {
+        Some(within) => within,
+        None if knows_election_timeout(workload, options) => {
+            (20 * election_timeout(workload)).max(Duration::from_secs(5))
+        }
+        None => return None,
+    };
     Some(ProgressLimit { within_ns: nanoseconds(within), premise })
 }
 

@@ -165,10 +165,12 @@ impl Job {
             may_be_limited: runner.limits_files && self.node.is_some(),
         };
         let (end, status) = runner.rules.classify(status, &execution.output, circumstances);
-        match (end == End::Failed).then(|| self.setup_error(&execution.output)).flatten() {
-            Some(advice) => (End::Disturbed, format!("{status}, {advice}")),
-            None => (end, status),
+        if end == End::Failed
+            && let Some(advice) = self.setup_error(&execution.output)
+        {
+            return (End::Disturbed, format!("{status}, {advice}"));
         }
+        (end, status)
     }
 
     /// Says why a command that has never succeeded did not get as far as testing anything.

@@ -36,8 +36,10 @@ impl Fabric {
 
     /// Sends the replacements that are due. Returns when the next ones are.
     pub(super) fn release_replacements(&self) -> Option<Duration> {
-        let tick = || self.with_interceptor(|interceptor, out| interceptor.tick(self.now(), out));
-        self.is_intercepting().then(tick)?
+        if !self.is_intercepting() {
+            return None;
+        }
+        self.with_interceptor(|interceptor, out| interceptor.tick(self.now(), out))
     }
 
     /// Forged segments travel the links like real ones, so that other faults affect them.

@@ -131,7 +131,10 @@ impl FileCalls {
         let file = openat2(root, path, flags, Mode::empty(), ResolveFlags::IN_ROOT).ok()?;
         let real = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?;
         let is_of_kernel = real.starts_with("/proc") || real.starts_with("/sys");
-        let file = (!is_of_kernel && self.within(&real).is_none()).then(|| File::from(file))?;
+        if is_of_kernel || self.within(&real).is_some() {
+            return None;
+        }
+        let file = File::from(file);
         file.metadata().ok()?.is_file().then_some((real, file))
     }
 }

@@ -69,7 +69,10 @@ impl Write {
 
 /// Reads an array of `struct iovec`.
 fn vector(held: &Notification, address: u64, count: u64) -> Option<Vec<(u64, u64)>> {
-    let bytes = (count <= BUFFERS_MAX).then(|| 2 * size_of::<u64>() * count as usize)?;
+    if count > BUFFERS_MAX {
+        return None;
+    }
+    let bytes = 2 * size_of::<u64>() * count as usize;
     let bytes = process::memory(held, address, bytes).ok()?;
     let pairs = bytes.as_chunks().0.as_chunks().0.iter();
     Some(pairs.map(|pair| pair.map(u64::from_ne_bytes).into()).collect())

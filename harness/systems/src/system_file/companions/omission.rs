@@ -82,7 +82,10 @@ impl Filter {
             return Some(Omission::Secret);
         }
         let is_small = path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
-        match is_small.then(|| std::fs::read(&path).ok()).flatten() {
+        if !is_small {
+            return Some(Omission::Absent);
+        }
+        match std::fs::read(&path).ok() {
             None => Some(Omission::Absent),
             Some(bytes) if bytes == self.system_file.as_bytes() => None,
             Some(bytes) if self.values.iter().any(|it| it.is_in(&bytes)) => Some(Omission::Secret),

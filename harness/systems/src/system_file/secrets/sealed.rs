@@ -25,7 +25,10 @@ pub fn store<'a>(secrets: impl Iterator<Item = &'a Secret>, run: &Path) -> Optio
         Some((it.variable().filter(|name| name.starts_with(SET_PREFIX))?, it.read(run).ok()??))
     };
     let values: BTreeMap<_, _> = secrets.filter_map(entry).collect();
-    let mut bytes = serde_json::to_vec(&values).ok().filter(|_| !values.is_empty())?;
+    if values.is_empty() {
+        return None;
+    }
+    let mut bytes = serde_json::to_vec(&values).ok()?;
     bytes.resize(bytes.len().next_multiple_of(256), b' '); // Hides the length.
     let nonce: [u8; NONCE_LEN] = *random()?.first_chunk()?;
     let key = key().or_else(create_key)?;

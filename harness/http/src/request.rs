@@ -51,6 +51,25 @@ pub struct BasicAuth {
 }
 
 impl HttpRequest {
+    /// Whether any of its templates depends on a name.
+    pub fn uses(&self, name: &str) -> bool {
+        let Self { method: _, url, headers, json, form, text, tls, auth } = self;
+        let mut templates = vec![url];
+        templates.extend(headers.values());
+        templates.extend(form.iter().flat_map(BTreeMap::values));
+        templates.extend(text);
+        if let Some(TlsSpec { ca, certificate, key, server_name, verify: _ }) = tls {
+            templates.extend([ca, certificate, key, server_name].into_iter().flatten());
+        }
+        if let Some(BasicAuth { user, password }) = auth {
+            templates.push(user);
+            templates.extend(password);
+        }
+
+        templates.iter().any(|template| template.uses(name))
+            || json.as_ref().is_some_and(|json| json.uses(name))
+    }
+
     /// Refuses keys that contradict each other.
     pub fn validate(&self) -> Result<(), &'static str> {
         let bodies = [self.json.is_some(), self.form.is_some(), self.text.is_some()];

@@ -348,6 +348,19 @@ impl JsonTemplate {
         })
     }
 
+    /// Whether any part of it depends on a name.
+    pub fn uses(&self, name: &str) -> bool {
+        match self {
+            Self::Constant(_) => false,
+            Self::Text(template) => template.uses(name),
+            Self::Native(expression) => expression.uses(name),
+            Self::List(items) => items.iter().any(|item| item.uses(name)),
+            Self::Object(fields) => {
+                fields.iter().any(|(key, value)| key.uses(name) || value.uses(name))
+            }
+        }
+    }
+
     /// Fills in the values.
     pub fn render(&self, scope: &Scope) -> Result<Value, String> {
         Ok(match self {

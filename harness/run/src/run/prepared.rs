@@ -136,7 +136,7 @@ impl Preparation<'_> {
             info[key].take();
         }
         // `setup` may create the keys. Other systems share a cluster whatever their number is.
-        let keys = file.text.contains("keys").then(|| self.workload.workload.key_names().len());
+        let keys = file.setup_uses_keys().then(|| self.workload.workload.key_names().len());
         let inputs =
             json!([file.text, file.folder, companions, with, version, versions, info, keys]);
         Ok(sha256(inputs.to_string().as_bytes()))

@@ -30,6 +30,18 @@ pub enum Request {
 }
 
 impl Request {
+    /// Whether any of its templates depends on a name.
+    pub(super) fn uses(&self, name: &str) -> bool {
+        match self {
+            Self::Http(request) => request.uses(name),
+            Self::Command(words) | Self::Exec(words) => words.iter().any(|word| word.uses(name)),
+            Self::Tcp(TcpRequest { port, send }) => {
+                port.uses(name) || send.as_ref().is_some_and(|send| send.uses(name))
+            }
+            Self::Log(_) => false,
+        }
+    }
+
     /// Returns its key in the system file.
     pub(super) fn kind(&self) -> &'static str {
         match self {

@@ -117,6 +117,16 @@ impl Step {
         rules.judge(&response.map_err(|error| error.to_string())?).map(drop)
     }
 
+    /// Whether its action depends on a name.
+    fn uses(&self, name: &str) -> bool {
+        match &self.action {
+            Action::Request(Asked { request, rules }) => {
+                request.uses(name) || rules.when.as_ref().is_some_and(|when| when.uses(name))
+            }
+            Action::Run(spec) => spec.templates().any(|template| template.uses(name)),
+        }
+    }
+
     fn follows_every_start(&self) -> bool {
         self.every == Some(Every::Start)
     }
@@ -196,6 +206,11 @@ impl SystemFile {
     pub(super) fn restart_steps(&self, node: &str, layout: &Layout) -> Vec<(usize, &Step)> {
         let steps = (1..).zip(&self.setup).filter(|(_, step)| step.follows_every_start());
         steps.filter(|(_, step)| step.targets(layout).iter().any(|it| it == node)).collect()
+    }
+
+    /// Whether `setup` depends on the keys of the workload, which no other section sees.
+    pub fn setup_uses_keys(&self) -> bool {
+        self.setup.iter().any(|step| step.uses("keys"))
     }
 
     /// Whether steps keep values, which count as secrets.

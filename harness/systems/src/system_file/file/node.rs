@@ -145,6 +145,11 @@ impl NodeSpec {
             let reference = image.render(&values);
             check_reference(&reference.map_err(|why| format!("{why}; `image` sees only `with`"))?)?;
         }
+        self.templates().try_for_each(|template| template.render(scope).map(drop))
+    }
+
+    /// Lists the templates, except `image` and the environment of sidecars.
+    pub(crate) fn templates(&self) -> impl Iterator<Item = &Template> {
         let single = [&self.program, &self.working_directory, &self.hostname].into_iter().flatten();
         let sidecars = self.sidecars.values();
         let sidecars = sidecars.flat_map(|it| [&it.program].into_iter().chain(&it.arguments));
@@ -152,9 +157,7 @@ impl NodeSpec {
             [&self.environment, &self.files, &self.initial_files, &self.mounts, &self.shared];
         let lists = self.initialize.iter().chain(&self.before_start).chain(&self.version);
         let lists = lists.chain([&self.arguments, &self.aliases]).flatten();
-        let mut all =
-            single.chain(lists).chain(named.into_iter().flat_map(BTreeMap::values)).chain(sidecars);
-        all.try_for_each(|template| template.render(scope).map(drop))
+        single.chain(lists).chain(named.into_iter().flat_map(BTreeMap::values)).chain(sidecars)
     }
 }
 

@@ -127,7 +127,7 @@ impl<'a> Request<'a> {
         let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
         refuse_links(&recording.dir).map_err(|error| format!("{error:#}"))?;
         let judgement = recording.comparable_judgement(&arguments.limits)?;
-        let violations = wanted(&judgement, arguments.violation.as_deref())?;
+        let violations = wanted(&judgement, &recording.judgement, arguments.violation.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
         let is_known = arguments.trust || recording.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {

@@ -84,7 +84,7 @@ fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), St
     let judgement = recording.comparable_judgement(&arguments.limits)?;
     let violations = match unchecked_outage(&judgement).filter(|_| arguments.violation.is_none()) {
         Some(outage) => [outage].into(),
-        None => wanted(&judgement, arguments.violation.as_deref())?,
+        None => wanted(&judgement, &recording.judgement, arguments.violation.as_deref())?,
     };
     Ok((recording, violations))
 }

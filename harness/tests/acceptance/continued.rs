@@ -32,7 +32,12 @@ fn crash_that_was_stored_without_a_signature_is_reproduced() {
 
     check(&place, &["replay", "crash", "--trust"], 1, &["found the same violation"]);
     check(&place, &["bundle", "crash", "--trust", "--no-shrink", "--tries=1"], 0, &["1 of 1"]);
-    check(&place, &["shrink", "crash", "--trust", "--times=1"], 1, &["SIGABRT reproduced"]);
+    check(
+        &place,
+        &["shrink", "crash", "--trust", "--times=1", "--time=5s"],
+        1,
+        &["any message reproduced"],
+    );
 }
 
 #[test]

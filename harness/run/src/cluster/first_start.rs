@@ -51,7 +51,8 @@ impl Cluster {
         self.nodes.iter().find_map(|(name, node)| {
             let status = node.state.process()?.status().borrow().clone()?;
             let log = self.directory.log(name, node.incarnation);
-            let output = Some(LastOutput::after_end(&log, self.epoch, &status));
+            let output =
+                Some(LastOutput::after_end(&log, self.epoch, &status, &Default::default()));
             Some(SetupFailure {
                 why: format!("{name} exited ({status}) during the setup: {why}"),
                 output,

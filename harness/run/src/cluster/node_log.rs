@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -37,17 +37,39 @@ pub(crate) struct LastOutput {
     pub(super) ended: Option<Duration>,
 }
 
+/// The last line that a process has written to standard error. Its log mixes both outputs.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LastError(Arc<Mutex<String>>);
+
+impl LastError {
+    fn set(&self, line: &[u8]) {
+        let line = String::from_utf8_lossy(line);
+        if !line.trim().is_empty() {
+            line.trim_end().clone_into(&mut self.0.lock().expect("nothing panics with this lock"));
+        }
+    }
+
+    fn get(&self) -> String {
+        self.0.lock().expect("nothing panics with this lock").clone()
+    }
+}
+
 impl LastOutput {
     pub(super) fn read(log: &Path) -> Self {
         Self { log: log.into(), lines: tail(log, LAST_LINES), ..Self::default() }
     }
 
     /// Reads the output of a process that has just ended, in a run that began at `epoch`.
-    pub(super) fn after_end(log: &Path, epoch: u64, end: &ProcessEnd) -> Self {
+    pub(super) fn after_end(
+        log: &Path,
+        epoch: u64,
+        end: &ProcessEnd,
+        last_error: &LastError,
+    ) -> Self {
         let (now, times) = (monotonic().saturating_sub(epoch), LineTimes::read(log));
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
-        let crash = Crash::find(&logs::read(log).unwrap_or_default(), end, &age);
+        let crash = Crash::find(&logs::read(log).unwrap_or_default(), &last_error.get(), end, &age);
         Self { crash, ended: Some(Duration::from_nanos(now)), ..Self::read(log) }
     }
 
@@ -83,28 +105,36 @@ pub(super) fn follow_output(
     stderr: impl Read + Send + 'static,
     log: &Path,
     starter: &Starter<'_>,
+    last_error: LastError,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
     let (system, NodeStart { node, incarnation, .. }) = (starter.system, starter.start);
     let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
-    let log = Arc::new(std::sync::Mutex::new(file.keeping_end(END_BYTES_MAX)));
+    let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
-    let copy = |source: Box<dyn Read + Send>, line_bytes_max, take: Take| {
-        let (log, system, node) = (log.clone(), system.clone(), node.to_string());
-        let watches = starter.log_watches.clone();
-        std::thread::Builder::new().name("log".into()).spawn(move || {
-            let take = |line: &[u8]| {
-                watches.printed(&node, line);
-                take(&*system, &node, incarnation, line)
-            };
-            copy_lines(source, line_bytes_max, &log, take);
-        })
-    };
-    let errors = copy(Box::new(stderr), LINE_BYTES_MAX, |system, node, incarnation, line| {
-        system.printed(node, incarnation, line)
-    })?;
+    let copy =
+        |source: Box<dyn Read + Send>, line_bytes_max, last_line: Option<LastError>, take: Take| {
+            let (log, system, node) = (log.clone(), system.clone(), node.to_string());
+            let watches = starter.log_watches.clone();
+            std::thread::Builder::new().name("log".into()).spawn(move || {
+                let take = |line: &[u8]| {
+                    watches.printed(&node, line);
+                    if let Some(last_line) = &last_line {
+                        last_line.set(line);
+                    }
+                    take(&*system, &node, incarnation, line)
+                };
+                copy_lines(source, line_bytes_max, &log, take);
+            })
+        };
+    let errors = copy(
+        Box::new(stderr),
+        LINE_BYTES_MAX,
+        Some(last_error),
+        |system, node, incarnation, line| system.printed(node, incarnation, line),
+    )?;
     let longest = system.line_bytes_max();
-    let output = copy(Box::new(stdout), longest, |system, node, incarnation, line| {
+    let output = copy(Box::new(stdout), longest, None, |system, node, incarnation, line| {
         system.wrote(node, incarnation, line)
     })?;
     Ok(vec![errors, output])
@@ -115,7 +145,7 @@ pub(super) fn follow_output(
 fn copy_lines(
     source: impl Read,
     line_bytes_max: u64,
-    log: &std::sync::Mutex<LogWriter>,
+    log: &Mutex<LogWriter>,
     mut take: impl FnMut(&[u8]) -> bool,
 ) {
     let mut reader = BufReader::new(source);

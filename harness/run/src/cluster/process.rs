@@ -287,7 +287,9 @@ impl Process {
             },
         };
         let output = match &why {
-            Unready::Ended { status } => LastOutput::after_end(&self.log, self.epoch, status),
+            Unready::Ended { status } => {
+                LastOutput::after_end(&self.log, self.epoch, status, &self.fate.last_error)
+            }
             Unready::Refused(_) | Unready::TimedOut { .. } => LastOutput::read(&self.log),
         };
         Err(StartError { pid: self.pid, why, output, hint: system.ready_hint() })

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::log_watch::LogWatches;
-use super::node_log::{LastOutput, follow_output};
+use super::node_log::{LastError, LastOutput, follow_output};
 use super::process::Exit;
 
 /// How long to wait for the rest of the output after a node ended.
@@ -29,6 +29,7 @@ const END_POLL: Duration = Duration::from_millis(10);
 /// What the processes of a node share.
 #[derive(Debug, Default)]
 pub(super) struct Fate {
+    pub(super) last_error: LastError,
     /// Whether the harness ends them, or they are not ready yet.
     pub(super) expected: AtomicBool,
     /// Whether the harness ends them. A crash is reported even then.
@@ -67,8 +68,11 @@ impl Starter<'_> {
             Kept::start(self.spawner, placement, command, &invocation, &fate.family)
                 .with_context(|| format!("cannot start {}", program.path.display()))?;
         let pid = kept.pid();
+        let last_error =
+            if sidecar.is_some() { LastError::default() } else { fate.last_error.clone() };
         let waiter = Waiter {
-            logging: follow_output(stdout, stderr, log, self)?,
+            logging: follow_output(stdout, stderr, log, self, last_error.clone())?,
+            last_error,
             node: node.into(),
             sidecar: sidecar.map(String::from),
             incarnation,
@@ -89,6 +93,7 @@ impl Starter<'_> {
 
 /// Waits for the end of a program in a thread of its own.
 struct Waiter {
+    last_error: LastError,
     logging: Vec<JoinHandle<()>>,
     node: String,
     /// The name of the program, unless it is the main one.
@@ -181,7 +186,7 @@ impl Waiter {
             None => (self.node.clone(), None),
         };
         let (incarnation, pid) = (self.incarnation, self.pid);
-        let output = LastOutput::after_end(&self.log, self.epoch, &status);
+        let output = LastOutput::after_end(&self.log, self.epoch, &status, &self.last_error);
         let _ = self.exits.send(Exit {
             node,
             sidecar_of,

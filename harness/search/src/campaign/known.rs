@@ -14,6 +14,8 @@ use super::results::Results;
 
 /// The largest list that is read, in MiB.
 const FILE_MIB_MAX: u64 = 1;
+/// Ends a line that is meant to accept a signature with any detail.
+const ANY_DETAIL: &str = " -- *";
 const QUOTES: [char; 3] = ['`', '"', '\''];
 
 /// The fingerprints of known failures.
@@ -23,20 +25,30 @@ pub struct Known {
     path: PathBuf,
     /// Each with its line.
     lines: BTreeMap<String, usize>,
+    /// The numbers of the lines that had [`ANY_DETAIL`].
+    deliberately_broad: BTreeSet<usize>,
 }
 
 impl Known {
     /// Reads a list: a fingerprint on each line, as `campaign` prints it. It may be an item of a
     /// Markdown list. `#` begins a comment.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text = read_text(path, FILE_MIB_MAX);
-        let lines = text.map(|text| Self::parse(&text));
-        Ok(Self { path: path.into(), lines: lines.with_context(|| format!("{}", path.display()))? })
+        let text = read_text(path, FILE_MIB_MAX).with_context(|| format!("{}", path.display()))?;
+        Ok(Self::parse(path, &text))
     }
 
-    fn parse(text: &str) -> BTreeMap<String, usize> {
-        let lines = text.lines().map(fingerprint).zip(1..);
-        lines.filter(|(line, _)| !line.is_empty()).map(|(line, at)| (line.into(), at)).collect()
+    fn parse(path: &Path, text: &str) -> Self {
+        let mut known = Self { path: path.into(), ..Self::default() };
+        for (mut line, number) in text.lines().map(fingerprint).zip(1..) {
+            if let Some(signature) = line.strip_suffix(ANY_DETAIL) {
+                known.deliberately_broad.insert(number);
+                line = signature;
+            }
+            if !line.is_empty() {
+                known.lines.insert(line.into(), number);
+            }
+        }
+        known
     }
 
     /// Returns a warning for each line that is no violation of any trial: it may be misspelt, or
@@ -80,6 +92,10 @@ impl Known {
             return None;
         };
         let (_, number) = self.lines.iter().find(|(line, _)| without_needs(line) == broad)?;
+        if self.deliberately_broad.contains(number) {
+            return None;
+        }
+        let advice = format!("{advice}; to accept them all, end the line with `{ANY_DETAIL}`");
         let message = format!("{}:{number} may accept different crashes", self.path.display());
         Some(Warning { kind: WarningKind::BroadKnownLine, message, advice })
     }
@@ -143,7 +159,7 @@ mod tests {
     use super::*;
 
     fn list(text: &str) -> Known {
-        Known { path: "known.txt".into(), lines: Known::parse(text) }
+        Known::parse(Path::new("known.txt"), text)
     }
 
     #[test]
@@ -233,6 +249,8 @@ mod tests {
         assert!(list(status).contains(&no_vote) && !list(status).contains(&exception));
         assert!(list(status).broad_line(&no_vote).unwrap().advice.contains(&no_vote));
         assert!(list(status).broad_line(status).is_some());
+        let any = list(&format!("{status} -- *"));
+        assert!(any.contains(&no_vote) && any.contains(status) && any.broad_line(status).is_none());
         assert!(list(&no_vote).broad_line(&no_vote).is_none());
         assert!(list(&exception).broad_line(&exception).is_none());
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use checker::judge::RunVerdict;
 
 use super::case::Case;
+use super::reproduction::as_recorded;
 use super::shortcuts::Timeline;
 use crate::runner::Variant;
 
@@ -35,12 +36,20 @@ impl Failure {
 }
 
 /// Returns the violations to look for: the first one, or those that the user names.
-pub fn wanted(judgement: &RunVerdict, named: Option<&str>) -> Result<BTreeSet<String>, String> {
+pub fn wanted(
+    judgement: &RunVerdict,
+    stored: &RunVerdict,
+    named: Option<&str>,
+) -> Result<BTreeSet<String>, String> {
     let known = judgement.fingerprints();
     let first = judgement.first_fingerprint();
     let first = first.ok_or("the run has no violation to reproduce")?;
     let begin = named.unwrap_or(&first);
-    let wanted: BTreeSet<_> = known.iter().filter(|one| one.starts_with(begin)).cloned().collect();
+    let wanted: BTreeSet<_> = known
+        .iter()
+        .filter(|one| one.starts_with(begin))
+        .map(|one| as_recorded(one, stored))
+        .collect();
     match wanted.is_empty() {
         true => Err(format!("the run has no violation `{begin}`, but: {}", words(&known))),
         false => Ok(wanted),

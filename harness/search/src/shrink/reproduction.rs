@@ -12,6 +12,9 @@ use serde::Serialize;
 const OUTAGE: &str = "outage";
 const DEGRADATION: &str = "degradation";
 
+/// Follows the status of a crash whose message is not known.
+const ANY_MESSAGE: &str = ", any message";
+
 pub(crate) const STALE_READ: &str = "linearizable: stale read";
 /// What releases up to 2852b448 called a stale read among concurrent writes.
 pub(crate) const FORMER_STALE_READ: &str = "linearizable: impossible result";
@@ -78,10 +81,21 @@ fn deadlines(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
     [progress::NAME, recovery::NAME].into_iter().filter_map(|name| verdict.check(name))
 }
 
+/// Adapts what to reproduce to the `stored` verdict. Releases up to d54aa7dd recorded the status of
+/// a crash, but not its message, so any message fits.
+pub(super) fn as_recorded(fingerprint: &str, stored: &RunVerdict) -> String {
+    let had_no_signature = stored.fingerprints().contains(without_signature(fingerprint));
+    match status_only(fingerprint) {
+        Some(status) if had_no_signature => format!("{status}{ANY_MESSAGE}"),
+        _ => fingerprint.into(),
+    }
+}
+
 /// Whether a violation is the wanted one. The name of a check stands for all of its violations.
 pub fn is_same(wanted: &str, found: &str) -> bool {
-    // The histories of d54aa7dd and earlier have the status of a crash, but not its message.
-    let is_same_crash = is_named_by(found, wanted) || status_only(found) == Some(wanted);
+    let has_wanted_status =
+        wanted.strip_suffix(ANY_MESSAGE).is_some_and(|it| status_only(found) == Some(it));
+    let is_same_crash = is_named_by(found, wanted) || has_wanted_status;
     is_same_crash
         || without_signature(found) == wanted
         || wanted == FORMER_STALE_READ && found == STALE_READ

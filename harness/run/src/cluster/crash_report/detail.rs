@@ -33,7 +33,7 @@ pub(super) fn of_log(log: &FinalLog<'_>) -> Option<String> {
         glog_fatal(log.shutdown)
             .or_else(|| glog_signal(log.shutdown))
             .or_else(|| node_error(log.last_moment))
-            .or_else(|| last_line(log.last_moment))
+            .or_else(|| last_line(log))
     } else {
         // A signal such as SIGSEGV comes unannounced, so the last line would differ in each run.
         glog_signal(log.shutdown)
@@ -73,19 +73,30 @@ fn node_error(log: &str) -> Option<String> {
     Some(node_frames(report).unwrap_or_default().signature(&what))
 }
 
-/// Returns the last line that has words, without its numbers, dates and paths. Quoted text stays,
-/// because structured logs quote their message.
-fn last_line(log: &str) -> Option<String> {
+/// Returns the last line of standard error, or else of the log. Standard error comes first, because
+/// C and Python hold back their other output until they exit.
+fn last_line(log: &FinalLog<'_>) -> Option<String> {
+    // Some loggers of Go add their frames to a fatal message, and `go run` adds the status.
+    let messages = pattern!(r"^\S+\n\t.*:\d+$|^exit status \d+$").replace_all(log.last_moment, "");
+    let has_words = |line: &String| line.contains(char::is_alphabetic);
+    let of_errors = messages.lines().rfind(|line| line.trim_end() == log.last_error).map(masked);
+    let of_log = messages.lines().map(masked).rfind(has_words);
+
+    // A line that the process has survived before, as of a request, does not say why it ended.
+    let recent = Vec::from_iter(log.whole.lines().rev().take(REPORT_LINES_MAX).map(masked));
+    let is_new = |line: &String| recent.iter().filter(|other| *other == line).count() <= 1;
+    of_errors.filter(has_words).into_iter().chain(of_log).find(is_new)
+}
+
+/// Masks numbers, dates and paths. Quoted text stays, because structured logs quote their message.
+fn masked(line: &str) -> String {
     let data = pattern!(
         r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b
               | \b[AP]M\b | [\w.+-]*[0-9/][\w.+/-]*"#
     );
-    log.lines().rev().find_map(|line| {
-        let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
-        let line = data.replace_all(&line, MASK);
-        let line = pattern!(r"…(?:[\s:,]*…)+").replace_all(&line, MASK);
-        line.contains(char::is_alphabetic).then(|| line.into_owned())
-    })
+    let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
+    let line = data.replace_all(&line, MASK);
+    pattern!(r"…(?:[\s:,]*…)+").replace_all(&line, MASK).into_owned()
 }
 
 /// Removes what would be syntax in a list of known failures.

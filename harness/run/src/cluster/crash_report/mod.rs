@@ -61,6 +61,10 @@ struct FinalLog<'a> {
     whole: &'a str,
     shutdown: &'a str,
     last_moment: &'a str,
+    /// The last line of standard error.
+    last_error: &'a str,
+    /// Whether its status is not 0. Otherwise it has handled any exception.
+    has_failed: bool,
     /// After a failure that it could survive, a process exits or aborts. Any other signal has a
     /// cause of its own.
     has_ended_itself: bool,
@@ -69,7 +73,12 @@ struct FinalLog<'a> {
 impl Crash {
     /// Finds what explains the end of a process. `age` says how long before that end a line was
     /// printed, by its number from 1.
-    pub(super) fn find(log: &str, end: &ProcessEnd, age: &dyn Fn(usize) -> Duration) -> Self {
+    pub(super) fn find(
+        log: &str,
+        last_error: &str,
+        end: &ProcessEnd,
+        age: &dyn Fn(usize) -> Duration,
+    ) -> Self {
         let whole = &log.replace("\r\n", "\n");
         let since = |limit| {
             let older = whole.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
@@ -77,26 +86,30 @@ impl Crash {
         };
         let log = FinalLog {
             whole,
+            last_error,
+            has_failed: *end != ProcessEnd::Exited(0),
             shutdown: since(SHUTDOWN_MAX),
             last_moment: since(EXIT_AFTER_EXCEPTION_MAX),
             has_ended_itself: end.signal().is_none() || end.is_abort(),
         };
         let reported = FORMATS.iter().find_map(|format| match format.severity {
-            Severity::Fatal => Self::read(format, log.whole, log.last_moment.len()),
+            Severity::Fatal => Self::read(format, log.whole, log.last_moment.len(), log.has_failed),
             _ if !log.has_ended_itself => None,
-            Severity::Failure | Severity::Uncaught => Self::read(format, log.shutdown, 0),
-            Severity::Exception => Self::read(format, log.last_moment, 0),
+            Severity::Failure | Severity::Uncaught => {
+                Self::read(format, log.shutdown, 0, log.has_failed)
+            }
+            Severity::Exception => Self::read(format, log.last_moment, 0, log.has_failed),
         });
         reported.unwrap_or_else(|| Self {
             report: None,
             detail: detail::of_log(&log),
             // A JVM without memory may be unable to print frames.
-            is_bug: log.has_ended_itself && has_fatal_exception(log.last_moment),
+            is_bug: log.has_ended_itself && log.has_failed && has_fatal_exception(log.last_moment),
         })
     }
 
     /// A report is fatal only if it begins in the last `fatal_bytes` of the log.
-    fn read(format: &Format, log: &str, fatal_bytes: usize) -> Option<Self> {
+    fn read(format: &Format, log: &str, fatal_bytes: usize, has_failed: bool) -> Option<Self> {
         let mut headers = Vec::from_iter(format.headers(log));
         if headers.len() > 2 * CANDIDATES_MAX {
             headers.drain(CANDIDATES_MAX..headers.len() - CANDIDATES_MAX);
@@ -113,7 +126,7 @@ impl Crash {
             Some(Self {
                 report: Some(CrashReport { what, lines, is_fatal }),
                 detail: detail::of_report(text),
-                is_bug: !is_exception || has_fatal_exception(text),
+                is_bug: !is_exception || has_failed && has_fatal_exception(text),
             })
         })
     }

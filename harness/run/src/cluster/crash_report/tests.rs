@@ -16,7 +16,7 @@ fn samples() -> BTreeMap<String, String> {
 
 /// Returns the signature of a log that was printed so many seconds before the end.
 fn signature(log: &str, end: &ProcessEnd, seconds: u64) -> Option<String> {
-    name_of(Crash::find(log, end, &|_| Duration::from_secs(seconds)))
+    name_of(Crash::find(log, "", end, &|_| Duration::from_secs(seconds)))
 }
 
 /// Leaves out the position of a panic, which alone has numbers.
@@ -25,7 +25,7 @@ fn name_of(crash: Crash) -> Option<String> {
 }
 
 fn crash(log: &str) -> Crash {
-    Crash::find(log, &EXIT, &|_| Duration::ZERO)
+    Crash::find(log, "", &EXIT, &|_| Duration::ZERO)
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn numbers_earlier_lines_and_lines_of_other_threads_change_no_signature() {
         // A Python traceback takes precedence over these, unless it is too old.
         let is_later_format = name.starts_with("node") || name.starts_with("glog");
         let age = |line| Duration::from_secs(if line < 6 && is_later_format { 5 } else { 0 });
-        let found = name_of(Crash::find(&noisy, &EXIT, &age));
+        let found = name_of(Crash::find(&noisy, "", &EXIT, &age));
         assert_eq!(found, signature(&log, &EXIT, 0), "{name}");
     }
 }
@@ -74,7 +74,7 @@ fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
 fn assertion_is_fatal_only_if_the_process_ends_at_once() {
     let is_fatal = |name: &str, seconds| {
         let age = |_| Duration::from_secs(seconds);
-        Crash::find(&samples()[name], &EXIT, &age).report.unwrap().is_fatal
+        Crash::find(&samples()[name], "", &EXIT, &age).report.unwrap().is_fatal
     };
     assert!(is_fatal("c-append", 0) && !is_fatal("c-append", 3) && !is_fatal("python-key", 0));
 }
@@ -134,4 +134,15 @@ fn failed_assertion_is_a_bug_and_an_ordinary_exception_is_none() {
     for name in ["python-key", "java-uncaught", "node-throw", "node-lower-case"] {
         assert!(!crash(&samples[name]).is_bug, "{name}");
     }
+}
+
+#[test]
+fn last_line_is_neither_buffered_output_nor_routine_nor_a_frame() {
+    let detail = |log, error| Crash::find(log, error, &EXIT, &|_| Duration::ZERO).detail;
+    assert_eq!(detail("no vote\nlistening\n", "no vote").unwrap(), "no vote");
+    assert_eq!(detail("GET /1\nGET /2\nno vote\n", "GET /2").unwrap(), "no vote");
+    assert_eq!(detail("GET /1\nGET /2\n", "GET /2"), None);
+    let zap =
+        "no vote\nmain.main\n\t/a/main.go:7\nruntime.main\n\t/go/proc.go:250\nexit status 1\n";
+    assert_eq!(detail(zap, "exit status 1").unwrap(), "no vote");
 }

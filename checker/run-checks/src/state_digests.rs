@@ -42,6 +42,8 @@ struct Digest<'a> {
     applied: Option<u64>,
     digest: Cow<'a, str>,
     time: u64,
+    /// Whether it is recorded again while it stays the same. 2852b448 recorded only changes.
+    is_periodic: bool,
 }
 
 /// Compares the digests of a history and of the traces of a run.
@@ -159,7 +161,13 @@ fn read(event: &Event) -> Option<Digest<'_>> {
         Value::Null => None,
         index => Some(whole_number(index)?),
     };
-    Some(Digest { node, applied, digest, time: event.time })
+    Some(Digest {
+        node,
+        applied,
+        digest,
+        time: event.time,
+        is_periodic: event.value["periodic"] == true,
+    })
 }
 
 /// Describes a line that has an error instead of a digest.
@@ -205,6 +213,7 @@ fn traced(trace: &Trace) -> impl Iterator<Item = Digest<'_>> {
             applied: Some(index),
             digest: state.to_string().into(),
             time: line.time,
+            is_periodic: false,
         }),
         _ => None,
     })

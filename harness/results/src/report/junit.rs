@@ -101,7 +101,7 @@ impl Recording<'_> {
                 if had_no_faults(judgement) {
                     suite.add_property(("faults", NO_FAULTS));
                 }
-                for check in skipped::counted(judgement) {
+                for check in skipped::counted(judgement).filter(|it| it.name != denied::NAME) {
                     suite.add_test_case(self.case(&sanitize::texts(check)));
                 }
                 for check in judgement.skipped() {
@@ -151,8 +151,7 @@ impl Recording<'_> {
         if !lines.is_empty() {
             suite.set_system_err(format!("warning: {}", lines.join("\nwarning: ")));
         }
-        let has_test = denied::is_denied(verdict);
-        if self.run.is_some_and(|run| run.denies_warnings) && !has_test {
+        if self.run.is_some_and(|run| run.denies_warnings) {
             let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
             suite.add_test_case(self.case(&Report::new(denied::NAME, result, lines.join("; "))));
         }

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use checker::properties::nodes_alive;
+use checker::judge::Class;
+use checker::properties::{node_logs, nodes_alive};
 use checker::verdict::Verdict;
 use faultline_os::resources::ResourceWatch;
 use faultline_spec::workload::Workload;
@@ -57,6 +58,11 @@ pub(super) fn explain(error: anyhow::Error, resources: &ResourceWatch) -> anyhow
 
 /// Takes the verdict back if a node has crashed, and a resource was low enough to be the cause.
 pub(super) fn confirm(run: Finished, resources: &ResourceWatch) -> anyhow::Result<Finished> {
+    // No shortage excuses a wrong response.
+    let mut violated = run.judgement.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
+    if violated.any(|it| it.name != node_logs::NAME && !Class::of(it).is_about_availability()) {
+        return Ok(run);
+    }
     let alive = run.judgement.check(nodes_alive::NAME);
     let crash = alive.filter(|check| check.verdict == Verdict::Invalid);
     let Some((crash, shortage)) = crash.zip(resources.possible_shortage()) else { return Ok(run) };

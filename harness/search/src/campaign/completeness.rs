@@ -157,7 +157,7 @@ fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
             listed(open_runs.iter().map(|it| format!("{} with seed {}", it.title(), it.seed)));
         notes.push(format!(
             "A violation that an older Faultline found counts until --resume has repeated its \
-             seed: {runs}."
+             seed, with the same path and --set: {runs}."
         ));
     }
     let old = Vec::from_iter(plans.iter().filter(|plan| plan.origin.is_none()));

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::known::Known;
-use super::origin::Origin;
+use super::origin::{Origin, listed};
 use super::plan::Case;
 use super::record::{Record, RunOutcome};
 use super::results::Results;
@@ -41,6 +41,18 @@ impl Results {
             repetitions.extend(runs.filter(|run| Input::of(run) == Input::of(&record.plan)));
         }
         repetitions
+    }
+
+    /// Names the repetitions that were cut short or unknown, which keep a campaign from passing.
+    pub(super) fn missing_repetitions(&self, known: &Known) -> Option<String> {
+        let cases = Vec::from_iter(self.plans().into_iter().flat_map(|plan| plan.cases.clone()));
+        let missing = self.repetitions(&cases, known);
+        if missing.is_empty() {
+            return None;
+        }
+        let runs =
+            listed(missing.iter().map(|run| format!("{} with seed {}", run.title(), run.seed)));
+        Some(format!("Failed on an earlier build, and has no verdict on this one: {runs}."))
     }
 
     /// Returns the violations of replaced cases whose run has had no verdict since.

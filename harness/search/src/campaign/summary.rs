@@ -126,7 +126,11 @@ impl Summary {
         let distinct = new.iter().flat_map(|record| {
             record.distinct_violations().filter(|violation| !known.accepts(record, violation))
         });
-        let Completeness { missing, shortfalls, notes } = Completeness::of(results, part);
+        let Completeness { missing, mut shortfalls, notes } = Completeness::of(results, part);
+        // A merge runs nothing, and its directory may hold the results of earlier nights.
+        if part.is_some() {
+            shortfalls.extend(results.missing_repetitions(known));
+        }
         let counts = Counts {
             valid: with(RunOutcome::Valid).count() as u64,
             violation: new.len() as u64,

@@ -94,7 +94,7 @@ fn outage_that_a_slow_host_explains_is_no_warning() {
     let has_warning = |cause| {
         let mut run = Run::new().kill("n2", 2.0..3.0).refusing("", "", 2.9..11.0).loaded(0.1, 0.9);
         run.cause = cause;
-        run.warnings().iter().any(|name| *name == "write-outage")
+        run.warnings().contains(&"write-outage")
     };
     assert!(!has_warning("timeout"));
     assert!(has_warning("error"), "the nodes refuse at once");

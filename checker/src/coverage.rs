@@ -11,7 +11,7 @@ use checker_base::verdict::{FaultReport, Verdict};
 use checker_run_checks::consensus::split_votes;
 use checker_run_checks::faults_effective;
 
-/// Steps of the protocol. Each is also recorded together with the faults in force at that moment.
+/// Steps of the protocol. Each is also recorded together with the faults active at that moment.
 const STEPS: [&str; 8] = [
     "candidacy",
     "vote",
@@ -22,7 +22,7 @@ const STEPS: [&str; 8] = [
     "member change",
     "restart",
 ];
-/// States of a log or of the cluster that mistakes need.
+/// States of a log or of the cluster that bugs need.
 const STATES: [&str; 8] = [
     "split vote",
     "10 entries truncated",
@@ -86,8 +86,8 @@ pub fn reached(history: &History, traces: &[Trace]) -> BTreeSet<String> {
     situations
 }
 
-/// Returns when faults of each kind were in force: the begin and the end of each such time, in
-/// order and without overlap.
+/// Returns when faults of each kind were active: the begin and the end of each such time, in order
+/// and without overlap.
 fn in_force(faults: &[FaultReport]) -> BTreeMap<&str, Vec<(u64, u64)>> {
     let mut kinds: BTreeMap<&str, Vec<(u64, u64)>> = BTreeMap::new();
     for fault in faults {
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_are_combined_with_the_faults_in_force() {
+    fn steps_are_combined_with_the_active_faults() {
         let event = |time, stage, value| history::Event {
             time,
             stage: Some(stage),

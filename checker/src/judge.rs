@@ -99,7 +99,7 @@ pub fn check(history: &History, model: Model) -> CheckReport {
 /// let one = recorder.invoke(0, "withdraw", json!(20));
 /// let two = recorder.invoke(1, "withdraw", json!(20));
 /// recorder.ok(one, Value::Null);
-/// recorder.ok(two, Value::Null); // Somebody should have refused it.
+/// recorder.ok(two, Value::Null); // This should have been refused.
 ///
 /// let report = check_object(&recorder.history(), &Ledger);
 /// assert_eq!(report.verdict, Verdict::Invalid);

@@ -1,4 +1,4 @@
-//! Planted bugs: mistakes that shipped in real systems. They are switched on by name, so that the
+//! Planted bugs: defects that shipped in real systems. They are switched on by name, so that the
 //! harness can prove that it finds them. A node without `--plant` has none of them.
 
 use std::fmt;

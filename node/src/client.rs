@@ -23,7 +23,7 @@ pub enum Request {
     Query(Query),
     /// A command that is replicated through the log.
     Propose(Proposal),
-    /// The status of the node. Every node answers it at once.
+    /// The status of the node. Every node responds to it at once.
     Status,
     /// A membership change through the log. Only the leader accepts it.
     ChangeMembers(MemberChange),
@@ -138,7 +138,7 @@ pub struct Status {
     pub members: Members,
     /// For a leader, the match index of each peer.
     pub matched: Vec<(NodeId, u64)>,
-    /// The reads answered under a lease or as a follower since the start.
+    /// The reads served under a lease or as a follower since the start.
     pub reads: ReadCounts,
     /// The latency of log syncs since the start.
     pub syncs: SyncFigures,
@@ -152,9 +152,9 @@ pub struct Status {
 /// Counts of reads on the optional read paths.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadCounts {
-    /// Answered by the leader under its lease.
+    /// Served by the leader under its lease.
     pub leased: u64,
-    /// Answered by a follower at the leader's read index.
+    /// Served by a follower at the leader's read index.
     pub followed: u64,
 }
 

@@ -28,7 +28,7 @@ const INPUTS_MAX: usize = 8_192;
 const TRANSFER_MAX: Duration = Duration::from_millis(200);
 /// The time limit at shutdown for the delivery of answers.
 const ANSWERS_MAX: Duration = Duration::from_millis(500);
-/// How long a node that shuts down stays to tell its peers that it closes their connections. A
+/// How long a node that shuts down stays to notify its peers that it closes their connections. A
 /// connection is closed for good only after three probe time-outs (RFC 9000, 10.2), some 300 ms,
 /// but nothing waits for that.
 const FAREWELL: Duration = Duration::from_millis(30);

@@ -106,7 +106,7 @@ pub enum Event {
         /// The last index of the log afterwards.
         log_ends: LogIndex,
     },
-    /// These members are in force from here on.
+    /// These members are active from here on.
     Configured {
         /// The voters.
         voters: Vec<NodeId>,

@@ -45,7 +45,7 @@ impl Default for InputLimits {
 pub const DEPTH_MAX: u32 = 128;
 
 /// Returns where a file is: at this path, or beside it under the name that it has when it is packed
-/// with gzip, or when it is not. The recordings of a run may be packed.
+/// with gzip, or when it is not. The recorded files of a run may be packed.
 pub fn located(path: &Path) -> Cow<'_, Path> {
     if path.exists() {
         return path.into();
@@ -58,7 +58,7 @@ pub fn located(path: &Path) -> Cow<'_, Path> {
 }
 
 /// Opens a file or a pipe for reading, or its packed form ([`located`]). Refuses a named pipe to
-/// which nobody writes.
+/// which no process writes.
 pub fn open(path: &Path, limits: &InputLimits) -> io::Result<File> {
     let path = &*located(path);
     if !std::fs::metadata(path)?.file_type().is_fifo() {
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_told_in_the_largest_unit_that_divides_them() {
+    fn sizes_are_printed_in_the_largest_unit_that_divides_them() {
         assert_eq!(size(16 << 30), "16 GiB");
         assert_eq!(size(1536 << 10), "1536 KiB");
         assert_eq!(size(1000), "1000 bytes");

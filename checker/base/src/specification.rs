@@ -114,7 +114,7 @@ pub struct Call<'a> {
     pub f: &'a str,
     /// Its argument; null if it has none.
     pub argument: &'a Value,
-    /// What it returned. None if nobody knows, so that it may be anything.
+    /// What it returned. None if unknown, so that it may be anything.
     pub result: Option<&'a Value>,
     /// Whether it was refused. Then it only matters whether this state allows it: if
     /// [`Specification::step`] returns any state, it does.

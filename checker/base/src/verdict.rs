@@ -10,7 +10,7 @@ use strum::EnumMessage;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// The property holds for the whole recording, and there was something to judge.
+    /// The property holds for the whole history, and there was something to judge.
     Valid,
     /// Undecided: a limit was reached, or there was nothing to judge.
     Unknown,
@@ -74,7 +74,7 @@ impl From<Verdict> for ExitCode {
     }
 }
 
-/// The result of all checks of a recording: the content of `verdict.json`.
+/// The result of all checks of a run or history: the content of `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Judgement {
     /// All checks merged.

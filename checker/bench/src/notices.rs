@@ -1,8 +1,8 @@
-//! Compares what recordings would have noticed with what they did notice.
+//! Compares what runs would have detected with what they did detect.
 //!
 //! The same campaign runs with the correct node and with planted bugs. Its groups of trials differ
 //! in their clients. The correct node shows what the check `notices` says of a group, and the bugs
-//! show how often its clients convict.
+//! show how often its clients detect a violation.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -35,11 +35,11 @@ struct Noticed {
     told: f64,
 }
 
-/// The mistakes that clients of registers can see.
+/// The mutants that clients of registers can see.
 const MISTAKES: [&str; 5] =
     ["lost_write", "lost_after_read", "read_100ms_old", "read_10ms_old", "missed_write"];
 
-/// Draws a point for each group: the mean share of mistakes that `correct` would have noticed, and
+/// Draws a point for each group: the mean share of mutants that `correct` would have noticed, and
 /// the share of the trials in `bugs` whose clients saw a violation. All are folders of campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
     let power = groups(correct)?.into_iter().map(|(group, trials)| (group, power(&trials)));
@@ -83,7 +83,7 @@ fn groups(folder: &Path) -> Result<BTreeMap<Vec<String>, Vec<Trial>>> {
     Ok(groups)
 }
 
-/// Returns the mean share of the mistakes that the trials would have noticed, in percent.
+/// Returns the mean share of the mutants that the trials would have noticed, in percent.
 fn power(trials: &[Trial]) -> f64 {
     let share = |mistake: &&str| {
         let all = trials.iter().filter_map(|trial| trial.notices.get(*mistake));

@@ -41,7 +41,7 @@ use self::words::at_queue;
 pub const NAME: &str = "delivery";
 
 /// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
-/// again that nobody acknowledges, in nanoseconds.
+/// again that no consumer acknowledges, in nanoseconds.
 pub fn check(history: &History, guarantee: Guarantee, redelivers_within: Option<u64>) -> Report {
     Rules { guarantee, redelivers_within, is_complete: true }.check(history)
 }

@@ -62,7 +62,7 @@ struct Counter<'a> {
     uncertain: Vec<(View<'a>, i128)>,
     /// The sum of the acknowledged ones.
     certain: i128,
-    /// Whether an addition is not a number, so that nobody knows the sum.
+    /// Whether an addition is not a number, so that the sum is unknown.
     has_odd_add: bool,
     sums: PossibleSums,
     /// The last read of each node, with its value.
@@ -303,7 +303,7 @@ mod tests {
         assert_eq!(sums(&[]).to_string(), "exactly 10");
         assert_eq!(sums(&[3, -1]).to_string(), "9 to 10 or 12 to 13");
         assert!(sums(&[5, 5]).contain(20) && !sums(&[5, 5]).contain(17));
-        // Too many to tell apart: nothing between the ends is excluded.
+        // Too many to distinguish: nothing between the ends is excluded.
         let powers: Vec<_> = (1..20).map(|power| 3_i128.pow(power)).collect();
         assert!(sums(&powers).contain(11) && !sums(&powers).contain(9));
     }

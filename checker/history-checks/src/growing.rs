@@ -50,7 +50,7 @@ pub(super) fn is_counted(values: &Values, id: ValueId) -> bool {
     number(values, id).or_else(|| entry(values, id)).is_some()
 }
 
-/// Lists the values that are not greater than one that somebody had received before they were asked
+/// Lists the values that are not greater than one that a client had received before they were asked
 /// for, each behind the greatest such value. `received` is in the order of the invocations.
 pub(super) fn not_grown<'a>(received: &[Received<'a>]) -> Vec<(Received<'a>, Received<'a>)> {
     let mut ended = received.to_vec();

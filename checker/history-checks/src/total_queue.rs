@@ -341,7 +341,7 @@ impl<'a> Queue<'a> {
         violation(taker, fingerprint, &summary, steps, put.into_iter().collect())
     }
 
-    /// One line for the detail: duplicates do not convict.
+    /// One line for the detail: duplicates are not violations.
     fn duplicated(&self, number: usize, element: &Element) -> String {
         let (words, first, last) =
             (self.numbers.words(number), self.view(element.taken), self.view(element.taken_last));

@@ -2,7 +2,7 @@
 //! the time from the end of each fault to the next success.
 //!
 //! The check only informs unless a limit is given. A limit of time holds for all operations or for
-//! one kind of operation, never for one node: a node that is cut off cannot serve. A slow host
+//! one kind of operation, never for one node: an isolated node cannot serve. A slow host
 //! ([`checker_timeline::host`]) stretches it. Another limit is the share of operations that must
 //! succeed, which a slow host lowers too.
 
@@ -81,7 +81,7 @@ fn successes(history: &History) -> f64 {
     if operations == 0 { 1.0 } else { succeeded as f64 / operations as f64 }
 }
 
-/// Lists the operations before the final reads that were meant to succeed.
+/// Lists the operations before the final reads that were expected to succeed.
 fn attempts(history: &History) -> impl Iterator<Item = View<'_>> {
     history.views().take(before_final_reads(history).len()).filter(|it| !it.failed_as_planned())
 }
@@ -367,7 +367,7 @@ fn recoveries(history: &History) -> Vec<Recovery> {
 }
 
 impl Recovery {
-    /// When something succeeded again, or the recording ended.
+    /// When something succeeded again, or the history ended.
     fn served(&self, history: &History) -> u64 {
         self.after.map_or_else(|| end_time(history), |after| self.ended + after)
     }

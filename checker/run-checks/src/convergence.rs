@@ -1,10 +1,10 @@
 //! Convergence: in the end, healed and quiet, every member has the whole log and has committed it.
-//! A follower that is stuck for good serves nobody, and the next fault may need it.
+//! A follower that is permanently stuck serves no client, and the next fault may need it.
 //!
 //! After the final reads the harness asks every node that runs how far its log goes, until all
 //! agree or the time is over. It records the last answers in a line `logs`
 //! (`docs/nemesis-lines.md`). Removed nodes are left out. So is a node that is behind, if a fault
-//! that stays in force touches its links with the leader: no system can promise that it catches up.
+//! that stays active touches its links with the leader: no system can guarantee that it catches up.
 
 use std::collections::BTreeMap;
 
@@ -29,11 +29,11 @@ const LIMIT: u64 = 5_000_000_000;
 struct Logs {
     /// The leader of the highest term.
     leader: Option<String>,
-    /// How far the log of each member goes; nothing for a node that did not answer.
+    /// How far the log of each member goes; nothing for a node that did not respond.
     nodes: BTreeMap<String, Option<LogEnds>>,
     /// How long the harness waited, in nanoseconds.
     waited_ns: u64,
-    /// False if nobody knows how long the nodes may take.
+    /// False if it is unknown how long the nodes may take.
     #[serde(default = "yes")]
     judged: bool,
 }
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn node_that_a_fault_cuts_off_for_good_need_not_catch_up() {
+    fn node_that_a_fault_isolates_permanently_need_not_catch_up() {
         for one_way in [r#"[["n1","n3"],["n2","n3"]]"#, r#"[["n3","n1"],["n3","n2"]]"#] {
             let report = impaired(one_way, &["n3"]);
             assert_eq!(report.verdict, Verdict::Valid, "{report:?}");

@@ -1,5 +1,5 @@
 //! Every fault did something to the system, let nothing through and was healed, and every rule of
-//! the workload struck as often as it had to. A fault without effect proves nothing.
+//! the workload fired as often as it had to. A fault without effect proves nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,28 +17,28 @@ use serde_json::Value;
 /// Name of the check.
 pub const NAME: &str = "faults-effective";
 
-/// How often a rule of the fault schedule can strike in a run, and how often it must.
+/// How often a rule of the fault schedule can fire in a run, and how often it must.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RuleExpectation {
     /// Its place in the workload, from 1.
     pub rule: usize,
-    /// When it strikes and with what, in words.
+    /// When it fires and with what, in words.
     pub what: String,
-    /// How often it can strike; as often as its event comes, if that is not limited.
+    /// How often it can fire; as often as its event comes, if that is not limited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<u64>,
-    /// How often it must strike with effect for the run to prove anything. If it is 0, faults of
-    /// the rule may also be without effect.
+    /// How often it must fire with effect for the run to prove anything. If it is 0, faults of the
+    /// rule may also be without effect.
     pub at_least: u64,
 }
 
-/// Judges a history whose rules may strike as often as they like.
+/// Judges a history whose rules may fire as often as they like.
 pub fn check(history: &History) -> Report {
     check_rules(history, &[])
 }
 
-/// Judges a history. `rules` says how often each rule of the fault schedule must have struck.
+/// Judges a history. `rules` says how often each rule of the fault schedule must have fired.
 pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut report = confirm(history, rules);
     report.attachments.damaged_files = damaged_files(history);
@@ -179,7 +179,7 @@ fn unclean(history: &History) -> Vec<String> {
     doubts
 }
 
-/// `all healed`, unless some were to stay or a node did not come back.
+/// `all healed`, unless some were to stay or a node did not restart.
 fn healed(history: &History, count: usize) -> String {
     let missing: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
     if !missing.is_empty() {
@@ -195,11 +195,11 @@ fn healed(history: &History, count: usize) -> String {
     }
 }
 
-/// How often the rules of a fault schedule struck.
+/// How often the rules of a fault schedule fired.
 struct Strikes {
     /// The occurrences of each rule in which a fault had an effect.
     struck: BTreeMap<usize, BTreeSet<u64>>,
-    /// Events on which a rule did not strike, because its own faults were still in force.
+    /// Events on which a rule did not fire, because its own faults were still active.
     skipped: BTreeMap<usize, u64>,
     /// Faults that the budget withheld, by rule.
     withheld: BTreeMap<usize, u64>,
@@ -243,7 +243,7 @@ impl Strikes {
         strikes
     }
 
-    /// How often a rule struck, also in words: `every 5s: kill struck 3 of 6 times`.
+    /// How often a rule fired, also in words: `every 5s: kill struck 3 of 6 times`.
     fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
         let count = self.struck.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
         let mut words = match rule.times {

@@ -16,8 +16,8 @@ pub const NAME: &str = "messages-per-operation";
 /// More messages for each operation are hardly what a program means to send.
 const STORM: f64 = 1_000.0;
 
-/// Compares the messages between servers with the limit for each operation. None if nobody counted
-/// them, and none is demanded.
+/// Compares the messages between servers with the limit for each operation. None if they were not
+/// counted, and none is demanded.
 pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
     let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();

@@ -1,6 +1,6 @@
-//! No node printed a line that convicts it, such as `panic:` or `DATA RACE`. The system file names
-//! the patterns, and the harness records the lines that match (`log-match`). Lines that a broken
-//! disk explains are no proof.
+//! No node printed a line that proves a violation, such as `panic:` or `DATA RACE`. The system file
+//! names the patterns, and the harness records the lines that match (`log-match`). Lines that a
+//! broken disk explains are no proof.
 
 use checker_base::history::{Event, History};
 use checker_base::nemesis::{NodeLine, Note};

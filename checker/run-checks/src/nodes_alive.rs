@@ -92,7 +92,7 @@ fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Sympt
         if may_fail(&start) || blame == Blame::Fault {
             continue;
         }
-        // Nobody knows how long a program may take to read its data.
+        // It is unknown how long a program may take to read its data.
         let is_still_running = symptom.evidence.waited_ns().is_some();
         if is_still_running {
             late.push(symptom);

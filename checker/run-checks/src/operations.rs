@@ -64,7 +64,7 @@ pub fn check_with_writes(
     Report::new(NAME, Verdict::Unknown, detail)
 }
 
-/// Quotes the error that most operations ended with, which often tells what is wrong.
+/// Quotes the error that most operations ended with, which often shows what is wrong.
 fn commonest_error(history: &History) -> String {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for operation in history.views().filter(|it| !it.failed_as_planned()) {

@@ -178,7 +178,7 @@ fn stalls<'a>(
     });
     let mut stalls: Vec<_> = all.filter(|stall| stall.from < stall.to).collect();
     let asked = Asked::of(history, goal);
-    // Silence begins when somebody asks, not with the last success.
+    // Silence begins when a client asks, not with the last success.
     for stall in stalls.iter_mut().filter(|stall| stall.length() > within) {
         let mut since = asked.since(periods, stall);
         if goal.0.routed {

@@ -20,12 +20,12 @@ pub const NAME: &str = "recovery";
 const READ: &str = "read";
 
 /// Checks that every kind of operation that was served during the faults is served within the limit
-/// after them: a system that answers reads while writes hang has not recovered. The time counts
-/// from the first request of that kind after the heal; a slow host stretches the limit. Each key
-/// must be readable by then too, because the other keys would hide a destroyed one.
+/// after them: a system that serves reads while writes hang has not recovered. The time counts from
+/// the first request of that kind after the heal; a slow host stretches the limit. Each key must be
+/// readable by then too, because the other keys would hide a destroyed one.
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
-/// the kinds that were not. Runs wait for every kind today, but their recordings outlive them.
+/// the kinds that were not. Runs wait for every kind today, but their histories outlive them.
 pub fn check(history: &History, within: Duration, host: &Host) -> Report {
     let Some(heal) = history.phase("heal").map(|heal| heal.time) else {
         return Report::new(NAME, Verdict::Unknown, "the run ended before the heal");
@@ -69,7 +69,7 @@ pub(super) fn could_recover(history: &History, heal: u64, within: Duration) -> b
         && no_healthy_majority(history, heal).is_none()
 }
 
-/// Whether a run that nobody interrupted stopped its clients before the limit.
+/// Whether an uninterrupted run stopped its clients before the limit.
 fn stopped_early(history: &History, within: Duration) -> bool {
     let time = |phase| history.phase(phase).map(|event| event.time);
     let clients = time("final-reads").zip(time("heal"));
@@ -106,11 +106,11 @@ struct Wait<'a> {
     key: Option<Cow<'a, str>>,
     heal: u64,
     /// The first request: at the heal if an operation was open then, else when the next one began.
-    /// Absent if nobody asked.
+    /// Absent if no client asked.
     asked: Option<u64>,
     /// When the first operation that began after the heal had been served.
     served: Option<u64>,
-    /// The time at which the recording ends.
+    /// The time at which the history ends.
     end: u64,
 }
 
@@ -175,7 +175,7 @@ impl<'a> Wait<'a> {
             true => Some(heal),
             false => after().map(|operation| operation.invoked_time()).min(),
         };
-        // Nobody may have asked for this kind by chance, but somebody must ask for something.
+        // By chance there may be no request of this kind, but some client must ask for something.
         let asked = if asked.is_none() && kind.is_none() { Some(heal) } else { asked };
         let served = after().filter(is_served).filter_map(|operation| operation.completed_time());
         Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
@@ -188,7 +188,7 @@ impl<'a> Wait<'a> {
         self.excused(history, within, host).unwrap_or_else(|| self.violation(history, within))
     }
 
-    /// The time until the first success or the end of the recording.
+    /// The time until the first success or the end of the history.
     fn length(&self) -> Duration {
         Duration::from_nanos(self.served.unwrap_or(self.end).saturating_sub(self.since()))
     }
@@ -297,7 +297,7 @@ pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
     Some("no majority of the voters is running after the heal".to_string())
 }
 
-/// Says so if faults that stay in force touch every majority or a node that may lead. Whether a
+/// Says so if faults that stay active touch every majority or a node that may lead. Whether a
 /// system serves over links that lose packets is then a matter of luck.
 fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
     let faults = not_healed(history, heal);
@@ -312,7 +312,7 @@ fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
     Some(format!("{what} while {} is still active", faults.join(", ")))
 }
 
-/// The faults that stay in force after the heal.
+/// The faults that stay active after the heal.
 fn not_healed(history: &History, heal: u64) -> Vec<&str> {
     let ended = by_fault(history, Stage::End);
     let is_ended = |id: &str| ended.get(&Some(id)).is_some_and(|end| end.time <= heal);
@@ -320,7 +320,7 @@ fn not_healed(history: &History, heal: u64) -> Vec<&str> {
     begun.filter_map(|event| event.fault.as_deref()).filter(|id| !is_ended(id)).collect()
 }
 
-/// A fault that stays in force and exceeded the fault budget when it began.
+/// A fault that stays active and exceeded the fault budget when it began.
 fn beyond_budget(history: &History, heal: u64) -> Option<&str> {
     let beyond =
         history.nemesis().iter().filter(|event| FaultLine::of(event).beyond_budget().is_some());
@@ -328,7 +328,7 @@ fn beyond_budget(history: &History, heal: u64) -> Option<&str> {
     not_healed(history, heal).into_iter().find(|id| beyond.contains(id))
 }
 
-/// The time at which the recording ends.
+/// The time at which the history ends.
 fn end(history: &History) -> u64 {
     let last = || history.events().checked_sub(1).map_or(0, |last| history.time(last));
     history.phase("end").map_or_else(last, |end| end.time)

@@ -1,4 +1,4 @@
-//! The run was recorded to its end. An incomplete recording can prove a violation, but no pass.
+//! The run was recorded to its end. An incomplete history can prove a violation, but no pass.
 
 use checker_base::history::{History, Outcome};
 use checker_base::nemesis::{FaultLine, Note};
@@ -9,7 +9,7 @@ use checker_base::verdict::Verdict;
 /// Name of the check.
 pub const NAME: &str = "run-complete";
 
-/// Checks that the harness ended the recording, and noted no problem of its own.
+/// Checks that the harness ended the history, and noted no problem of its own.
 pub fn check(history: &History) -> Report {
     check_files(history, Vec::new())
 }

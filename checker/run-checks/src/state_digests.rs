@@ -2,16 +2,16 @@
 //!
 //! A node writes digests of its state to its trace (`state_digest`). For a system without traces
 //! the recording program writes nemesis lines `state-digest` into the history
-//! (`docs/nemesis-lines.md`). Digests of the same applied index must be equal, on all nodes.
-//! For a system that does not tell its index the last digest of each node must be equal, so
-//! it has to be taken when the system is quiet.
+//! (`docs/nemesis-lines.md`). Digests of the same applied index must be equal, on all nodes. For a
+//! system that does not report its index the last digest of each node must be equal, so it has to
+//! be taken when the system is quiet.
 //!
 //! Samples from during the run (`digest-sample`) show a divergence that is repaired before the end.
 //! They never stand in for the last digests: a pass needs those.
 //!
-//! A node that was removed, cut off for good or dead may share no index with the others. Without an
-//! index, one that a fault still touches may be behind. The report names such nodes, and the
-//! verdict rests on the others.
+//! A node that was removed, permanently isolated or dead may share no index with the others.
+//! Without an index, one that a fault still touches may be behind. The report names such nodes, and
+//! the verdict rests on the others.
 
 mod samples;
 
@@ -182,7 +182,7 @@ fn whole_number(index: &Value) -> Option<u64> {
     text.strip_suffix(".0").unwrap_or(&text).parse().ok()
 }
 
-/// The nodes whose last digest tells no index and differs from that of an untouched node, while a
+/// The nodes whose last digest has no index and differs from that of an untouched node, while a
 /// fault touches them.
 fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
     let last = digests.iter().filter(|digest| digest.applied.is_none()).map(|digest| digest.time);

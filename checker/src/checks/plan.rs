@@ -40,7 +40,7 @@ pub struct Expectations {
     /// The minimum number of successful operations of each kind.
     #[serde(default)]
     pub ok: BTreeMap<String, u64>,
-    /// How often each rule of the fault schedule must have struck with effect.
+    /// How often each rule of the fault schedule must have fired with effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<RuleExpectation>,
     /// How soon after the heal an operation must succeed, in nanoseconds.
@@ -49,7 +49,7 @@ pub struct Expectations {
     /// The minimum number of terms with several candidates and no leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub split_votes: Option<u64>,
-    /// The minimum number of reads that followers answered.
+    /// The minimum number of reads that followers served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follower_reads: Option<u64>,
     /// The minimum number of disks on which a write must be durable when it is acknowledged.

@@ -31,7 +31,7 @@ impl Checked {
     }
 }
 
-/// The result of judging a recording.
+/// The result of judging a run or history.
 #[derive(Clone, Debug)]
 pub struct Judged {
     /// The model of the history.

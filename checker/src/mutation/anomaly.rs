@@ -12,7 +12,7 @@ use super::object::{can_insert, can_read};
 pub enum Anomaly {
     /// An acknowledged change has no effect.
     LostWrite,
-    /// A change is lost after somebody has read it.
+    /// A change is lost after a client has read it.
     LostAfterRead,
     /// A read returns what clients knew so many milliseconds before it began.
     OldRead(u16),

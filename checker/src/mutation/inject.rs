@@ -269,7 +269,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Returns the first position that the mutant must contain. Where stale reads are legal, one
-    /// would still fail the check if the write of its value were cut off.
+    /// would still fail the check if the write of its value were dropped.
     fn first_needed(&self) -> usize {
         let age_ms = match self.anomaly {
             Anomaly::OldRead(age_ms) if self.witness.permits_old_reads => age_ms,

@@ -310,7 +310,7 @@ impl State {
         InitialValues { all: Some(all), ..InitialValues::default() }
     }
 
-    /// Carries out an operation whose response nobody needs. Reads cost nothing, however much they
+    /// Executes an operation whose response is not needed. Reads cost nothing, however much they
     /// return.
     pub(super) fn apply(&mut self, request: &Request<'_>) {
         match self {

@@ -177,7 +177,7 @@ fn measured_by(
 }
 
 #[test]
-fn part_of_a_right_recording_is_right() {
+fn part_of_a_valid_history_is_valid() {
     for model in MODELS {
         let history = recorded(model, 400, 1);
         assert_eq!(verdict(&history, model), Verdict::Valid, "{model}");
@@ -247,7 +247,7 @@ fn object_that_is_always_busy_is_tried_as_often_as_others() {
 }
 
 #[test]
-fn only_what_somebody_reads_afterwards_is_noticed() {
+fn only_what_a_client_reads_afterwards_is_noticed() {
     let lost = |last: &str| {
         let events = ["0 invoke write 1", "0 ok write 1", last, &last.replace("invoke", "ok")];
         let events: Vec<_> = (0..).zip(events).collect();
@@ -258,7 +258,7 @@ fn only_what_somebody_reads_afterwards_is_noticed() {
 }
 
 #[test]
-fn lock_needs_somebody_who_asks_while_it_is_held() {
+fn lock_needs_a_client_that_asks_while_it_is_held() {
     let events = [
         "0 invoke acquire null",
         "0 ok acquire 1",
@@ -336,7 +336,7 @@ fn old_read_is_no_anomaly_where_it_is_permitted() {
 }
 
 #[test]
-fn recording_that_no_serial_order_explains_is_measured() {
+fn history_that_no_serial_order_explains_is_measured() {
     // Both transactions overwrite what the other has read.
     let events = [
         r#"0 invoke txn [["r","x",null],["w","y",1]]"#,
@@ -382,7 +382,7 @@ fn recording(lines: &[String]) -> History {
 
 /// A replica far behind returns nothing. A serial system would return everything each time.
 #[test]
-fn recording_of_empty_reads_is_replayed_in_part() {
+fn history_of_empty_reads_is_replayed_in_part() {
     let lines = (0..2_000).flat_map(|number| {
         [
             format!("0 invoke add {number}"),

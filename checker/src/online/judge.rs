@@ -1,4 +1,4 @@
-//! Judges a growing recording by all of its checks.
+//! Runs all applicable checks on a growing history.
 
 use std::path::Path;
 

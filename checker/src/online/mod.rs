@@ -1,4 +1,4 @@
-//! Judges a recording while it is being written.
+//! Judges a history while it is being written.
 //!
 //! [`Judge`] takes a history event by event. A violation that it finds holds for the whole history,
 //! but only the offline judge can find a history valid. There are two ways:

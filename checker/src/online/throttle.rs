@@ -1,4 +1,4 @@
-//! Throttles work that becomes more expensive as a recording grows.
+//! Throttles work that becomes more expensive as a history grows.
 
 use std::time::{Duration, Instant};
 

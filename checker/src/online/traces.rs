@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn traces_are_judged_only_by_raft_checks() {
+    fn traces_are_read_only_by_raft_checks() {
         let place = tempfile::tempdir().unwrap();
         let mut traces =
             Traces::new(&place.path().join("trace"), &named(&["linearizable", "bank"]));

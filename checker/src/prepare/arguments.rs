@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn entry_comes_back_with_its_offset_and_nothing_else() {
+    fn entry_is_returned_with_its_offset_and_nothing_else() {
         for (operation, agrees) in [
             ("send 7 [3,7]", true),
             ("send 7 [null,7]", true),

@@ -1,4 +1,4 @@
-//! Recordings of every form, cut off at every byte. What is missing is never passed over in
+//! Histories of every form, truncated at every byte. What is missing is never passed over in
 //! silence.
 
 use std::io::Write;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use checker::history::{Compression, Compressor, History, Tuples};
 
-/// Reads a recording; its operations in one line each, and whether it says that its end is missing.
+/// Reads a history; its operations in one line each, and whether it says that its end is missing.
 fn read(text: &[u8]) -> Option<(Vec<String>, bool)> {
     let history = History::from_bytes(text, Tuples::Detect, Path::new("history")).ok()?;
     let view = |operation: checker::history::View<'_>| {
@@ -16,8 +16,8 @@ fn read(text: &[u8]) -> Option<(Vec<String>, bool)> {
     Some((history.views().map(view).collect(), history.cut_off().is_some()))
 }
 
-/// Cuts a recording at every byte. The rest is refused, says that it is cut off, or has all that
-/// its last line said.
+/// Cuts a history at every byte. The rest is refused, says that it is truncated, or has all that
+/// its last line contained.
 fn check_cuts(text: &str) {
     let (whole, is_cut_off) = read(text.as_bytes()).unwrap_or_else(|| panic!("{text}"));
     assert!(!is_cut_off && !whole.is_empty(), "{text}");

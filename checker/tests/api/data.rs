@@ -1,4 +1,4 @@
-//! The recordings of other projects, with known verdicts.
+//! The histories of other projects, with known verdicts.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::shared_data::shared_data;
 
-/// One recording, as its index describes it.
+/// One history, as its index describes it.
 struct Recording {
     path: PathBuf,
     name: String,
@@ -29,7 +29,7 @@ fn index(data: &Path) -> Vec<Recording> {
 }
 
 #[test]
-fn every_recording_is_read_and_has_the_operations_that_its_index_counts() {
+fn every_history_is_read_and_has_the_operations_that_its_index_counts() {
     let Some(data) = shared_data("peers") else { return };
     let recordings = index(&data);
     assert!(recordings.len() >= 101);
@@ -47,7 +47,7 @@ fn every_recording_is_read_and_has_the_operations_that_its_index_counts() {
     }
 }
 
-/// The model that an index calls by another name than we do; nothing where none is meant.
+/// The model that an index calls by another name than we do; nothing where none applies.
 fn model(row: &Value) -> Option<Model> {
     let named = row["model"].as_str().filter(|model| !model.is_empty());
     let named = named.or_else(|| row["checker"].as_str())?;
@@ -61,7 +61,7 @@ fn model(row: &Value) -> Option<Model> {
     ours.parse().ok()
 }
 
-/// Judges a recording.
+/// Judges a history.
 fn verdict(path: &Path, model: Model) -> Verdict {
     if model == Model::MultiRegister {
         let history = with_initial_values(path);
@@ -74,8 +74,8 @@ fn verdict(path: &Path, model: Model) -> Verdict {
         .verdict
 }
 
-/// The registers of Knossos' recording begin with 0, as its comment says: a first transaction
-/// writes that.
+/// The registers of Knossos' history begin with 0, as its comment says: a first transaction writes
+/// that.
 fn with_initial_values(path: &Path) -> History {
     let write = |event_type| {
         format!(
@@ -87,7 +87,7 @@ fn with_initial_values(path: &Path) -> History {
     History::from_bytes(text.as_bytes(), Tuples::default(), path).unwrap()
 }
 
-/// Recordings whose listed verdict is not ours: what we say, and why.
+/// Histories whose listed verdict is not ours: what we say, and why.
 const DIFFERENT: [(&str, Verdict, &str); 5] = [
     (
         "knossos/cas-register/good/mongodb-v0-ack-rollback-.edn",
@@ -113,7 +113,7 @@ const DIFFERENT: [(&str, Verdict, &str); 5] = [
 ];
 
 #[test]
-fn every_recording_of_a_model_that_is_judged_has_its_verdict() {
+fn every_history_of_a_model_that_is_judged_has_its_verdict() {
     let Some(data) = shared_data("peers") else { return };
     let (mut judged, mut skipped) = (BTreeMap::<_, usize>::new(), Vec::new());
     let mut wrong = Vec::new();

@@ -1,5 +1,5 @@
-//! The entry points of the fuzz targets on mutated recordings: what a fuzzer would do for hours,
-//! for as many cases as `FAULTLINE_CASES` says.
+//! The entry points of the fuzz targets on mutated histories: what a fuzzer would do for hours, for
+//! as many cases as `FAULTLINE_CASES` says.
 
 #[expect(unreachable_pub, reason = "it is the library of the fuzz targets")]
 #[path = "../../fuzz/src/lib.rs"]
@@ -96,7 +96,7 @@ fn cases() -> u64 {
 }
 
 #[test]
-fn no_mutant_of_a_recording_makes_a_reader_panic_or_disagree() {
+fn no_mutant_of_a_history_makes_a_reader_panic_or_disagree() {
     let mut random = Random(0x9e37_79b9_7f4a_7c15);
     for _ in 0..cases() {
         let bytes = random.mutant();
@@ -115,7 +115,7 @@ fn no_mutant_of_a_recording_makes_a_reader_panic_or_disagree() {
 }
 
 #[test]
-fn no_damage_to_a_packed_recording_makes_a_reader_panic() {
+fn no_damage_to_a_packed_history_makes_a_reader_panic() {
     let mut random = Random(7);
     for case in 0..cases() / 4 {
         let compression =

@@ -92,7 +92,7 @@ fn map_is_a_value_if_such_maps_are_written() {
 }
 
 #[test]
-fn wrapper_is_told_from_a_value_and_an_error_from_none() {
+fn wrapper_is_distinguished_from_a_value_and_an_error_from_none() {
     let history = |written: &str, read: &str| {
         format!(
             "{{\"start\":1,\"end\":2,\"op\":\"write\",\"input\":{written}}}\n\
@@ -319,7 +319,7 @@ impl Specification for Account {
 }
 
 #[test]
-fn specification_gets_names_and_results_as_they_are_meant() {
+fn specification_gets_normalized_names_and_results() {
     let verdict = |head, rows: &[&str]| {
         let history =
             History::from_bytes(table(head, rows).as_bytes(), Tuples::Detect, "h".as_ref());

@@ -1,5 +1,5 @@
-//! Recordings as people write them, judged as they were meant: the answer of a server in the place
-//! of an argument, other names of operations, objects that do not begin empty.
+//! Histories as people write them, judged as intended: the answer of a server in the place of an
+//! argument, other names of operations, objects that do not begin empty.
 
 use std::path::Path;
 
@@ -26,7 +26,7 @@ fn lines(operations: &str) -> String {
     operations.lines().enumerate().map(event).collect()
 }
 
-/// Judges a recording like `faultline check`. Returns the verdict, or the error.
+/// Judges a history like `faultline check`. Returns the verdict, or the error.
 fn judged(text: &str, options: &JudgeOptions) -> Result<Verdict, String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("history");
@@ -46,7 +46,7 @@ fn beginning(states: &[&str]) -> JudgeOptions {
     JudgeOptions { options, ..JudgeOptions::default() }
 }
 
-/// Expects that a recording is refused in line 2, with both values.
+/// Expects that a history is refused in line 2, with both values.
 fn is_refused(model: Option<Model>, operations: &str, values: [&str; 2]) {
     let options = JudgeOptions { model, ..JudgeOptions::default() };
     let text = lines(operations);
@@ -203,13 +203,13 @@ fn operation_that_no_model_has_is_named_with_what_is_readable() {
 }
 
 #[test]
-fn worker_that_keeps_its_number_is_told_to_take_another() {
+fn worker_that_keeps_its_number_is_advised_to_take_another() {
     let text = lines("add 1 1\nadd 2 2").replacen("\"ok\"", "\"info\"", 1);
     let reason = judged(&text, &JudgeOptions::default()).unwrap_err();
     assert!(reason.contains("line 3") && reason.contains("a new process number after"), "{reason}");
 }
 
-/// Two writes, and then these lines, judged by both checks of sessions.
+/// Two writes, and then these lines, under both session checks.
 fn of_sessions(lines: &[&str]) -> [Verdict; 2] {
     let text = format!("client,op,value,start_ms,end_ms\n{}\n", lines.join("\n"));
     [Model::MonotonicReads, Model::SessionGuarantees]
@@ -228,7 +228,7 @@ fn sessions_are_judged_where_the_operations_of_a_client_touch() {
     assert_eq!(is_broken(["1,read,2,10,11", "1,read,1,12,13"]), [true; 2]);
     assert_eq!(is_broken(["1,read,2,10,11", "1,read,1,11,12"]), [true; 2]);
     assert_eq!(is_broken(["1,read,2,10,10", "1,read,1,10,11"]), [true; 2]);
-    // Only the lines tell which was first, if they are in order.
+    // Only the lines show which was first, if they are in order.
     assert_eq!(is_broken(["1,read,2,10,10", "1,read,1,10,10"]), [true, false]);
     assert_eq!(is_broken(["1,read,2,10,11", "2,read,1,11,12"]), [false; 2]);
     assert_eq!(is_broken(["1,read,1,10,11", "1,read,2,11,12"]), [false; 2]);

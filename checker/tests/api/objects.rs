@@ -121,7 +121,7 @@ fn failed_cas_can_be_a_violation_where_no_operation_succeeded() {
 
 #[test]
 fn put_of_unknown_outcome_may_hide_another_one() {
-    // "b" was there only until somebody put the same "a" again.
+    // "b" was there only until a client put the same "a" again.
     let text = alone(0, "put", r#""a""#, r#""a""#)
         + r#"1 invoke put "a"; 2 invoke put "b";"#
         + &alone(0, "append", r#""c""#, r#""c""#)

@@ -1,4 +1,4 @@
-//! Checks of histories: of each a recording that it accepts, those that it rejects with the culprit
+//! Checks of histories: of each a history that it accepts, those that it rejects with the culprit
 //! that it names, and those that prove nothing.
 
 mod availability;

@@ -1,4 +1,4 @@
-//! Recordings in the forms in which people have them, and how each must be judged.
+//! Histories in the forms in which people have them, and how each must be judged.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ const FILES: [(&str, Verdict); 13] = [
 ];
 
 #[test]
-fn every_form_is_judged_as_it_was_meant() {
+fn every_form_is_judged_as_intended() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     for (name, expected) in FILES {
         let judged = judge(&folder.join(name), &JudgeOptions::default());
@@ -110,7 +110,7 @@ fn whole_numbers_of_a_table_with_gaps_are_equal_to_integers() {
 }
 
 #[test]
-fn recordings_in_almost_a_known_form_say_what_to_change() {
+fn histories_in_almost_a_known_form_say_what_to_change() {
     check_wrong(
         "client,op,start_ms\n0,read,1\n",
         "no column for the end of each operation, such as `end_ms`",
@@ -247,7 +247,7 @@ fn wrong_operations_are_named_by_line() {
         format!("{head}0,read,,30,40,7\n0,read,,50,60,ok\n"),
         "name the fields `output` and `outcome`",
     );
-    // A last line without a newline may be cut off.
+    // A last line without a newline may be truncated.
     check(format!("{head}0,write,1"), &["0 write - 1 ok 10 20"]);
 }
 
@@ -257,7 +257,7 @@ fn times_decide_where_the_lines_are_not_in_order() {
         format!("{{:type :{kind}, :f :read, :process {process}, :time {time}}}\n")
     };
     let pair = |process, begin, end| event("invoke", process, begin) + &event("ok", process, end);
-    // However short the recording, lines that are grouped by client were joined.
+    // However short the history, lines that are grouped by client were joined.
     check(
         pair(0, 500, 600) + &pair(1, 100, 200),
         &["1 read - null ok 100 200", "0 read - null ok 500 600"],
@@ -305,7 +305,7 @@ fn lines_may_end_with_a_carriage_return_alone() {
 }
 
 #[test]
-fn operation_whose_outcome_nobody_knows_stays_open() {
+fn operation_whose_outcome_is_unknown_stays_open() {
     let porcupine = r#"{"ClientId":0,"Input":{"op":"put","key":"a","value":"1"},"Call":10,"Output":{"value":"","unknown":true},"Return":20}
 {"ClientId":1,"Input":{"op":"get","key":"a"},"Call":25,"Output":{"exists":false,"value":"","Unknown":false},"Return":30}
 "#;
@@ -328,14 +328,14 @@ fn files_that_cannot_be_read_say_what_to_do() {
     }
 }
 
-/// Judges a recording as a register, or as another model.
+/// Judges a history as a register, or as another model.
 fn verdict(text: &str, model: checker::Model) -> Verdict {
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, Path::new("history"));
     checker::check(&history.unwrap_or_else(|error| panic!("{text}: {error}")), model).verdict
 }
 
 #[test]
-fn change_that_is_answered_false_may_have_happened_or_not() {
+fn change_that_returns_false_may_have_happened_or_not() {
     use checker::Model::{CasRegister, Queue, Register};
     let head = "client,op,value,output,start,end\n";
     let read =
@@ -387,7 +387,7 @@ fn result_without_an_end_is_refused() {
 }
 
 #[test]
-fn value_that_may_be_cut_off_neither_convicts_nor_passes() {
+fn value_that_may_be_truncated_neither_fails_nor_passes() {
     let judged = |text: &str| {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("history");

@@ -1,5 +1,5 @@
 //! Tests the verdict and the explanation on small histories of registers, and the verdict on
-//! recordings of real systems.
+//! histories of real systems.
 
 use std::time::Duration;
 
@@ -237,10 +237,10 @@ fn violation_names_its_key() {
     assert_eq!(violations[0].time, Some(3_000_000));
 }
 
-/// Recordings of etcd with an isolated leader. The name of each file contains its verdict. They are
+/// Histories of etcd with an isolated leader. The name of each file contains its verdict. They are
 /// not part of a public clone.
 #[test]
-fn recordings_of_etcd_get_their_known_verdicts() {
+fn histories_of_etcd_get_their_known_verdicts() {
     let Some(folder) = shared_data("systems") else { return };
     let mut judged = 0;
     for entry in std::fs::read_dir(folder).unwrap() {

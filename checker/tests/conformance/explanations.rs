@@ -15,7 +15,7 @@ const INITIAL_PROCESS: u64 = u32::MAX as u64;
 
 pub(crate) fn check(subject: &dyn Subject) {
     let (file, mut explained) = (File::new(), 0);
-    // For each kind of mistake, its number and the shortest example.
+    // For each kind of error, its number and the shortest example.
     let mut mistakes: BTreeMap<&str, (u64, String)> = BTreeMap::new();
     for Sample { seed, reference, mutant } in samples(subject, cases(120)) {
         let Some((case, false)) = &mutant else { continue };
@@ -95,10 +95,11 @@ impl<'a> Explanations<'a> {
         named
     }
 
-    /// A summary that names no process accuses nobody.
+    /// A summary that names no process accuses none.
     fn accuses_rightly(&self, violation: &Violation, changed: &Op) -> bool {
-        // If the changed read saw an open write early, it cannot be told from a correct read that
-        // several stale ones follow. That is far more common, so the first of those is accused.
+        // If the changed read saw an open write early, it cannot be distinguished from a correct
+        // read that several stale ones follow. That is far more common, so the first of those is
+        // accused.
         let is_open = |op: &Op| {
             op != changed
                 && op.start < changed.end

@@ -1,4 +1,4 @@
-//! Recordings of other projects. They lie beside a checkout, never in it.
+//! are stored of other projects. They lie beside a checkout, never in it.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -9,7 +9,7 @@ pub fn is_answer(error: &str) -> bool {
     Cause::of_old_error(error) == Cause::State
 }
 
-/// Whether the system answered an operation.
+/// Whether the system responded to an operation.
 pub fn is_served(operation: &View<'_>) -> bool {
     match operation.outcome() {
         Outcome::Ok => true,

@@ -1,9 +1,9 @@
-//! Which nodes and links the faults in force leave alone, over the time of a run.
+//! Which nodes and links the active faults leave alone, over the time of a run.
 //!
 //! The harness records a `conditions` line whenever that changes (`docs/nemesis-lines.md`). It
 //! names what faults touch. The lines of the faults themselves say which nodes did not run at all
 //! and which links were cut, and that matters, too: a leader whose links are slow or lossy may stay
-//! in office and serve nobody, whereas a leader that is dead or cut off is replaced.
+//! in office and serve no client, whereas a leader that is dead or isolated is replaced.
 
 mod roles;
 #[cfg(test)]
@@ -148,7 +148,7 @@ pub(crate) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
     periods(history).into_iter().map(running).collect()
 }
 
-/// The conditions at a moment. Older recordings do not tell them.
+/// The conditions at a moment. Older histories do not record them.
 pub fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
     let before = periods_of_faults(history).into_iter().take_while(|period| period.from <= time);
     before.last().map(|period| period.conditions)
@@ -300,7 +300,7 @@ impl Conditions {
     }
 
     /// Whether a node that faults touch, but do not stop, may be the leader. It may keep its
-    /// followers and serve nobody, and no promise of the system is broken.
+    /// followers and serve no client, and no guarantee of the system is broken.
     fn leader_may_be_impaired(&self) -> bool {
         self.possible_leaders().any(|node| !self.can_serve(node))
             || !self.serves_clients(self.possible_leaders().collect())
@@ -343,7 +343,7 @@ impl Conditions {
         self.voters.is_some() && self.possible_leaders().next().is_none()
     }
 
-    /// Whether a leader is stopped or cut off, while another node could take over.
+    /// Whether a leader is stopped or isolated, while another node could take over.
     pub fn call_for_failover(&self, leader: &String) -> bool {
         !self.can_lead(leader) && self.possible_leaders().next().is_some()
     }

@@ -12,7 +12,7 @@ pub fn faults(history: &History) -> Vec<FaultReport> {
     let ends = by_fault(history, Stage::End);
     let mut faults = until_healed(history);
     for fault in &mut faults {
-        // The nodes of an existing cluster may come back by themselves.
+        // The nodes of an existing cluster may restart by themselves.
         let end = ends.get(&Some(fault.id.as_str()));
         if let Some(over) = end.and_then(|end| FaultLine::of(end).over_ns()) {
             fault.ended = fault.ended.min(Some(over).max(fault.began));

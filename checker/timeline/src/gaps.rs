@@ -1,7 +1,7 @@
 //! Finds the times in which clients waited and nothing succeeded.
 //!
 //! A *gap* begins with the first invocation after a success, or with the success itself if other
-//! operations are still open. It ends with the next success or with the recording, or with the last
+//! operations are still open. It ends with the next success or with the history, or with the last
 //! of those open operations if no other began. So time in which no client asks for anything is not
 //! part of a gap. It is unknown when a client gave up an operation without a completion: such an
 //! operation keeps a gap open beyond the next success, and not beyond the one after.
@@ -19,7 +19,7 @@ pub struct Gap {
     pub to: u64,
     pub before: Option<u32>,
     pub attempt: u32,
-    /// Nothing, if the recording ends first, or no client waits any longer.
+    /// Nothing, if the history ends first, or no client waits any longer.
     pub after: Option<u32>,
 }
 

@@ -5,9 +5,9 @@
 //! or else they began after the last change had ended. Where no nodes are recorded, each process
 //! counts as one.
 //!
-//! Nobody knows how long a node takes to learn of a change. So a read that lacks something is late
+//! It is unknown how long a node takes to learn of a change. So a read that lacks something is late
 //! enough to prove a loss only if nothing had changed for a while: neither the object, nor what any
-//! node answered. Time in which the host was slow does not count. The field `final` says that the
+//! node returned. Time in which the host was slow does not count. The field `final` says that the
 //! test has waited for long enough.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,8 @@
 //! Nodes that did not serve at the end of a run, though no fault touched them any more. The harness
 //! records a `not-ready` line for each (`docs/nemesis-lines.md`).
 //!
-//! That is no violation, because no finite wait tells a node that hangs from one that is slow. But
-//! the run does not pass.
+//! That is no violation, because no finite wait distinguishes a node that hangs from one that is
+//! slow. But the run does not pass.
 
 use checker_base::history::{Event, History};
 use checker_base::nemesis::{NodeLine, Note};

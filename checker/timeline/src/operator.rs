@@ -7,7 +7,7 @@ use checker_base::history::{Event, History};
 use checker_base::nemesis::{FaultLine, Note};
 use checker_base::quantiles::duration;
 
-/// Describes every intervention, so that nobody takes it for self-healing.
+/// Describes every intervention, so that it is not mistaken for self-healing.
 pub fn remarks(history: &History) -> impl Iterator<Item = String> {
     Note::Operator.lines(history).map(|line| {
         let action = FaultLine::of(line).action().unwrap_or("intervened");

@@ -25,7 +25,7 @@ pub struct Outline {
     pub has_drivers: bool,
     /// Whether it has a final command.
     pub has_final: bool,
-    /// Whether `ok_output` tells which drivers did work.
+    /// Whether `ok_output` shows which drivers did work.
     pub has_ok_output: bool,
     /// The messages of the assertions that must be reached.
     pub required: BTreeSet<String>,

@@ -19,7 +19,7 @@ pub(super) struct CustomCall {
     context: Arc<Context>,
     f: String,
     argument: Value,
-    /// None if nobody knows the result.
+    /// None if the result is unknown.
     result: Option<Value>,
     /// Whether the state of the object forbade it.
     is_forbidden: bool,

@@ -75,7 +75,7 @@ pub fn consistency_of(model: Model) -> &'static str {
 
 /// Verifies that proofs prove a verdict. *Valid* needs a linearization of every object, and
 /// *invalid* one proven violation. All other proofs must be right too. Nothing proves *unknown*,
-/// and no proof of *valid* decides about a recording that lacks its end.
+/// and no proof of *valid* decides about a history that lacks its end.
 pub fn verify(
     history: &History,
     claim: Claim<'_>,

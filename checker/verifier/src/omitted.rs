@@ -26,8 +26,8 @@
 //!   If it took an omitted element, it had no effect on the others.
 //! * **Queues, stacks, lists.** An insertion may also be omitted if no operation of the core
 //!   removes or observes its element, even if the core has another insertion of it. In `L` the
-//!   element stays for ever and nobody observes it or anything behind it, or a remove with unknown
-//!   result took it and is removed from `L` too.
+//!   element stays for ever and no operation observes it or anything behind it, or a remove with
+//!   unknown result took it and is removed from `L` too.
 //! * **Sets.** If no operation of the core found an element in the set, its adds may be omitted,
 //!   because the element is then out even longer. The same holds for removes if none found it
 //!   missing.

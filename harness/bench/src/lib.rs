@@ -2,7 +2,7 @@
 //! comparison.
 //!
 //! Three nodes run on this machine. Each client has a connection to the leader, and sends the next
-//! operation when the last is answered (a closed loop). Both systems get the same clients,
+//! operation when the last has its response (a closed loop). Both systems get the same clients,
 //! durations and values, and sync every write to the same file system. The heading of the table
 //! names the differences: our nodes encrypt, etcd does not.
 
@@ -71,7 +71,7 @@ trait System: Sized {
     /// Starts a node.
     fn launch(&self, place: usize) -> anyhow::Result<processes::Process>;
 
-    /// Returns the state of a node, if it answers.
+    /// Returns the state of a node, if it responds.
     async fn state(&self, place: usize) -> Option<State>;
 
     /// Connects a client to a node.

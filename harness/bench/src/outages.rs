@@ -145,7 +145,7 @@ async fn until_it_serves(system: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether the node answers. The time-out is short, because a client that dials too early retries
+/// Whether the node responds. The time-out is short, because a client that dials too early retries
 /// at doubling intervals, which would distort the result.
 async fn serves(system: &Cluster) -> bool {
     let read = async {

@@ -145,7 +145,7 @@ pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
     Ok(removed)
 }
 
-/// Packs the recordings of a run, and removes the data of its nodes.
+/// Packs the recorded files of a run, and removes the data of its nodes.
 pub fn pack(directory: &Path) -> io::Result<()> {
     let mut files: Vec<_> =
         ["history.jsonl", "messages.jsonl"].map(|name| directory.join(name)).into();
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_recording_reads_like_the_plain_one() {
+    fn packed_history_reads_like_the_plain_one() {
         let place = tempfile::tempdir().unwrap();
         let run = run(place.path(), "2001-01-01T00:00:00Z");
         let history = run.file("history.jsonl");

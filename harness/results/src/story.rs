@@ -1,4 +1,4 @@
-//! What happened in a run, as every report tells it: its incidents, and its violations by kind.
+//! What happened in a run, as every report presents it: its incidents, and its violations by kind.
 
 use checker::judge::{Class, RunVerdict};
 use checker::properties::incidents::Incident;

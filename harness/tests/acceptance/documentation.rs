@@ -48,7 +48,7 @@ fn own_system_is_put_on_trial() {
         return;
     }
     let output = follow("your-system.md");
-    // The lost update, the node that forgets, and the lost update through a bridge.
+    // The lost update, the node that forgets, and the lost update through a client adapter.
     assert_eq!(output.matches("exit code 1").count(), 3, "{output}");
     assert_eq!(output.matches("PASS  every check holds").count(), 1, "{output}");
 }

@@ -82,8 +82,8 @@ fn released_runs_keep_their_verdicts_counts_and_fields() {
     }
 }
 
-/// Requires that a judgement has everything that an earlier one of the same recording had: all
-/// fields, the same verdicts, counts and evidence. Only sentences and measurements may differ.
+/// Requires that a judgement has everything that an earlier one of the same input had: all fields,
+/// the same verdicts, counts and evidence. Only sentences and measurements may differ.
 fn assert_kept(then: &Value, now: &Value, path: &str) {
     const FREE: [&str; 5] = ["detail", "summary", "explanation", "figures", "effect"];
     match (then, now) {
@@ -295,7 +295,8 @@ fn released_shards_are_resumed_and_merged() {
     let then = json(&sample("d54aa7dd/campaign/campaign.json"));
     assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");
 
-    // Nobody knows which build the old runs have tested, so they are repeated, and stay in the log.
+    // It is unknown which build the old runs have tested, so they are repeated, and stay in the
+    // log.
     let log = place.read(&format!("{one}/trials.jsonl"));
     let campaign = ["campaign", "small.yaml", "--seeds=7..10", "--plant=ack-before-commit"];
     let output = place.output(&[&campaign[..], &["--shard=1/2", "--resume", one]].concat());
@@ -333,7 +334,7 @@ fn released_nights_are_compared_with_each_other_and_with_a_new_one() {
     let place = unpacked("2852b448/nights.tar.gz");
     let campaign = ["campaign", "reads.yaml", "--simulate", "--seeds=1..3", "--out=part"];
     check(&place, &[&campaign[..], &["--plant=local-leader-read", "--label=v3"]].concat(), 1, &[]);
-    // The clock of this machine may be behind that of the recording.
+    // The clock of this machine may be behind that of the recorded run.
     let started = json(&place.path().join("part/campaign.json"))["origins"][0]["started"].clone();
     let log = place.read("part/trials.jsonl");
     place.file(

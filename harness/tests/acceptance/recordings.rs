@@ -1,4 +1,4 @@
-//! Recordings without a run: judged, certified, verified, converted, drawn.
+//! Histories without a run: judged, certified, verified, converted, drawn.
 
 use std::io::Write;
 use std::process::Stdio;
@@ -22,7 +22,7 @@ fn history(operations: &[(u64, &str, &str, &str)]) -> String {
 }
 
 #[test]
-fn certificate_never_replaces_its_recording() {
+fn certificate_never_replaces_its_history() {
     let place = Place::new();
     let text = history(&[(0, "write", "1", "1"), (1, "read", "null", "1")]);
     let path = place.file("h.jsonl", &text);
@@ -173,7 +173,7 @@ fn converted_history_has_the_same_verdict() {
 }
 
 #[test]
-fn integers_beyond_64_bits_are_told_apart_and_survive_a_conversion() {
+fn integers_beyond_64_bits_are_distinguished_and_survive_a_conversion() {
     let place = Place::new();
     let (one, other) = ("18446744073709551617", "18446744073709551616");
     let stale = [(0, "write", one, one), (0, "write", other, other), (1, "read", "null", one)];

@@ -47,7 +47,7 @@ fn a_run_ends_in_a_verdict_that_can_be_had_again_from_its_files() {
         assert!(place.path().join("runs/latest").join(file).exists(), "{file}");
     }
     assert!(!place.path().join("runs/latest/certs").exists(), "keys are not left behind");
-    // The killed node told its trace in two incarnations.
+    // The killed node wrote its trace in two incarnations.
     let traces = std::fs::read_dir(place.path().join("runs/latest/trace")).unwrap().count();
     assert_eq!(traces, 4);
     place.assert_no_processes();
@@ -62,7 +62,7 @@ fn a_run_ends_in_a_verdict_that_can_be_had_again_from_its_files() {
     };
     assert_eq!(without_notices(again), without_notices(verdict), "the files alone give the same");
     check(&place, &["check", "runs/latest/history.jsonl"], 0, &["cas-register (guessed"]);
-    // The same without its last line: a run that was cut short acquits nobody.
+    // The same without its last line: a run that was cut short does not pass.
     let whole = place.history();
     let cut = whole.trim_end().rsplit_once('\n').unwrap().0;
     place.file("cut.jsonl", &format!("{cut}\n"));
@@ -82,7 +82,7 @@ fn objects_begin_with_the_values_of_the_workload() {
 }
 
 #[test]
-fn a_planted_bug_is_convicted_of_the_right_violation() {
+fn a_planted_bug_is_detected_as_the_right_violation() {
     let place = Place::new();
     place.file("w.yaml", &workload("10s", ISOLATE_LEADER));
     expect_stale_read(&place, &[], &[]);
@@ -215,7 +215,7 @@ fn a_second_signal_and_sigkill_leave_no_process_behind_not_even_a_paused_one() {
         if twice {
             assert_eq!(run.status.code(), Some(3), "{}", text(&run));
         } else {
-            // What was recorded up to that instant can be judged, and acquits nobody.
+            // What was recorded up to that instant can be judged, and does not pass.
             check(&place, &["check", "runs/latest"], 3, &["truncated"]);
         }
     }
@@ -317,7 +317,7 @@ fn a_fault_that_waits_for_a_leader_keeps_no_other_from_ending() {
 }
 
 #[test]
-fn a_full_output_ends_no_run_and_is_told_by_the_exit_code() {
+fn a_full_output_ends_no_run_and_is_reported_by_the_exit_code() {
     let place = Place::new();
     place.file("w.yaml", &workload("1s", "none"));
     let full = || std::fs::File::options().write(true).open("/dev/full").unwrap();

@@ -1,4 +1,4 @@
-//! What a fault schedule comes to with real processes: how often rules strike, and when.
+//! What a fault schedule comes to with real processes: how often rules fire, and when.
 
 use crate::support::Place;
 
@@ -20,7 +20,7 @@ fn lines(place: &Place, f: &str) -> Vec<serde_json::Value> {
 }
 
 #[test]
-fn rule_strikes_on_events_that_came_while_its_own_fault_was_in_force() {
+fn rule_fires_on_events_that_came_while_its_own_fault_was_active() {
     let place = Place::new();
     // The next leader is elected while the last one is still down: that is the event.
     let faults = "  - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n  \
@@ -38,7 +38,7 @@ fn missed_floor_of_a_rule_proves_nothing() {
 }
 
 #[test]
-fn kill_strikes_in_the_middle_of_a_membership_change() {
+fn kill_is_injected_in_the_middle_of_a_membership_change() {
     let place = Place::new();
     // Without a majority the change cannot end before the nodes are back.
     let faults = "  - at: 500ms\n    sequence:\n      \

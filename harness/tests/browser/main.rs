@@ -49,7 +49,7 @@ fn installed() -> Option<PathBuf> {
     None
 }
 
-/// Writes the recording of a run in which a follower answers a read with an old value.
+/// Writes the recorded files of a run in which a follower answers a read with an old value.
 fn record(run: &Path) {
     let plan = json!({ "model": "register", "checks": ["linearizable", "election-safety"], "expect": { "copies": 2 } });
     let info = json!({

@@ -30,7 +30,7 @@ fn workloads() {
 }
 
 #[test]
-fn every_command_tells_its_exit_codes() {
+fn every_command_lists_its_exit_codes() {
     let place = Place::new();
     for command in ["run", "check", "convert", "verify", "node"] {
         check(&place, &[command, "--help"], 0, &["Exit codes: 0 "]);

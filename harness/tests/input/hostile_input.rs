@@ -1,4 +1,5 @@
-//! Files and outputs that are not what they seem: recordings of somebody else, devices, full disks.
+//! Files and outputs that are not what they seem: other users' histories and runs, devices, full
+//! disks.
 
 use std::fs::File;
 use std::process::Stdio;
@@ -18,7 +19,7 @@ fn rewrite(place: &Place, name: &str, from: &str, to: &str) {
 }
 
 #[test]
-fn a_replay_runs_no_program_because_a_recording_names_it() {
+fn a_replay_runs_no_program_because_a_run_directory_names_it() {
     let place = Place::new();
     place.run(GOOD, 0, &[]);
     let run_json = place.read("runs/latest/run.json");
@@ -116,7 +117,7 @@ fn an_inspection_does_not_wait_for_the_writer_of_a_fifo() {
 }
 
 #[test]
-fn a_node_program_that_ends_at_once_is_told_what_is_expected_of_it() {
+fn a_node_program_that_ends_at_once_gets_a_hint_on_what_is_expected_of_it() {
     let place = Place::new();
     place.file("w.yaml", GOOD);
     let words = [

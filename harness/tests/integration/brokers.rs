@@ -1,9 +1,9 @@
-//! Message brokers: runs against one that is sound, or makes a mistake.
+//! Message brokers: runs against one that is correct, or has a bug.
 
 use crate::installed::installed;
 use crate::support::{Place, check, repository};
 
-/// Runs a workload of the toy broker on a sound server under faults, and on one with a mistake.
+/// Runs a workload of the toy broker on a correct server under faults, and on one with a bug.
 fn put_on_trial(workload: &str, mistake: &str, words: &str) {
     if !installed("python3") {
         return;
@@ -18,12 +18,12 @@ fn put_on_trial(workload: &str, mistake: &str, words: &str) {
 }
 
 #[test]
-fn broker_is_convicted_if_it_forgets_what_nobody_acknowledged() {
+fn broker_fails_if_it_forgets_what_no_consumer_acknowledged() {
     put_on_trial("at-least-once.yaml", "forgetful", "was not delivered again");
 }
 
 #[test]
-fn broker_is_convicted_if_it_repeats_what_was_acknowledged() {
+fn broker_fails_if_it_repeats_what_was_acknowledged() {
     put_on_trial("exactly-once.yaml", "repeating", "was delivered again after its ack");
 }
 

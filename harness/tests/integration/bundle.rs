@@ -1,4 +1,4 @@
-//! `faultline bundle`: one file that repeats a violation elsewhere, and tells nothing of the
+//! `faultline bundle`: one file that repeats a violation elsewhere, and reveals nothing about the
 //! machine on which it was made.
 
 use std::path::{Path, PathBuf};
@@ -77,7 +77,7 @@ fn a_bundle_repeats_the_violation_in_an_empty_folder() {
 }
 
 #[test]
-fn a_bundle_tells_nothing_of_the_machine_and_lists_what_it_replaced() {
+fn a_bundle_reveals_nothing_about_the_machine_and_lists_what_it_replaced() {
     let place = Place::new();
     place.simulate_violation("small.yaml", WORKLOAD);
     let run = std::fs::canonicalize(place.path().join("runs/latest")).unwrap();
@@ -121,7 +121,7 @@ leader: { log: leader }
 clients: { register: { stdio: { program: sh, arguments: [\"{{ here }}/bridge.sh\"] } } }
 ";
 
-/// Makes a recording of our own node look like one of a system that somebody else described.
+/// Makes a run directory of our own node look like one of a system that another user defined.
 fn with_system_file(place: &Place) -> PathBuf {
     let run = std::fs::canonicalize(place.path().join("runs/latest")).unwrap();
     let edit = |name: &str, from: &str, to: &str| {
@@ -142,7 +142,7 @@ fn with_system_file(place: &Place) -> PathBuf {
 }
 
 #[test]
-fn a_recording_alone_starts_no_program_and_reads_no_other_file() {
+fn a_run_directory_alone_starts_no_program_and_reads_no_other_file() {
     let place = Place::new();
     place.simulate_violation("small.yaml", WORKLOAD);
     let run = with_system_file(&place);

@@ -11,7 +11,7 @@ use crate::support::{Place, check, signal, text};
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                         workload: { kind: register, keys: 1 }\nduration: 1s\nfaults: none\n\
                         checks: [linearizable]\nexpect: { recovers_within: 20s }\n";
-/// A promise that no system keeps: there is never a millisecond without a success.
+/// A guarantee that no system meets: there is never a millisecond without a success.
 const BROKEN: &str = "expect={ gap_max: 1ms }";
 
 /// The trials of a campaign, by workload and seed.

@@ -246,7 +246,7 @@ fn run_on_http(restart: &str, keys: &str, code: i32, expected: &[&str]) {
 }
 
 #[test]
-fn drivers_may_fail_until_each_node_is_back_and_each_must_come_back() {
+fn drivers_may_fail_until_each_node_is_back_and_each_must_restart() {
     if installed("python3") && installed("curl") {
         let allowed = "drivers_may_fail: during-incidents";
         run_on_http("true", "", 1, &["× curl: (7)", "Every failure was during an incident"]);

@@ -1,4 +1,4 @@
-//! Clusters that somebody else started: here the test, as processes on loopback addresses, with
+//! Clusters started outside the harness: here by the test, as processes on loopback addresses, with
 //! signals for faults. `engines.rs` has containers and machines.
 
 use std::process::{Child, Command, Stdio};
@@ -159,7 +159,7 @@ fn fault_by_command_leads_to_a_verdict() {
 }
 
 #[test]
-fn node_that_is_expected_to_come_back_by_itself_ends_the_fault_without_a_warning() {
+fn node_that_is_expected_to_restart_by_itself_ends_the_fault_without_a_warning() {
     let Some(servers) = Servers::start() else { return };
     // Down for longer than a probe waits.
     let script = "#!/bin/sh\nsignal STOP $1\n(sleep 2.5; signal CONT $1) >/dev/null 2>&1 &\n";
@@ -184,7 +184,7 @@ fn command_without_effect_proves_nothing() {
         ("restart: { node: db-2 }", ["in 0 of", "faults not confirmed"]),
         ("hook: { name: slow, node: db-2 }", ["in 0 of", "faults not confirmed"]),
         (PAUSE, ["not applied", "`false` failed for db-2 (exit status: 1"]),
-        // Nobody brings it back.
+        // Nothing restarts it.
         ("kill: { node: db-2 }", ["no command ends it", "NOT ready again"]),
     ] {
         servers.run_with(fault, 3, &words);

@@ -1,5 +1,5 @@
-//! A harness that is killed at any moment leaves nothing behind, and what it recorded acquits
-//! nobody.
+//! A harness that is killed at any moment leaves nothing behind, and what it recorded does not
+//! pass.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -48,7 +48,7 @@ fn draw(state: &mut u64) -> u64 {
 }
 
 #[test]
-fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_acquits_nobody() {
+fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_does_not_pass() {
     if !can_lose_power() {
         return;
     }
@@ -77,7 +77,7 @@ fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_acquits_nobody()
         assert!(!mounts.contains(place.path().to_str().unwrap()), "{case}: {mounts}");
 
         let check = place.output(&["check", "runs/latest"]);
-        // Without a recording there is nothing to read; with one, nobody is acquitted.
+        // Without a history there is nothing to read; with one, the run does not pass.
         let begun = place.history().contains('\n');
         let expected: &[_] = if begun { &[1, 3] } else { &[1, 2, 3] };
         let code = check.status.code().unwrap();
@@ -179,7 +179,7 @@ fn a_run_that_ends_closes_its_ledger() {
 }
 
 /// A node that first starts a process in a session of its own, without any environment. It holds
-/// the pipes of the node. Its argument tells it from all other processes.
+/// the pipes of the node. Its argument distinguishes it from all other processes.
 fn with_escaped_child(seconds: &str) -> String {
     let faultline = env!("CARGO_BIN_EXE_faultline");
     format!("#!/bin/sh\nsetsid env -i sleep {seconds} &\nexec {faultline} \"$@\"\n")
@@ -228,7 +228,7 @@ fn a_child_that_left_session_and_environment_of_its_node_does_not_outlive_the_ru
     place.wait_until("the namespace is gone", || sleepers(&seconds) == 0);
 }
 
-/// A run of somebody else in another directory of runs, with a copy of the ledger.
+/// Another user's run in another directory of runs, with a copy of the ledger.
 #[test]
 fn a_copied_run_directory_kills_no_node_of_the_living_run() {
     let place = Place::new();

@@ -1,4 +1,4 @@
-//! Programs that were written for Maelstrom: a sound one under faults, and its mistakes.
+//! Programs that were written for Maelstrom: a correct one under faults, and its bugs.
 
 mod parity;
 
@@ -7,7 +7,7 @@ use crate::support::{Place, check};
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/maelstrom.py");
 
-/// Runs the program with a mistake, or none, and expects this code and these words.
+/// Runs the program with a bug, or none, and expects this code and these words.
 fn run(objects: &str, mistake: &str, faults: &str, code: i32, words: &[&str]) {
     if !installed("python3") {
         return;
@@ -30,13 +30,13 @@ const FAULTS: &str = "\n\
     - { at: 4500ms, for: 500ms, all_of: [kill: { node: n0 }] }";
 
 #[test]
-fn program_keeps_its_promises_and_finds_its_data_again() {
+fn program_meets_its_guarantees_and_finds_its_data_again() {
     run("register, keys: 2", "none", FAULTS, 0, &["PASS  every check holds", "with data"]);
 }
 
 #[test]
-fn program_that_forgets_what_it_acknowledged_is_convicted() {
-    // Some of so many keys are read before somebody writes them again.
+fn program_that_forgets_what_it_acknowledged_fails() {
+    // Some of so many keys are read before a client writes them again.
     run("register, keys: 30", "forgetful", FAULTS, 1, &["FAIL  linearizable"]);
 }
 
@@ -73,7 +73,7 @@ fn messages_without_room_leave_a_run_undecided() {
 }
 
 #[test]
-fn end_of_a_program_convicts_it() {
+fn end_of_a_program_is_a_violation() {
     run("unique-ids, keys: 1", "exits", "none", 1, &["FAIL  nodes-alive", "exit status: 1"]);
 }
 

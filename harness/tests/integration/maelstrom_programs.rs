@@ -1,4 +1,4 @@
-//! The programs in `workloads/maelstrom/`: they pass, and with their mistakes they do not.
+//! The programs in `workloads/maelstrom/`: they pass, and with their bugs they do not.
 
 use std::process::Command;
 
@@ -6,8 +6,7 @@ use crate::installed::installed;
 use crate::scheduler::concurrently;
 use crate::support::{Place, check, repository};
 
-/// Runs a program for six seconds, which must pass, and with the argument by which it makes a
-/// mistake.
+/// Runs a program for six seconds, which must pass, and with the argument that enables a bug.
 fn put_on_trial(program: &str, options: &str, mistake: &str, words: &str) {
     let fixed =
         ["maelstrom", "--time-limit", "6", "--rate", "100", "--seed", "1", "--bin", program];
@@ -27,7 +26,7 @@ const IDS: &str = "-w unique-ids --nemesis kill --nemesis-interval 0.5";
 const ONE_LOG: &str = "-w kafka --node-count 2 --concurrency 2n --key-count 1 --latency 10";
 
 #[test]
-fn python_programs_pass_without_their_mistakes() {
+fn python_programs_pass_without_their_bugs() {
     if !installed("python3") {
         return;
     }
@@ -35,7 +34,7 @@ fn python_programs_pass_without_their_mistakes() {
         ("unique_ids", IDS, "--without-start", "duplicate identifier"),
         ("broadcast", "-w broadcast --nemesis partition", "--without-retries", "is lost on n"),
         ("counter", "-w g-counter --node-count 3 --latency 10", "--without-cas", "wrong sum"),
-        // Each kill loses what the node has not told others yet.
+        // Each kill loses what the node has not sent to others yet.
         ("gossip_counter", KILLS, "--in-memory", "wrong sum"),
         ("kafka", ONE_LOG, "--without-cas", "FAIL  stream"),
     ];
@@ -45,7 +44,7 @@ fn python_programs_pass_without_their_mistakes() {
 }
 
 #[test]
-fn lock_and_transactions_that_overwrite_each_other_are_convicted() {
+fn lock_and_transactions_that_overwrite_each_other_fail() {
     if !installed("python3") {
         return;
     }
@@ -60,7 +59,7 @@ fn lock_and_transactions_that_overwrite_each_other_are_convicted() {
 }
 
 #[test]
-fn raft_that_answers_reads_locally_is_convicted() {
+fn raft_that_serves_reads_locally_fails() {
     if installed("python3") {
         let options = "-w lin-kv --node-count 3 --concurrency 2n --key-count 1 --latency 20";
         put_on_trial(&shipped("python/raft.py"), options, "--local-reads", "FAIL  linearizable");
@@ -68,7 +67,7 @@ fn raft_that_answers_reads_locally_is_convicted() {
 }
 
 #[test]
-fn javascript_programs_pass_without_their_mistakes() {
+fn javascript_programs_pass_without_their_bugs() {
     if !installed("node") {
         return;
     }
@@ -79,7 +78,7 @@ fn javascript_programs_pass_without_their_mistakes() {
 }
 
 #[test]
-fn rust_program_passes_without_its_mistake() {
+fn rust_program_passes_without_its_bug() {
     let folder = Place::new();
     let program = folder.path().join("g_set");
     let mut rustc = Command::new("rustc");

@@ -1,10 +1,10 @@
-//! Objects that a file describes: runs against a server that is sound, or makes a mistake.
+//! Objects that a file describes: runs against a server that is correct, or has a bug.
 
 use crate::installed::installed;
 use crate::support::{Place, check, repository};
 
-/// Runs the workload of an object on a sound server under faults, and on one that lets two requests
-/// act on the same old state.
+/// Runs the workload of an object on a correct server under faults, and on one that lets two
+/// requests act on the same old state.
 fn put_on_trial(object: &str) {
     if !installed("python3") {
         return;
@@ -18,32 +18,32 @@ fn put_on_trial(object: &str) {
 }
 
 #[test]
-fn account_is_overdrawn_only_by_the_mistake() {
+fn account_is_overdrawn_only_by_the_bug() {
     put_on_trial("account");
 }
 
 #[test]
-fn job_is_taken_twice_only_by_the_mistake() {
+fn job_is_taken_twice_only_by_the_bug() {
     put_on_trial("priority-queue");
 }
 
 #[test]
-fn revision_is_replaced_twice_only_by_the_mistake() {
+fn revision_is_replaced_twice_only_by_the_bug() {
     put_on_trial("versioned-key");
 }
 
 #[test]
-fn limit_is_exceeded_only_by_the_mistake() {
+fn limit_is_exceeded_only_by_the_bug() {
     put_on_trial("rate-limiter");
 }
 
 #[test]
-fn seat_is_reserved_twice_only_by_the_mistake() {
+fn seat_is_reserved_twice_only_by_the_bug() {
     put_on_trial("seat");
 }
 
 #[test]
-fn lease_has_two_holders_only_by_a_mistake() {
+fn lease_has_two_holders_only_by_a_bug() {
     if !installed("python3") {
         return;
     }
@@ -68,7 +68,7 @@ const OVERDRAWN: &str = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"
 "#;
 
 #[test]
-fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
+fn history_is_judged_by_a_file_and_the_verdict_has_a_proof() {
     let place = Place::new();
     place.file("history.jsonl", OVERDRAWN);
     let account = repository("workloads/objects/account.yaml");

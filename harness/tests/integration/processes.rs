@@ -13,7 +13,7 @@ fn workload(system: &str, duration: &str, faults: &str) -> String {
 }
 
 #[test]
-fn processes_end_in_every_way_and_come_back() {
+fn processes_end_in_every_way_and_restart() {
     let place = Place::new();
     let faults = "\n  - { at: 500ms, for: 300ms, all_of: [terminate: { node: leader }] }\
                   \n  - { at: 3s, for: 200ms, all_of: [restart: { node: follower, how: terminate }] }\
@@ -49,7 +49,7 @@ fn processes_end_in_every_way_and_come_back() {
 }
 
 #[test]
-fn what_is_lost_for_ever_does_not_come_back() {
+fn what_is_lost_permanently_does_not_return() {
     let place = Place::new();
     let faults = "\n  - { at: 500ms, for: ever, all_of: [wipe: { node: n3 }] }\
                   \n  - { at: 1s, for: 200ms, all_of: [members: { remove: n3 }] }";
@@ -77,7 +77,7 @@ fn a_starved_node_is_stopped_over_and_over_and_let_go() {
 }
 
 #[test]
-fn a_node_that_may_open_no_files_stops_and_says_why_and_comes_back() {
+fn a_node_that_may_open_no_files_stops_and_says_why_and_restarts() {
     let place = Place::new();
     let faults = "[{ at: 500ms, for: 4s, all_of: [limit: { node: leader, open_files: 8 }] }]";
     place.run(&workload(", snapshot_entries: 20", "6s", faults), 0, &[]);
@@ -93,7 +93,7 @@ fn a_node_that_may_open_no_files_stops_and_says_why_and_comes_back() {
 }
 
 #[test]
-fn a_limit_that_nobody_feels_proves_nothing_and_is_lifted() {
+fn a_limit_without_effect_proves_nothing_and_is_lifted() {
     let place = Place::new();
     let faults = "[{ at: 500ms, for: 500ms, all_of: [limit: { node: n1, open_files: 900 }] }]";
     place.file("w.yaml", &workload("", "2s", faults));
@@ -138,7 +138,7 @@ fn nodes_are_upgraded_in_turn_and_one_is_downgraded() {
     let first = place.json("run.json");
     assert!(first["node_binaries"]["n1"]["path"].as_str().unwrap().ends_with("/other"));
     assert_eq!(first["next_binary"]["sha256"].as_str().unwrap().len(), 64);
-    // A node that was upgraded and killed comes back as what it became.
+    // A node that was upgraded and killed restarts as what it became.
     place.wait_until("n3 is paused", || {
         place.history().contains(r#""f":"pause","value":{"action""#)
     });
@@ -173,7 +173,7 @@ fn an_upgrade_that_does_not_start_is_taken_back_and_proves_nothing() {
 }
 
 #[test]
-fn voters_that_forget_everything_are_convicted() {
+fn voters_that_forget_everything_are_detected() {
     let place = Place::new();
     let faults = "[{ at: 2s, for: 300ms, all_of: [wipe: { node: n2 }] }]";
     place.run(&workload("", "4s", faults), 1, &["n2 lost entry"]);

@@ -1,4 +1,4 @@
-//! Messages between the nodes of etcd and Consul: faults strike them, and rules of Raft judge them.
+//! Messages between the nodes of etcd and Consul: faults target them, and rules of Raft judge them.
 
 use serde_json::Value;
 
@@ -7,7 +7,7 @@ use crate::scheduler::concurrently;
 use crate::support::{Place, check};
 
 /// Runs three nodes of a ready-made system, and expects that the fault had its effect and broke no
-/// promise. Returns the history.
+/// guarantee. Returns the history.
 fn struck(kind: &str, rule: &str) -> String {
     let place = Place::new();
     let text = format!(
@@ -79,7 +79,7 @@ fn each_rule_that_a_proxy_makes_etcd_break_is_found() {
     let place = etcd_behind_proxies();
     let run = ["run", "proxied.yaml", "--seed", "1"];
     check(&place, &run, 0, &[]);
-    // A rule that the workload names is not left out if no message tells of it.
+    // A rule that the workload names is not left out if no message concerns it.
     for file in std::fs::read_dir(place.path().join("runs/latest/wire")).unwrap() {
         let path = file.unwrap().path();
         let said = std::fs::read_to_string(&path).unwrap();

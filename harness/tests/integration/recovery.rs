@@ -4,7 +4,7 @@ use crate::installed::installed;
 use crate::scheduler::concurrently;
 use crate::support::{Place, check, unwrapped};
 
-/// Counters with a primary, which is n3 at first and tells no other node of its additions. So any
+/// Counters with a primary, which is n3 at first and informs no other node of its additions. So any
 /// other node that is bootstrapped loses them. No node becomes the primary by itself.
 const SERVER: &str = r#"
 import http.server, os, signal, sys, time
@@ -138,7 +138,7 @@ fn operator_acts_between_faults_and_flags_only_one_start() {
 }
 
 #[test]
-fn operator_who_could_lose_data_gives_up_and_blames_nobody() {
+fn operator_who_could_lose_data_gives_up_and_reports_no_violation() {
     let silent = FROM_FILE.replace("/count", "/{{ \"gone\" if node.number == 3 else \"count\" }}");
     let forever = KILL_ALL.replace("200ms", "ever").replace("node: all", "node: n3");
     let demote = KILL_ALL.replace("kill: { node: all }", "hook: { name: demote, node: n3 }");

@@ -4,7 +4,7 @@
 use crate::scheduler::concurrently;
 use crate::support::{Place, can_skew_clocks, check, repository};
 
-/// The exit code that the comment of a workload promises.
+/// The exit code that the comment of a workload declares.
 fn promised(workload: &str) -> i32 {
     let comment: Vec<_> = workload.lines().map_while(|line| line.strip_prefix('#')).collect();
     let comment = comment.concat();
@@ -18,7 +18,7 @@ fn promised(workload: &str) -> i32 {
 }
 
 #[test]
-fn every_regression_workload_ends_with_its_promised_verdict() {
+fn every_regression_workload_ends_with_its_declared_verdict() {
     let files = std::fs::read_dir(repository("workloads/regressions")).unwrap();
     let files: Vec<_> = files.map(|file| file.unwrap().path().display().to_string()).collect();
     assert!(files.len() >= 5, "{files:?}");

@@ -10,7 +10,7 @@ fn run(policy: &str, [start, end]: [&str; 2], code: i32, expected: &[&str]) -> P
     let node = serde_json::json!({
         "program": "sh", "arguments": ["-c", script, "{{ node.incarnation }}"], "restart": policy,
     });
-    // Only a node that never comes back uses this time up.
+    // Only a node that never restarts uses this time up.
     let within = if code == 3 { "2s" } else { "60s" };
     place.file("system.yaml", &format!("node: {node}\nready: {{ log: up, within: {within} }}\n"));
     let test = r#"exits() { grep -cE 'node-(exited|died)' runs/latest/history.jsonl; }
@@ -59,7 +59,7 @@ fn crash_is_a_violation_although_the_node_is_restarted() {
 }
 
 #[test]
-fn node_that_never_comes_back_is_no_pass() {
+fn node_that_never_restarts_is_no_pass() {
     run("always", ["[ $0 = 1 ] || exit 1", "exit 1"], 3, &["did not get ready", "kept exiting"]);
 }
 

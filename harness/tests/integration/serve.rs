@@ -93,7 +93,7 @@ fn runs_are_listed_shown_and_compared_while_one_goes_on() {
 }
 
 #[test]
-fn campaign_is_shown_with_the_recording_of_its_failure() {
+fn campaign_is_shown_with_the_run_directory_of_its_failure() {
     let place = Place::new();
     place.file("w.yaml", WORKLOAD);
     // No system goes without a success for less than a millisecond.

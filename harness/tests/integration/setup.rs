@@ -114,7 +114,7 @@ fn failing_step_ends_the_run_with_its_first_and_last_response() {
 }
 
 #[test]
-fn mistake_in_a_step_is_an_error_of_the_file() {
+fn invalid_input_in_a_step_is_an_error_of_the_file() {
     for (step, words) in [
         ("{ on: n1 }", "a step needs a request"),
         ("{ command: ['{{ kept.a }}'], keep: { a: output } }", "`kept` has no field `a`"),

@@ -1,4 +1,4 @@
-//! Simulated runs: they repeat themselves, convict planted bugs, and refuse what they cannot do.
+//! Simulated runs: they repeat themselves, detect planted bugs, and refuse what they cannot do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +7,8 @@ use crate::support::{Place, check, repository, text, unwrapped};
 /// Skips the report of a run that passes, and its mutation testing: half of the time of a seed.
 const NO_REPORT: &str = "--report-failures-only";
 
-/// Simulates a seed in a process of its own. Returns every file of the recording that does not
-/// tell of the host.
+/// Simulates a seed in a process of its own. Returns every file of the run directory that does not
+/// describe the host.
 fn recording(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
     let place = Place::new();
     check(&place, &["simulate", workload, "--seed", &seed.to_string(), "-q"], 0, &[]);
@@ -39,7 +39,7 @@ fn same_seed_gives_the_same_bytes_in_every_process() {
 }
 
 #[test]
-fn old_reads_of_a_follower_convict_it_unless_they_are_permitted() {
+fn old_reads_of_a_follower_are_violations_unless_they_are_permitted() {
     let (place, file) = (Place::new(), repository("workloads/bounded-staleness.yaml"));
     let sound = ["simulate", &file, "--seed", "1"];
     check(&place, &sound, 0, &["reads, none of them stale"]);
@@ -50,7 +50,7 @@ fn old_reads_of_a_follower_convict_it_unless_they_are_permitted() {
 }
 
 #[test]
-fn planted_bug_is_convicted_and_its_first_run_is_kept() {
+fn planted_bug_is_detected_and_its_first_run_is_kept() {
     for (bug, violated) in [
         ("ack-before-commit", "linearizable"),
         ("retry-applied-twice", "counter-bounds"),
@@ -78,7 +78,7 @@ fn planted_bug_is_convicted_and_its_first_run_is_kept() {
 }
 
 #[test]
-fn consumers_of_a_stream_notice_a_leader_that_answers_alone() {
+fn consumers_of_a_stream_notice_a_leader_that_responds_alone() {
     let (place, file) = (Place::new(), repository("workloads/stream.yaml"));
     let run = ["simulate", &file, "--seed", "1", "--repeat", "3", NO_REPORT];
     check(&place, &run, 0, &["3 passed"]);
@@ -210,7 +210,7 @@ fn node_that_another_fault_restarted_is_back() {
     assert!(outputs.iter().any(|output| output.contains("back already")), "{outputs:?}");
 }
 
-/// Until the heal, nobody is elected. Then a read succeeds long before the first write.
+/// Until the heal, no leader is elected. Then a read succeeds long before the first write.
 #[test]
 fn run_ends_when_every_kind_of_operation_has_succeeded() {
     let place = Place::new();

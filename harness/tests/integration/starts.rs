@@ -24,7 +24,7 @@ fn changed(old: &str, new: &str) -> Option<Place> {
 }
 
 #[test]
-fn fault_waits_until_the_nodes_that_it_strikes_have_started() {
+fn fault_waits_until_the_nodes_that_it_targets_have_started() {
     let directory = "node:\n  working_directory: \"{{ node.data }}\"\n";
     let Some(place) = changed("node:\n", directory) else { return };
     let server = place.read("server.py");
@@ -45,7 +45,7 @@ fn fault_waits_until_the_nodes_that_it_strikes_have_started() {
 }
 
 #[test]
-fn run_shows_what_a_node_answers_that_is_not_ready() {
+fn run_shows_the_response_of_a_node_that_is_not_ready() {
     let never = "ready: { tcp: { port: 8001 }, within: 12s }";
     let Some(place) = changed("ready: { tcp: { port: 8000 } }", never) else { return };
     place.file("toy.yaml", &(WORKLOAD.to_string() + "duration: 1s\nfaults: none\n"));

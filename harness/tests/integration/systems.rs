@@ -46,7 +46,7 @@ fn new_workload_is_written_for_a_system_file() {
 }
 
 #[test]
-fn fault_on_a_leader_that_nobody_knows_is_refused_with_its_place() {
+fn fault_on_an_unknown_leader_is_refused_with_its_place() {
     let Some(place) = toy() else { return };
     let fault = "faults: [{ at: 1s, for: 500ms, all_of: [kill: { node: leader }] }]";
     place.file("leader.yaml", &WORKLOAD.replace("faults: none", fault));
@@ -86,14 +86,14 @@ fn request_that_cannot_be_filled_in_is_an_error_of_the_file() {
     );
     let wrong = ["system.yaml:17:21", "has no field `adress`; did you mean `address`?"];
     check(&place, &["run", "toy.yaml"], 2, &wrong);
-    // A server would take the text `null` for a value, and be convicted for it.
+    // A server would take the text `null` for a value, and fail the check for it.
     let cas = "cas: { http: { url: 'http://x/', text: '{{ old }}' }, ok: status == 200 }";
     place.file("system.yaml", &format!("{first}clients: {{ register: {{ {cas} }} }}\n"));
     check(&place, &["run", "toy.yaml"], 2, &["system.yaml:", "a value can be none here"]);
 }
 
 #[test]
-fn run_without_a_known_leader_shows_what_nodes_answered() {
+fn run_without_a_known_leader_shows_what_nodes_returned() {
     let Some(place) = toy() else { return };
     let system = place.read("system.yaml");
     let source =
@@ -145,7 +145,7 @@ const QUORUM: &str = "name: quorum\nnode:\n  program: python3\n  arguments: [\"{
      \"{{ nodes[1].address }}\"]\n  when: exit == 0\n  within: 20s\nleader: none\n";
 
 #[test]
-fn nodes_that_are_only_ready_together_come_back_together() {
+fn nodes_that_are_only_ready_together_restart_together() {
     let Some(place) = toy() else { return };
     let system = place.read("system.yaml");
     let clients = &system[system.find("clients:").unwrap()..];
@@ -158,7 +158,7 @@ fn nodes_that_are_only_ready_together_come_back_together() {
 }
 
 #[test]
-fn recording_starts_the_programs_of_its_system_file_only_on_trust() {
+fn run_directory_starts_the_programs_of_its_system_file_only_on_trust() {
     let Some(place) = toy() else { return };
     place.file("toy.yaml", &WORKLOAD.replace("nodes: 3", "nodes: 3, with: { server: mended.py }"));
     check(&place, &["run", "toy.yaml", "--seed", "1"], 0, &["verdict      pass"]);
@@ -166,7 +166,7 @@ fn recording_starts_the_programs_of_its_system_file_only_on_trust() {
     let run = run.to_str().unwrap();
     check(&place, &["replay", run], 2, &["are not started automatically", "--trust"]);
     check(&place, &["replay", run, "--trust"], 0, &["reproduced in 1 of 1 runs"]);
-    // A recording that hides where its system file was has one all the same.
+    // A run directory that hides where its system file was has one all the same.
     let info = std::fs::read_to_string(format!("{run}/run.json")).unwrap();
     let line = info.lines().find(|line| line.contains("\"folder\"")).unwrap();
     std::fs::write(format!("{run}/run.json"), info.replace(line, "")).unwrap();
@@ -218,7 +218,7 @@ fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
         place.file("system.yaml", &(system.replace("node:\n  program:", members) + &rules));
         unwrapped(&text(&place.output_or_unknown(&run)))
     };
-    // The counters are in memory, so verdicts tell nothing here.
+    // The counters are in memory, so verdicts mean nothing here.
     let replaced = members("true");
     assert!(replaced.contains("removed, added again, back as pid"), "{replaced}");
     let joins = |node: &str| {

@@ -103,7 +103,7 @@ fn clusters_run_side_by_side_and_keep_their_ports() {
 }
 
 #[test]
-fn port_of_a_node_that_is_down_refuses_unless_it_is_cut_off() {
+fn port_of_a_node_that_is_down_refuses_unless_it_is_partitioned() {
     let Some(place) = place() else { return };
     let cluster = Cluster::up(&place, &[]);
     let _earlier = cluster.connect();

@@ -121,7 +121,7 @@ impl Place {
         assert!((1..=20).any(fails), "no violation: {}", text(&output(1)));
     }
 
-    /// Starts it, and lets nobody hear of it.
+    /// Starts it silently.
     pub(crate) fn start(&self, arguments: &[&str]) -> Child {
         let mut command = self.faultline(arguments);
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()

@@ -16,7 +16,7 @@ pub enum Refusal {
     /// The lock is held.
     #[error("held")]
     Held,
-    /// Another owner holds the lock, or nobody does.
+    /// Another owner holds the lock, or none does.
     #[error("not held")]
     NotHeld,
     /// The sum overflows.

@@ -114,7 +114,7 @@ impl Raft {
             match self.log.term(entry.index) {
                 Some(term) if term == entry.term => continue,
                 // A peer asks to remove a committed entry. The node must survive, because its trace
-                // convicts that peer.
+                // proves that peer's violation.
                 Some(_) if entry.index <= self.commit => return false,
                 Some(_) => self.truncate(entry.index),
                 None => {}

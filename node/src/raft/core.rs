@@ -71,8 +71,8 @@ pub struct Raft {
     pub(super) hard_state: HardState,
     pub(super) log: Log,
     pub(super) commit: LogIndex,
-    /// The members of the cluster by the index of their entry; the last ones are in force. The
-    /// first index is the base of the log or earlier.
+    /// The members of the cluster by the index of their entry; the last ones are active. The first
+    /// index is the base of the log or earlier.
     pub(super) configurations: BTreeMap<LogIndex, Configuration>,
     /// The ticks since the last message of a leader.
     pub(super) ticks_since_leader: u32,

@@ -33,11 +33,12 @@ pub enum Input {
     Read {
         /// The number of the request, for the answer.
         id: RequestId,
-        /// Whether a follower asks the leader for the read index and answers itself, instead of
-        /// naming the leader.
+        /// Whether a follower asks the leader for the read index and serves the read itself,
+        /// instead of naming the leader.
         forward: bool,
     },
-    /// An operator changes the members. Answered when the last entry of the change is committed.
+    /// An operator changes the members. The response is sent when the last entry of the change is
+    /// committed.
     ChangeMembers {
         /// The number of the request, for the answer.
         id: RequestId,
@@ -63,7 +64,7 @@ pub enum Input {
 /// The effects that the shell must carry out after a step, *in the order of the fields*.
 ///
 /// Everything down to `compact` must be durable before the trace is written. The trace is written
-/// before any message is sent, any client answered or any entry applied. So a node that is killed
+/// before any message or client response is sent or any entry is applied. So a node that is killed
 /// after it sent a message has persisted and traced its reason.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Effects {
@@ -82,7 +83,7 @@ pub struct Effects {
     pub messages: Vec<(NodeId, Message)>,
     /// Changes of the state machine, in order.
     pub apply: Vec<Apply>,
-    /// Reads that may be answered now, after all entries above have been applied.
+    /// Reads that may be served now, after all entries above have been applied.
     pub reads: Vec<ConfirmedRead>,
     /// Answers to requests that have no result.
     pub answers: Vec<(RequestId, Answer)>,
@@ -182,13 +183,13 @@ pub struct Commit {
     pub request: Option<RequestId>,
 }
 
-/// A confirmed read. It is linearizable if it is answered from the state after this step.
+/// A confirmed read. It is linearizable if it is served from the state after this step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConfirmedRead {
     /// The request.
     pub id: RequestId,
     /// Whether the read rests on a lease. Then the shell must process due ticks and ask
-    /// [`Raft::lease_holds`](super::Raft::lease_holds) right before it answers. If the lease has
+    /// [`Raft::lease_holds`](super::Raft::lease_holds) right before it responds. If the lease has
     /// expired, the read is abandoned.
     pub leased: bool,
 }

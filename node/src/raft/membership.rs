@@ -1,7 +1,7 @@
 //! Membership changes by joint consensus (6; dissertation, 4.3 and 4.1).
 //!
 //! The members are an entry of the log. Every node uses them from the moment when it appends the
-//! entry. If the entry is truncated, the previous members are in force again.
+//! entry. If the entry is truncated, the previous members are active again.
 
 use std::collections::BTreeSet;
 
@@ -16,12 +16,12 @@ use crate::id::{LogIndex, NodeId, RequestId};
 use crate::trace::Event;
 
 impl Raft {
-    /// The members in force: those of the last configuration entry, committed or not.
+    /// The active members: those of the last configuration entry, committed or not.
     pub fn configuration(&self) -> &Configuration {
         self.configurations.last_key_value().expect("there is always one").1
     }
 
-    /// The index of the entry with the members in force; 0 for the initial ones.
+    /// The index of the entry with the active members; 0 for the initial ones.
     pub fn configured_at(&self) -> LogIndex {
         *self.configurations.last_key_value().expect("there is always one").0
     }
@@ -31,7 +31,7 @@ impl Raft {
         self.configurations.range(..=index).next_back().expect("there is always one").1
     }
 
-    /// Whether the members in force are committed.
+    /// Whether the active members are committed.
     pub fn change_is_committed(&self) -> bool {
         self.configured_at() <= self.commit
     }
@@ -157,7 +157,7 @@ impl Raft {
         self.configurations.insert(index, configuration);
     }
 
-    /// Traces the members in force. A leader updates the peers to which it replicates.
+    /// Traces the active members. A leader updates the peers to which it replicates.
     pub(super) fn configuration_changed(&mut self) {
         let Configuration { voters, outgoing, learners, .. } = self.configuration().clone();
         let members = self.configuration().members();

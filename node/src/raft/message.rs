@@ -26,7 +26,7 @@ pub enum Body {
         /// The term of that entry.
         last_term: Term,
     },
-    /// Answers a PreVote. It carries the term of the answering node, which may be lower.
+    /// Replies to a PreVote. It carries the term of the responding node, which may be lower.
     PreVoteReply {
         /// The term of the election that was asked about.
         campaign: Term,

@@ -65,22 +65,22 @@
 //! # Reads (`reads.rs`)
 //!
 //! A leader may have been deposed without knowing it. So it notes the commit index when a read
-//! arrives, the *read index*, and confirms that it still leads: a majority must answer a message
-//! that was sent *after* that. The read is answered once the state machine has reached the read
-//! index (dissertation, 6.4). The read index is never below the empty entry of the term, because
-//! until that is committed a new leader does not know the commit index of its predecessors.
-//! Messages carry the number of their confirmation *round*, by which replies are told apart. Reads
-//! that arrive during a round share the next one.
+//! arrives, the *read index*, and confirms that it still leads: a majority must acknowledge a
+//! message that was sent *after* that. The read is served once the state machine has reached the
+//! read index (dissertation, 6.4). The read index is never below the empty entry of the term,
+//! because until that is committed a new leader does not know the commit index of its predecessors.
+//! Messages carry the number of their confirmation *round*, by which replies are distinguished.
+//! Reads that arrive during a round share the next one.
 //!
-//! A follower may ask the leader for the read index and answer from its own state. It accepts a
-//! reply only from the leader that it asked.
+//! A follower may ask the leader for the read index and serve the read from its own state. It
+//! accepts a reply only from the leader that it asked.
 //!
-//! *Leases* are off unless [`Config::lease_ticks`] is set. A majority that has answered a round
+//! *Leases* are off unless [`Config::lease_ticks`] is set. A majority that has acknowledged a round
 //! votes for no other candidate within the shortest election time-out. So the leader need not
 //! confirm reads for a little less than that, counted from the start of the round. This is the only
 //! place where safety depends on clocks. The shell must process a due tick and ask
-//! [`Raft::lease_holds`] again right before it answers. Our ticks do not catch up after a pause, so
-//! a stopped process extends its own lease. The lease ends when the leader sends TimeoutNow. A
+//! [`Raft::lease_holds`] again right before it responds. Our ticks do not catch up after a pause,
+//! so a stopped process extends its own lease. The lease ends when the leader sends TimeoutNow. A
 //! restarted node first waits as long as leader stickiness may have bound it.
 //!
 //! # Snapshots (`snapshot.rs`, `log.rs`)
@@ -95,8 +95,8 @@
 //!
 //! # Membership (`configuration.rs`, `membership.rs`)
 //!
-//! The members are an entry of the log, and they are in force as soon as it is *appended*. If it is
-//! truncated, the previous members are in force again. A change of voters takes two entries. During
+//! The members are an entry of the log, and they are active as soon as it is *appended*. If it is
+//! truncated, the previous members are active again. A change of voters takes two entries. During
 //! the first, elections, commits, reads and CheckQuorum need a majority of the old voters and one
 //! of the new (*joint consensus*, 6). When that entry is committed, the leader appends the second,
 //! with the new voters alone. A new leader completes a change that it finds in its log. A new voter
@@ -131,8 +131,8 @@
 //!
 //! # Planted bugs (`planted.rs`)
 //!
-//! A node can make one known mistake on purpose, to prove that the checker finds it. That file has
-//! all of them, and the rules that some of them break. The others follow the protocol.
+//! A node can have one known bug on purpose, to prove that the checker finds it. That file has all
+//! of them, and the rules that some of them break. The others follow the protocol.
 //!
 //! # Limitations
 //!

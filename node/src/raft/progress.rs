@@ -57,7 +57,7 @@ pub(super) struct Progress {
     pub(super) next_index: LogIndex,
     /// The highest commit index that was sent to the peer.
     pub(super) sent_commit: LogIndex,
-    /// The latest confirmation round that the peer has answered.
+    /// The latest confirmation round that the peer has acknowledged.
     pub(super) acked_round: u64,
     /// Whether the peer was repairing its log when it last replied.
     pub(super) repairing: bool,

@@ -106,8 +106,8 @@ impl Raft {
             self.config.lease_ticks.map_or(0, |lease_ticks| began + u64::from(lease_ticks));
     }
 
-    /// Whether the leader may answer reads without confirmation: its lease has not expired, its
-    /// term has a committed entry, and it has not sent TimeoutNow.
+    /// Whether the leader may serve reads without confirmation: its lease has not expired, its term
+    /// has a committed entry, and it has not sent TimeoutNow.
     pub fn lease_holds(&self) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };
         leadership.ticks < leadership.lease_until

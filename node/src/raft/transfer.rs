@@ -1,4 +1,4 @@
-//! Leadership transfer (dissertation, 3.10): at an orderly shutdown nobody has to wait for an
+//! Leadership transfer (dissertation, 3.10): at an orderly shutdown no node has to wait for an
 //! election time-out.
 
 use super::core::Raft;

@@ -16,7 +16,7 @@ use crate::reply::Reply;
 const GROWTH_PER_BYTE: usize = 3;
 
 impl Replica {
-    /// Handles a client's request. A lost client is noticed only when it is answered.
+    /// Handles a client's request. A lost client is noticed only when its response is sent.
     pub(crate) fn request(&mut self, request: Request, reply: Reply) {
         if self.disk_space != DiskSpace::Available && request != Request::Status {
             reply.send(Response::Refused { reason: DISK_FULL.into() });

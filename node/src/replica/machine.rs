@@ -1,4 +1,4 @@
-//! Applies committed entries and answers confirmed reads.
+//! Applies committed entries and serves confirmed reads.
 
 use super::clients::members;
 use super::state::Replica;

@@ -1,4 +1,4 @@
-//! The planted bugs of a replica: what it does wrong with sound effects of the core. [`Bug`] says
+//! The planted bugs of a replica: what it does wrong with correct effects of the core. [`Bug`] says
 //! where each bug was seen.
 
 use std::time::Duration;

@@ -73,7 +73,7 @@ pub(crate) fn start(
 
 /// The first election time-out of a new node: at most the shortest one of other nodes. Those wait
 /// longer because a leader may live. A new cluster has none. If a new node joins a cluster that has
-/// one, its pre-vote fails and disturbs nobody.
+/// one, its pre-vote fails and disturbs no node.
 fn ticks_of_new_node(seed: u64, shortest: u32) -> u32 {
     1 + (seed % u64::from(shortest)) as u32
 }

@@ -53,7 +53,7 @@ pub(super) enum Record<'a> {
     Truncate { from: LogIndex },
     /// Records a durable snapshot. It either continues the log's own history or replaces the log.
     ///
-    /// The record says which, because the log cannot tell after its first segments have been
+    /// The record says which, because the log cannot show that after its first segments have been
     /// deleted.
     Snapshot { mark: SnapshotMark, replaces_log: bool },
     /// Records that the log may lack acknowledged entries, up to `up_to`; `None` ends the repair.

@@ -1,5 +1,5 @@
-//! Measures the latency of syncs. It tells a slow disk or a starved machine from a fault of the
-//! tested system.
+//! Measures the latency of syncs. It distinguishes a slow disk or a starved machine from a fault of
+//! the tested system.
 
 use std::time::Duration;
 

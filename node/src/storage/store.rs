@@ -278,7 +278,7 @@ impl Storage {
         self.chain = chain;
         let written = self.make_durable(records);
         if let Err(Error::NoSpace { .. }) = written {
-            // The caller tries again. Nobody has heard of the records, so it does no harm if a
+            // The caller tries again. The records have not been announced, so it does no harm if a
             // crash brings them back.
             self.segment.truncate(begin)?;
             (self.chain, self.structure) = before;

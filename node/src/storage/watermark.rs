@@ -1,8 +1,8 @@
 //! The watermark: the position up to which the log was synced, in a separate file.
 //!
 //! After a crash, the end of the log may be incomplete because its last write was never
-//! acknowledged, or because the disk lost acknowledged entries. The watermark tells the two apart:
-//! every byte before it was durable. It is written after each sync of the log and before any
+//! acknowledged, or because the disk lost acknowledged entries. The watermark distinguishes the
+//! two: every byte before it was durable. It is written after each sync of the log and before any
 //! acknowledgement, so it never exceeds the durable log.
 //!
 //! ```text

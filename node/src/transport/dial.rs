@@ -1,4 +1,4 @@
-//! Opens connections to nodes that may be cut off, slow, or both.
+//! Opens connections to nodes that may be partitioned, slow, or both.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub enum ConnectError {
     /// The handshake failed.
     #[error("handshake failed: {0}")]
     Handshake(#[from] ConnectionError),
-    /// The node did not answer in time.
+    /// The node did not respond in time.
     #[error("no response within {} ms", ANSWER_TIMEOUT.as_millis())]
     TimedOut,
 }
@@ -30,7 +30,7 @@ pub enum ConnectError {
 ///
 /// # Errors
 ///
-/// If the node does not answer in time, or either end rejects the other's certificate.
+/// If the node does not respond in time, or either end rejects the other's certificate.
 pub async fn connect(
     endpoint: &Endpoint,
     config: ClientConfig,
@@ -40,13 +40,13 @@ pub async fn connect(
     Ok(first_answer(endpoint.connect_with(config, address, name)?).await?.await?)
 }
 
-/// Dials the node named `name` until it answers. Calls `unanswered` whenever an attempt gets no
+/// Dials the node named `name` until it responds. Calls `unanswered` whenever an attempt gets no
 /// answer in time.
 ///
 /// A single attempt would retransmit at doubling intervals, and notice a healed link late, so
-/// several run at once. The first one that is answered is finished, however slowly, and the others
-/// end. On an overloaded host, handshakes that are given up and repeated would add to the load
-/// until none succeeds.
+/// several run at once. The first one that gets a response is finished, however slowly, and the
+/// others end. On an overloaded host, handshakes that are given up and repeated would add to the
+/// load until none succeeds.
 ///
 /// # Errors
 ///
@@ -76,7 +76,7 @@ pub async fn dial(
     Ok(answered.await?)
 }
 
-/// Waits until the node has answered with its side of the handshake.
+/// Waits until the node has responded with its side of the handshake.
 async fn first_answer(mut connecting: Connecting) -> Result<Connecting, ConnectError> {
     match tokio::time::timeout(ANSWER_TIMEOUT, connecting.handshake_data()).await {
         Ok(Ok(_)) => Ok(connecting),

@@ -62,7 +62,7 @@ pub fn dialing_from(from: IpAddr) -> Result<Endpoint, Error> {
     endpoint(SocketAddr::new(from, 0), EndpointConfig::default(), None)
 }
 
-/// Lets peers detect a restart at once. A restarted node answers packets of unknown connections
+/// Lets peers detect a restart at once. A restarted node responds to packets of unknown connections
 /// with a stateless reset, which peers accept only if reset key and connection ids match those of
 /// the earlier incarnation. So both are derived from the node's private key.
 fn restart_config(identity: &Identity) -> EndpointConfig {

@@ -25,7 +25,7 @@ struct Peer {
     as_n2: quinn::Connection,
     client: Connection,
     dir: tempfile::TempDir,
-    /// The address of n2, where nobody answers.
+    /// The address of n2, where nothing responds.
     _deaf: std::net::UdpSocket,
 }
 

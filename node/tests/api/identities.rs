@@ -21,7 +21,7 @@ struct Node {
     client: Connection,
     certs: PathBuf,
     _dir: tempfile::TempDir,
-    /// The addresses of the other members, where nobody answers.
+    /// The addresses of the other members, where nothing responds.
     _silent: Vec<UdpSocket>,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A core is a contradiction between several responses, and an algorithm accuses the one at which
 //! it noticed that. This may be a correct response that only follows a wrong one. The rest of the
-//! history tells them apart:
+//! history distinguishes them:
 //!
 //! * A response is *the only fault* if the object is linearizable once its outcome is unknown.
 //! * It is *the first fault* if the object is linearizable until just before it, and then no more.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use checker_base::history::{History, Outcome, View};
 
-/// The sums that a read can have returned, as far as the intervals of the adds tell.
+/// The sums that a read can have returned, as far as the intervals of the adds show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SumBounds {
     least: i128,

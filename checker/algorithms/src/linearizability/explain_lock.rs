@@ -21,9 +21,9 @@ pub(super) fn explain_lock(history: &History, core: &[u32], culprit: u32) -> Arg
     Argument { kind: kind.into(), culprit, steps, shown }
 }
 
-/// The lock was acquired while somebody else held it.
+/// The lock was acquired while another process held it.
 const ACQUIRED_WHILE_HELD: &str = "acquired while held";
-/// The lock was released while nobody held it.
+/// The lock was released while no process held it.
 const RELEASED_WHILE_FREE: &str = "released while free";
 
 struct Explainer<'a> {

@@ -45,7 +45,7 @@ impl<'a> Judge<'a> {
     }
 
     /// Returns the number of objects if all of them are linearizable. Returns nothing if a quick
-    /// test cannot tell.
+    /// test cannot decide.
     pub(super) fn all_are_valid(&self) -> Option<usize> {
         match &self.algorithm {
             Algorithm::Register(judge) => judge.all_are_valid(),

@@ -72,7 +72,7 @@ impl Linearizations {
         (self.nodes.len() * size_of::<Node>()) as u64
     }
 
-    /// Returns the operations of a linearization in order. `hides` tells whether the first of two
+    /// Returns the operations of a linearization in order. `hides` returns whether the first of two
     /// operations overwrites the second if it follows directly.
     pub(super) fn order(
         &self,

@@ -6,8 +6,8 @@
 //! Everything else is searched by its sequential specification (`search/`). `judge.rs` chooses
 //! among them, `blame.rs` finds the operation at fault, and `summary.rs` writes the report.
 //!
-//! An *info* operation may take effect at any time after its invocation, or never. Those that
-//! nobody can have observed cost nothing.
+//! An *info* operation may take effect at any time after its invocation, or never. Those that no
+//! operation can have observed cost nothing.
 
 mod argument;
 mod blame;
@@ -68,7 +68,7 @@ pub fn check_with_proofs(
 }
 
 /// Whether an object of a history is certainly not linearizable, as far as a search of so many
-/// steps can tell. Quicker than [`check`], because it explains nothing.
+/// steps can determine. Quicker than [`check`], because it explains nothing.
 pub fn is_violated(history: &History, model: Model, steps: u64) -> bool {
     let judge = Judge::new(history, model);
     let budget = Budget::new(&Limits::default()).with_steps(steps);

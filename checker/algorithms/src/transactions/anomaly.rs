@@ -41,8 +41,8 @@ pub enum Order {
 /// An anomaly: something that some isolation level forbids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Anomaly {
-    /// A value was read that nobody wrote. Elle stops at it for lists and does not see it for
-    /// registers.
+    /// A value was read that no transaction wrote. Elle stops at it for lists and does not see it
+    /// for registers.
     ThinAir,
     /// One element stands twice in a list.
     DuplicateElements,

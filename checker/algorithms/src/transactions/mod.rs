@@ -130,9 +130,9 @@ fn check_within(
     }))
 }
 
-/// Whether transactions certainly violate a consistency model, as far as the limits can tell.
-/// Quicker than [`check`] where no order respects real time, because it does not look for the
-/// shortest cycles.
+/// Whether transactions certainly violate a consistency model, as far as can be decided within the
+/// limits. Quicker than [`check`] where no order respects real time, because it does not look for
+/// the shortest cycles.
 pub fn is_violated(
     history: &History,
     model: Model,
@@ -199,7 +199,7 @@ impl Search {
     }
 }
 
-/// The answer about a level, if no anomaly convicted before.
+/// The answer about a level, if no anomaly proved a violation before.
 enum LevelAnswer {
     Holds,
     Violated(Contradiction),
@@ -346,7 +346,7 @@ impl Case<'_> {
     }
 
     /// Decides the level by its definition, unless an order of all transactions proves it or an
-    /// anomaly convicts.
+    /// anomaly refutes it.
     fn decide_level(
         &self,
         versions: &Versions,

@@ -1,7 +1,7 @@
-//! Tells phantoms from anomalies of items (Adya 1999). The rows that a scan returned are reads of
-//! items. Its *gaps*, the keys that it did not find, are not: repeatable read lets others insert
-//! there. So a history is checked with and without the gaps, and a cycle that needs them is G2 and
-//! not G2-item.
+//! Distinguishes phantoms from anomalies of items (Adya 1999). The rows that a scan returned are
+//! reads of items. Its *gaps*, the keys that it did not find, are not: repeatable read lets others
+//! insert there. So a history is checked with and without the gaps, and a cycle that needs them is
+//! G2 and not G2-item.
 
 use checker_base::sort::SharedSort;
 

@@ -1,6 +1,6 @@
 //! The states of lists through which transactions passed. Most histories have an order that follows
-//! them in real time. It explains every read, so it proves every consistency model, and nobody
-//! needs the graph of dependencies, which takes more time and memory.
+//! them in real time. It explains every read, so it proves every consistency model, and there is no
+//! need for the dependency graph, which takes more time and memory.
 //!
 //! The longest read of a list shows its states. A transaction waits until each list is in the state
 //! that it read or changed. It changes a state only after all who read it.
@@ -19,7 +19,7 @@ struct Step {
     key: u32,
     /// The state in which it found the list.
     from: u32,
-    /// The state in which it left the list. Nobody knows it if nobody saw what it appended.
+    /// The state in which it left the list. Unknown if no transaction saw what it appended.
     to: u32,
     has_read: bool,
 }
@@ -31,7 +31,7 @@ impl Step {
 }
 
 /// The states of all lists, numbered one list after another. Each list has one more than its
-/// longest read shows. Only that one may be followed by several appends, which nobody saw.
+/// longest read shows. Only that one may be followed by several appends, which no transaction saw.
 pub(super) struct ListStates {
     /// The transactions that took effect.
     pub(super) live: Vec<bool>,
@@ -181,7 +181,7 @@ struct StepReader<'a> {
     transactions: &'a Transactions<'a>,
     versions: &'a Versions,
     longest: Vec<&'a [ValueId]>,
-    /// The state to which each version was appended; [`NONE`] if nobody read it.
+    /// The state to which each version was appended; [`NONE`] if no transaction read it.
     appended_to: Vec<u32>,
     first: Vec<u32>,
     /// The latest step on each list.
@@ -214,7 +214,8 @@ impl StepReader<'_> {
         };
         let known = self.steps.get_mut(self.latest[key] as usize);
         match known.filter(|step| step.transaction == transaction) {
-            // It read all that anybody saw, and comes before others whose appends nobody saw.
+            // It read all that any transaction saw, and comes before others whose appends no
+            // transaction saw.
             Some(step) if to == NONE && (step.to == last || step.to == last - 1) => step.to = last,
             Some(step) if to == NONE && step.to == NONE => {}
             Some(step) if to != NONE && step.to == from => {

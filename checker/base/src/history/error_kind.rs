@@ -1,5 +1,5 @@
 //! Reduces an error message to its kind. Numbers that vary are masked, so that `try n2` and
-//! `try n3` are one error. Error codes stay, because they tell errors apart.
+//! `try n3` are one error. Error codes stay, because they distinguish errors.
 
 const MASK: char = '…';
 /// Words that announce a code, in lower case. They may end a longer name, such as `err_code`.

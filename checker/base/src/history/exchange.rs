@@ -1,4 +1,4 @@
-//! What a client asked for, and what it was told. [`Operation::value`] has only one of the two.
+//! A client's request and its response. [`Operation::value`] has only one of the two.
 
 use rustc_hash::FxHashSet;
 use serde_json::Value;
@@ -16,7 +16,7 @@ pub struct Exchange {
     pub ending: Ending,
 }
 
-/// How an operation ended, for one who knows what its object may answer.
+/// How an operation ended, for a caller that knows what its object may return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     /// It took effect, and returned this.
@@ -29,7 +29,7 @@ pub enum Ending {
     Failed,
 }
 
-/// Looks up what the operations of a history asked for and were told.
+/// Looks up the requests and responses of the operations of a history.
 pub struct Exchanges<'a> {
     history: &'a History,
     forbidden: Option<u8>,
@@ -40,7 +40,7 @@ impl<'a> Exchanges<'a> {
         Self { history, forbidden: history.error(FORBIDDEN) }
     }
 
-    /// Returns what an operation, at this place in the history, asked for and was told.
+    /// Returns the request and response of the operation at this place in the history.
     #[inline]
     pub fn get(&self, place: u32, operation: &Operation) -> Exchange {
         let Recorded { argument, response } = self.history.recorded()[place as usize];
@@ -54,7 +54,7 @@ impl<'a> Exchanges<'a> {
     }
 
     /// Returns values to try as the unknown results of one object, or nothing if no result that
-    /// `is_needed` is unknown. Those that somebody saw, but whose origin is not recorded, come
+    /// `is_needed` is unknown. Those that a client saw, but whose origin is not recorded, come
     /// first.
     pub fn guesses(
         &self,
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn argument_and_result_are_told_apart_whatever_they_are() {
+    fn argument_and_result_are_distinguished_whatever_they_are() {
         for f in ["read", "write", "swap"] {
             for begun in ["null", "5", "[1]"] {
                 for ended in ["null", "5", "7", "[1]"] {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn refusal_by_the_state_is_told_from_other_failures() {
+    fn refusal_by_the_state_is_distinguished_from_other_failures() {
         let ending = |end: &str| {
             let history = history(&[(0, "0 invoke withdraw 5"), (1, end)]);
             let exchange = Exchanges::of(&history).get(0, &history.operations()[0]);

@@ -141,7 +141,7 @@ pub struct History {
     /// The line in which the file ends too early.
     pub(super) cut_off: Option<usize>,
     /// Whether operations are missing that others may have seen: each stands on one line, and the
-    /// file is cut off.
+    /// file is truncated.
     #[doc(hidden)]
     pub lacks_operations: bool,
     #[doc(hidden)]
@@ -316,19 +316,19 @@ impl History {
         self.times.all()
     }
 
-    /// Returns the number of the last line if it is cut off. What it says is not in the history.
+    /// Returns the number of the last line if it is truncated. What it says is not in the history.
     pub fn cut_off(&self) -> Option<usize> {
         self.cut_off
     }
 
-    /// Whether somebody interrupted the run.
+    /// Whether the run was interrupted.
     pub fn is_interrupted(&self) -> bool {
         self.phase("end").is_some_and(|end| end.value["interrupted"] == true)
     }
 
-    /// Says what a recording lacks that stops before its end. A run ends with the phase `end`,
-    /// which says if it was interrupted. Any other recording shows it only by a last line that is
-    /// cut off.
+    /// Says what a history lacks that stops before its end. A run ends with the phase `end`, which
+    /// says if it was interrupted. Any other history shows it only by a last line that is
+    /// truncated.
     pub fn missing_end(&self) -> Option<String> {
         let is_unfinished = self.phase("drive").is_some() && self.phase("end").is_none();
         let unfinished = match self.is_interrupted() {

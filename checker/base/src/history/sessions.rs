@@ -1,6 +1,6 @@
 //! Operations that one process did one after another, although they have several process numbers.
 //!
-//! Where only times tell the order, an operation that begins at the very time at which the last one
+//! Where only times give the order, an operation that begins at the very time at which the last one
 //! ended seems to overlap it. So it gets a number of its own, and the invocation says which process
 //! it continues.
 

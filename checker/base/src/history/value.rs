@@ -233,8 +233,8 @@ impl Values {
         }
     }
 
-    /// Interns a float or a large integer. Its key begins with a zero byte, which tells it from a
-    /// text.
+    /// Interns a float or a large integer. Its key begins with a zero byte, which distinguishes it
+    /// from a text.
     fn scalar(&mut self, value: &Value) -> ValueId {
         let text = format!("\0{value}");
         match self.by_text.get(text.as_bytes()) {

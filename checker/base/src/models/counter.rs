@@ -18,7 +18,7 @@ pub enum Operation {
 }
 
 impl SequentialSpecification for Counter {
-    /// The sum. No recording can overflow it.
+    /// The sum. No history can overflow it.
     type State = i128;
     type Operation = Operation;
 

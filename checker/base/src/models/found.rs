@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn elements_that_nobody_added_are_suggested() {
+    fn elements_that_no_client_added_are_suggested() {
         let taken = |f: &str| {
             format!(
                 "0 invoke add 9\n0 ok add 9\n0 invoke {f}\n0 ok {f} 7\n0 invoke {f}\n0 ok {f} 8"

@@ -9,8 +9,8 @@ use crate::models::lock::token_in;
 
 impl Model {
     /// Returns the first model that has all operations of a history and fits their values. If none
-    /// has them, they may have other names for the same. If no values tell, returns the first one
-    /// that has the operations.
+    /// has them, they may have other names for the same. If the values do not decide, returns the
+    /// first one that has the operations.
     pub(crate) fn of_operations(history: &History) -> Self {
         if let Some(model) = of_transactions(history) {
             return model;
@@ -30,7 +30,8 @@ impl Model {
             .unwrap_or(Self::CasRegister)
     }
 
-    /// Whether the values fit this model, if they tell it from others with the same operations.
+    /// Whether the values fit this model, if they distinguish it from others with the same
+    /// operations.
     pub(crate) fn fits(self, history: &History) -> bool {
         let values = history.values();
         let is_map = |id| matches!(values.shape(id), Shape::Map(_));

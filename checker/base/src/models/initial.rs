@@ -1,5 +1,5 @@
 //! The states in which objects begin. A model begins with nothing: a register without a value, a
-//! counter at 0, an empty queue. A recording of a system that already had data says what it had.
+//! counter at 0, an empty queue. A history of a system that already had data says what it had.
 //!
 //! For most models, operations that ended before the history began put each object into its state:
 //! a `write` of 5, an `add` of each element. So no algorithm needs to know of it. That is exact
@@ -7,7 +7,7 @@
 //!
 //! Transactions may be judged by models that do not. There, and for `long-fork`, reads are judged
 //! without what was there at first: a read of the initial value counts as `null`, and a read of
-//! `null` returned what nobody wrote.
+//! `null` returned what no transaction wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn key_that_nobody_uses_is_a_mistake() {
+    fn unused_key_is_an_error() {
         let history = history(&[(0, "0 invoke read"), (1, "0 ok read 1")]);
         let reason = initial(&["x=1"]).unknown_key(&history, Model::Register).unwrap();
         assert!(reason.contains("give the value alone"), "{reason}");

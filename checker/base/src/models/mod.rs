@@ -99,7 +99,7 @@ pub enum Model {
     Described,
 }
 
-/// The part of the checker that judges a model.
+/// The part of the checker that handles a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Family {
     /// Linearizability of objects.
@@ -189,7 +189,7 @@ impl Model {
         self.row().3
     }
 
-    /// Returns the part of the checker that judges the model.
+    /// Returns the part of the checker that handles the model.
     pub fn family(self) -> Family {
         self.row().2
     }

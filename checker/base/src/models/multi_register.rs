@@ -23,7 +23,7 @@ pub struct MultiRegister {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Map {
     /// The values by key. A missing key has no value. `None` stands for all values that no
-    /// transaction reads, because they cannot be told apart.
+    /// transaction reads, because they cannot be distinguished.
     held: Vec<(ValueId, Option<ValueId>)>,
     /// Whether keys were removed that no transaction reads any more.
     has_forgotten: bool,

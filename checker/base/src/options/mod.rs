@@ -36,10 +36,10 @@ pub struct Options {
     /// `bank`: the total of all balances. By default the total of the first read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
-    /// `delivery`: how often the broker promises to deliver a message.
+    /// `delivery`: how often the broker guarantees to deliver a message.
     #[serde(skip_serializing_if = "Guarantee::is_default")]
     pub delivery: Guarantee,
-    /// `delivery`: how soon the broker delivers a message again that nobody acknowledges, in
+    /// `delivery`: how soon the broker delivers a message again that no consumer acknowledges, in
     /// nanoseconds. Without it, such a message is never missing for certain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redelivers_within: Option<u64>,
@@ -95,7 +95,7 @@ impl Options {
     }
 }
 
-/// How often a broker promises to deliver a message.
+/// How often a broker guarantees to deliver a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Guarantee {

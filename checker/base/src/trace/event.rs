@@ -14,7 +14,7 @@ pub struct Line {
     pub event: Event,
 }
 
-/// An event of a node. It is written after it is durable and before any message tells of it.
+/// An event of a node. It is written after it is durable and before any message reveals it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum Event {

@@ -32,7 +32,7 @@ use super::backtracking::{Budget, Conclusion, conclude};
 /// Name of the check.
 pub const NAME: &str = "bounded-staleness";
 
-/// Checks every register of a history. Without a limit in the options, only values that nobody
+/// Checks every register of a history. Without a limit in the options, only values that no client
 /// wrote are violations.
 pub fn check(history: &History, options: &Options) -> Report {
     check_within(history, options, &Limits::default())
@@ -186,7 +186,7 @@ impl Totals {
         self.findings.report(NAME, scope, &doubts, figures)
     }
 
-    /// Says why no read could have broken the promise.
+    /// Says why no read could have broken the guarantee.
     fn doubt(&self, options: &Options) -> Option<String> {
         let Some((age, missed)) = self.possible else {
             let reason = match self.reads {

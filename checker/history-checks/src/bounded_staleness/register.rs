@@ -71,7 +71,7 @@ pub(super) struct Found<'r> {
 /// The value that a read found.
 #[derive(Debug)]
 pub(super) enum Value {
-    /// Nobody can have written it.
+    /// No client can have written it.
     Unwritten,
     /// It may have been the latest one.
     Current,
@@ -284,7 +284,7 @@ impl<'a> Register<'a> {
         format!("{what} {}. It was read by {reader} until {by}.", describe(operation))
     }
 
-    /// Explains that nobody can have written what a read returned.
+    /// Explains that no client can have written the value that a read returned.
     pub(super) fn unwritten(&self, read: &Read<'_>) -> Violation {
         let value = read.value;
         let next = self.sources.partition_point(|it| (it.value, it.begun) <= (value, 0));

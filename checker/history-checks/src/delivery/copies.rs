@@ -1,4 +1,4 @@
-//! The publishes and the deliveries of each message. Equal messages cannot be told apart, so a
+//! The publishes and the deliveries of each message. Equal messages cannot be distinguished, so a
 //! delivery may be of any copy that was published before it ended.
 
 use checker_base::history::NEVER;

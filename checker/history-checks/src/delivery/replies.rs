@@ -333,7 +333,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// One reply without a name may be meant for the whole batch.
+    /// One reply without a name may apply to the whole batch.
     fn doubt_rest_of_batch(&mut self, run: &Run, last: u32) {
         let place = |delivery: u32| self.traffic.deliveries[delivery as usize].place;
         for delivery in run.waiting.iter().rev().take_while(|it| place(**it) == place(last)) {

@@ -26,8 +26,8 @@ impl<'a> Copies<'a> {
         violation(self.traffic.view(looks.last), fingerprint, &summary, steps, vec![publish])
     }
 
-    /// A delivery that no consumer acknowledged, and that never came back. It is contested if acks
-    /// fit it that other messages need.
+    /// A delivery that no consumer acknowledged, and that was never redelivered. It is contested if
+    /// acks fit it that other messages need.
     pub(super) fn not_redelivered(
         &self,
         publish: u32,

@@ -50,7 +50,7 @@ pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64], budget: &Budget)
 }
 
 /// A history may begin while the lease is held. Lists the owners that renew it before any grant has
-/// completed, or else nobody.
+/// completed, or else no owner.
 fn first_holders(calls: &[Call]) -> Vec<Option<u32>> {
     let grants = calls.iter().map(|call| &call.request).filter(|it| it.effect.grants());
     let first = grants.clone().map(|request| request.completed).min().unwrap_or(NEVER);

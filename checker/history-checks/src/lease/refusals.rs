@@ -14,7 +14,7 @@ const SUCCESS_WORDS: &str = "ok true yes success successful succeeded granted ac
 const REFUSAL_WORDS: &str = "no not nil none null false err error fail failed failure busy taken \
                              already denied refused rejected expired lost stale fenced conflict \
                              timeout unavailable invalid";
-/// The keys of a map that show the result, the most telling first.
+/// The keys of a map that show the result, the most informative first.
 const RESULT_KEYS: &str = "ok success succeeded acquired granted locked renewed accepted status \
                            result outcome state code token fencing_token fence revision";
 

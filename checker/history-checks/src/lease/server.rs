@@ -1,8 +1,8 @@
 //! A correct lock server, as a machine for the search.
 //!
 //! It grants the lease when no other owner may rely on it, with a greater token than before. It
-//! renews only the lease of its holder. A lease may last longer than promised, so it ends only with
-//! a release, a refusal, or a grant to another owner.
+//! renews only the lease of its holder. A lease may last longer than guaranteed, so it ends only
+//! with a release, a refusal, or a grant to another owner.
 
 use checker_base::history::{NEVER, ValueId};
 use rustc_hash::FxHashMap;

@@ -14,7 +14,7 @@ use super::offset::Offset;
 pub(super) const KIND: &str = "committed offset too high";
 
 impl Analysis<'_> {
-    /// Finds committed offsets behind an entry that nobody had committed.
+    /// Finds committed offsets behind an entry that no consumer had committed.
     pub(super) fn check_commits(&self, findings: &mut Findings) {
         let commits = self.highest_commits();
         for (place, log, offset) in self.offsets_of("committed", |it| it == Outcome::Ok) {

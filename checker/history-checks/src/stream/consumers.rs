@@ -142,7 +142,8 @@ impl<'a> Analysis<'a> {
         (0..entries.ranks()).scan(0, count).collect()
     }
 
-    /// An entry that nobody polled is lost and not skipped, but only the end of a history shows it.
+    /// An entry that no consumer polled is lost and not skipped, but only the end of a history
+    /// shows it.
     fn shows_skip(&self, entry: u32) -> bool {
         let is_pending = !self.is_complete && self.exists(entry);
         !self.options.compacted && (self.logs.entries[entry].is_polled() || is_pending)

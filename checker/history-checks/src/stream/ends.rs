@@ -24,8 +24,8 @@ impl Analysis<'_> {
         }
     }
 
-    /// Describes the logs that ended before an entry that had been polled long before, and that
-    /// nobody got again. Either a replica lags, or the log has lost its tail.
+    /// Describes the logs that ended before an entry that had been polled long before, and that no
+    /// consumer got again. Either a replica lags, or the log has lost its tail.
     pub(super) fn describe_vanished(&self, coverage: &Coverage<'_>) -> Vec<String> {
         let (last_seen, finals) = (self.last_seen(), self.history.field("final"));
         let mut doubts = vec![None; self.logs.keys.names.len()];

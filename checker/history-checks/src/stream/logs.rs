@@ -41,7 +41,7 @@ pub(super) struct Send {
     pub(super) value: u32,
     /// The entry, if the send did not fail and got an offset.
     pub(super) entry: Option<u32>,
-    /// Whether the server said that it had the entry already.
+    /// Whether the server reported that it had the entry already.
     pub(super) is_duplicate: bool,
 }
 

@@ -1,5 +1,5 @@
 //! Checks what was sent and never polled. It is lost if a consumer got past it. Otherwise it is
-//! unseen: a log that nobody read to its end may still have it.
+//! unseen: a log that no consumer read to its end may still have it.
 
 use checker_base::report::findings::{Findings, at_key};
 use checker_base::report::{Violation, fingerprint};
@@ -44,7 +44,7 @@ impl Analysis<'_> {
         unseen
     }
 
-    /// Says what nobody has polled, and whether somebody looked for it.
+    /// Says what no consumer has polled, and whether any consumer looked for it.
     pub(super) fn describe_unseen(
         &self,
         unseen: &[Unseen],

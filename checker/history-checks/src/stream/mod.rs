@@ -60,7 +60,7 @@ pub fn check_with(history: &History, options: &StreamOptions) -> Report {
     report(history, *options, true, Hints::Ignored)
 }
 
-/// Checks a history that is still being recorded. What nobody has polled may still be polled.
+/// Checks a history that is still being recorded. What no consumer has polled may still be polled.
 pub fn check_so_far(history: &History, options: StreamOptions) -> Report {
     report(history, options, false, Hints::Ignored)
 }

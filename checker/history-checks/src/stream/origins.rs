@@ -155,7 +155,7 @@ impl Analysis<'_> {
         self.senders.sender(entry).filter(|_| is_enough).map(|send| self.send(send).place)
     }
 
-    /// Adds an entry that somebody saw before anybody can have sent it.
+    /// Adds an entry that a client saw before any producer can have sent it.
     fn add_unsent_value(
         &self,
         entry: u32,

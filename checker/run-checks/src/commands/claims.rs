@@ -97,7 +97,7 @@ impl Suite<'_> {
     }
 }
 
-/// Says how to tell whether failures after a fault are to be expected.
+/// Says how to determine whether failures after a fault are to be expected.
 fn advice(failures: &[&Execution]) -> Option<String> {
     if failures[0].is_final() {
         return Some("A run with `faults: none` shows whether it works at all.".into());

@@ -1,5 +1,5 @@
-//! Causes of failures that lie in the test setup. Such a failure says nothing about the system, so
-//! it makes the run unknown instead of failing it.
+//! Failures caused by the test setup. Such a failure says nothing about the system, so it makes the
+//! run unknown instead of failing it.
 
 use checker_base::history::{Event, History};
 use checker_base::nemesis::Note;

@@ -134,7 +134,7 @@ impl Work<'_> {
     /// Says so if a command has not succeeded since the heal, at all or on a node.
     fn unsuccessful_command(&self, command: &str) -> Option<String> {
         let all = Vec::from_iter(self.repeated().filter(|it| it.command == command));
-        // A suite has only one `ok_output`, which need not be meant for each of its commands.
+        // A suite has only one `ok_output`, which need not apply to each of its commands.
         let must_match = all.iter().any(|it| it.has_ok_output);
         let is_success =
             |it: &Execution| self.outline.is_success(it) || (!must_match && it.end == End::Ok);

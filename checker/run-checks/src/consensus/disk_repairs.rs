@@ -1,7 +1,7 @@
 //! Only a disk that a fault damaged needs a repair.
 //!
 //! A node that says that it lacks entries is excused for having lost them (`raft/log_repair.rs`).
-//! So it must not say that of a disk that nobody touched: it would have lost them by itself.
+//! So it must not say that of a disk that was not touched: it would have lost them by itself.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Reads answered by followers. A workload that is to test them can demand a minimum number.
+//! Reads served by followers. A workload that is to test them can demand a minimum number.
 
 use checker_base::history::History;
 use checker_base::report::Report;

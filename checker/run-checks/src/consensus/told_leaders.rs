@@ -1,8 +1,8 @@
-//! Election safety for systems without traces: no two nodes said that they led the same term, and
-//! terms do not decrease.
+//! Election safety for systems without traces: no two nodes reported that they led the same term,
+//! and terms do not decrease.
 //!
 //! The harness asks nodes who leads, or reads it in their logs (lines `leader` of the history).
-//! That is weaker than a trace: a leader that nobody asked in time is not seen.
+//! That is weaker than a trace: a leader that was not asked in time is not seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn one_leader_a_term_is_valid_however_often_it_was_told() {
+    fn one_leader_a_term_is_valid_however_often_it_was_reported() {
         let history = of_nemesis(vec![
             told("n1", r#"{"term":1}"#),
             told("n1", r#"{"term":1,"source":"log"}"#),

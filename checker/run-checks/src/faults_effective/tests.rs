@@ -53,7 +53,7 @@ fn rule(times: u64, at_least: u64) -> RuleExpectation {
     RuleExpectation { rule: 1, what: "every 5s: kill".into(), times: Some(times), at_least }
 }
 
-/// A kill that was put in force as this occurrence of rule 1, and healed.
+/// A kill that was injected as this occurrence of rule 1, and healed.
 fn kill(id: &str, occurrence: u64, effective: bool) -> Vec<Event> {
     let done = format!(r#"{{"action":"kill n2","rule":1,"occurrence":{occurrence}}}"#);
     let end = format!(r#"{{"effective":{effective},"healed":true}}"#);
@@ -64,7 +64,7 @@ fn kill(id: &str, occurrence: u64, effective: bool) -> Vec<Event> {
 }
 
 #[test]
-fn rule_that_struck_too_seldom_proves_nothing() {
+fn rule_that_fired_too_seldom_proves_nothing() {
     let twice = [kill("f1", 1, true), kill("f2", 1, true), kill("f3", 4, true)].concat();
     let history = of_nemesis(twice);
     let report = check(&history, &[rule(6, 2)]);
@@ -78,7 +78,7 @@ fn rule_that_struck_too_seldom_proves_nothing() {
 }
 
 #[test]
-fn faults_of_a_rule_that_need_not_strike_may_be_without_effect() {
+fn faults_of_a_rule_that_need_not_fire_may_be_without_effect() {
     let history = [kill("f1", 1, true), kill("f2", 2, false)].concat();
     assert_eq!(check(&of_nemesis(history.clone()), &[rule(6, 1)]).verdict, Verdict::Unknown);
     let report = check(&of_nemesis(history), &[rule(6, 0)]);
@@ -90,7 +90,7 @@ fn faults_of_a_rule_that_need_not_strike_may_be_without_effect() {
 }
 
 #[test]
-fn rule_that_the_swarm_left_out_need_not_strike() {
+fn rule_that_the_swarm_left_out_need_not_fire() {
     let swarm = nemesis("swarm", r#"{"left_out":["rule 1","pause of rule 2"]}"#);
     assert_eq!(check(&of_nemesis(vec![swarm]), &[rule(6, 1)]).verdict, Verdict::Valid);
     let swarm = nemesis("swarm", r#"{"left_out":["kill of rule 1"]}"#);
@@ -130,7 +130,7 @@ fn warnings_are_reported_once_and_change_no_verdict() {
 }
 
 #[test]
-fn fault_whose_nodes_came_back_early_ends_then_except_for_time_limits() {
+fn fault_whose_nodes_restarted_early_ends_then_except_for_time_limits() {
     for (over, ended) in [(5, 5), (1, 2), (10, 9)] {
         let mut history = kill("f1", 1, true);
         (history[1].time, history[2].time) = (2, 9);
@@ -142,7 +142,7 @@ fn fault_whose_nodes_came_back_early_ends_then_except_for_time_limits() {
 }
 
 #[test]
-fn fault_that_stays_in_force_is_not_called_healed() {
+fn fault_that_stays_active_is_not_called_healed() {
     let mut history = [kill("f1", 1, true), kill("f2", 2, true)].concat();
     assert!(check(&of_nemesis(history.clone()), &[]).detail.contains("all healed"));
     history[1].value["forever"] = true.into();

@@ -127,7 +127,7 @@ fn end_after_a_broken_disk_is_no_violation_unless_our_own_node_crashes() {
 }
 
 #[test]
-fn crash_that_the_evidence_of_a_slow_disk_tells_of_is_a_violation() {
+fn crash_that_the_evidence_of_a_slow_disk_reports_is_a_violation() {
     let judged = |disturbance: &str| {
         let fault = |f: &str, stage, value: &str| Event {
             fault: Some("f1".into()),

@@ -32,7 +32,7 @@ fn late_or_missing_recovery_is_a_violation() {
     assert_eq!(check(&history(1_999, true, true), within).verdict, Verdict::Valid);
     assert_eq!(check(&history(2_001, true, true), within).verdict, Verdict::Invalid);
     assert_eq!(check(&history(2_001, false, true), within).verdict, Verdict::Invalid);
-    // Too early to tell, or not told to the end.
+    // Too early to decide, or not recorded to the end.
     assert_eq!(check(&history(1_999, false, true), within).verdict, Verdict::Unknown);
     assert_eq!(check(&history(2_001, false, false), within).verdict, Verdict::Unknown);
     assert_eq!(check(&History::default(), within).verdict, Verdict::Unknown);
@@ -54,7 +54,7 @@ fn late_or_missing_recovery_is_a_violation() {
         (6_000_000_000, "nemesis info phase {\"phase\":\"end\",\"interrupted\":false}"),
     ]);
     assert_eq!(check(&waiting, within).verdict, Verdict::Invalid);
-    // Nobody asked for a while.
+    // No client asked for a while.
     let late = recorded(&[
         (1, "nemesis info phase {\"phase\":\"heal\"}"),
         (5_000_000_000, "0 invoke read null"),
@@ -126,7 +126,7 @@ fn run_that_stopped_early_is_judged_by_what_it_awaited() {
     let early = judged(second / 5, "1 ok read 2", false);
     assert_eq!(early.verdict, Verdict::Valid, "{}", early.detail);
     assert!(early.detail.ends_with("the run did not wait for cas"), "{}", early.detail);
-    // It awaited the cas, nothing was served at all, or somebody ended the run.
+    // It awaited the cas, nothing was served at all, or the run was interrupted.
     assert_eq!(judged(2 * second, "1 ok read 2", false).verdict, Verdict::Invalid);
     let nothing = judged(second / 5, "1 fail read null unreachable", false);
     assert_eq!(nothing.verdict, Verdict::Invalid);
@@ -155,7 +155,7 @@ fn membership_change_that_needs_a_dead_node_excuses_the_recovery() {
 }
 
 #[test]
-fn nobody_must_recover_over_links_that_stay_lossy() {
+fn recovery_is_not_required_over_links_that_stay_lossy() {
     let packets = |stage, value| {
         let fault = Some("f1".to_string());
         Event { fault, stage: Some(stage), ..nemesis("start-packets", value) }
@@ -202,7 +202,7 @@ fn recovery_without_a_majority_is_undecided() {
 }
 
 #[test]
-fn fault_beyond_the_budget_excuses_nobody_once_a_majority_is_whole_again() {
+fn fault_beyond_the_budget_excuses_nothing_once_a_majority_is_whole_again() {
     let kill = r#"{"action":"kill n2","beyond_budget":"1 of 3","nodes":[{"node":"n2"}]}"#;
     let fault = Some("f1".to_string());
     let kill = Event { fault, stage: Some(Stage::Done), ..nemesis("kill", kill) };

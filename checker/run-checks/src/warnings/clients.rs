@@ -43,7 +43,7 @@ pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
     if limits_write_outages(run) { write_outage(run) } else { None }
 }
 
-/// While the harness holds back writes, nobody sees whether the system would accept them.
+/// While the harness holds back writes, no client sees whether the system would accept them.
 pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     let held = writes_held(run.history);
     let length = held.end.saturating_sub(held.start);

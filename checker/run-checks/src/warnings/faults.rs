@@ -30,7 +30,7 @@ pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     vec![format!("the leader {leader} was down or isolated, but no other node ever took over")]
 }
 
-/// Returns what faults have said of themselves, each text once.
+/// Returns what faults have reported about themselves, each text once.
 pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
     let mut texts = BTreeSet::new();
     for line in run.history.nemesis() {

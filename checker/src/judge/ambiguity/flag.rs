@@ -1,8 +1,9 @@
 //! Ignored parts that may say that a successful operation did not succeed, as `"swapped":false` or
 //! `"code":409` do.
 //!
-//! A name alone does not tell an outcome from a label, so the rules also ask which operations have
-//! each value. They compare with *hits*: reads that found something, and so certainly succeeded.
+//! A name alone does not distinguish an outcome from a label, so the rules also ask which
+//! operations have each value. They compare with *hits*: reads that found something, and so
+//! certainly succeeded.
 
 use checker_base::history::status::{self, Hint};
 use checker_base::history::wrapper::is_empty;

@@ -203,7 +203,7 @@ fn may_be_encoded(case: &Case<'_>) -> bool {
 }
 
 /// Reads a cas that expects an unwritten zero value, such as `""`, as one that expects no value. Go
-/// does not tell the two apart.
+/// does not distinguish the two.
 pub(super) fn expected_zeros(case: &Case<'_>) -> Option<Alternative> {
     if !case.settings.options.initial.is_empty() {
         return None;

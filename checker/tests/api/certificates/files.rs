@@ -56,9 +56,9 @@ fn certificate_is_valid_only_for_its_history() {
     }
 }
 
-/// The last line is cut off in every form. A violation before it stays one.
+/// The last line is truncated in every form. A violation before it stays one.
 #[test]
-fn no_certificate_proves_a_cut_off_history_valid() {
+fn no_certificate_proves_a_truncated_history_valid() {
     let lines = |read: &str| {
         let event = |(f, value): (&str, &str), line: &dyn Fn(&str, &str, &str) -> String| {
             let argument = if f == "read" { "null" } else { value };

@@ -1,4 +1,4 @@
-//! Availability: how long somebody waited, and how soon after a fault something succeeded.
+//! Availability: how long a client waited, and how soon after a fault something succeeded.
 
 use checker::models::Model;
 use checker::properties::{self, Options};
@@ -39,7 +39,7 @@ fn the_longest_wait_is_measured_over_all_by_operation_and_by_node() {
 }
 
 #[test]
-fn limits_convict_where_they_are_exceeded() {
+fn limits_fail_where_they_are_exceeded() {
     let just = check(Some(6 * MILLISECOND), Some(2 * MILLISECOND));
     assert_eq!(just.verdict, Verdict::Valid, "{just:#?}");
     let culprits = ["1 read -> 1 ok", "1 read fail", "3 write 2 ok"];
@@ -70,14 +70,14 @@ fn final_reads_do_not_raise_the_share_of_successes() {
 }
 
 #[test]
-fn an_operation_that_hangs_keeps_somebody_waiting() {
+fn an_operation_that_hangs_keeps_a_client_waiting() {
     let text = "2 invoke read;".to_string()
         + &read(1, "1")
         + "nemesis x problem {}; nemesis x problem {}; 2 info read";
     let report = check_valid(Model::Availability, &text);
     assert_eq!(figure(&report, "longest_gap_from_ns"), 2_000_000);
     assert_eq!(figure(&report, "longest_gap_ns"), 3_000_000);
-    // Nobody waits while nobody asks.
+    // No client waits while no client asks.
     let idle = read(1, "1") + "nemesis x problem {}; nemesis x problem {};" + &read(1, "1");
     assert_eq!(figure(&check_valid(Model::Availability, &idle), "longest_gap_ns"), 1_000_000);
 }
@@ -99,7 +99,7 @@ fn without_a_success_nothing_is_proved() {
 }
 
 #[test]
-fn nobody_waits_for_an_operation_after_giving_it_up() {
+fn no_client_waits_for_an_operation_after_giving_it_up() {
     let idle = "nemesis x problem {};".repeat(9);
     for before in [
         "2 invoke read; 2 info read; 1 invoke read; 1 ok read 1;",

@@ -82,7 +82,7 @@ fn repeated_value_is_as_young_as_its_last_write() {
 }
 
 #[test]
-fn unknown_write_counts_from_when_somebody_read_it() {
+fn unknown_write_counts_from_when_a_client_read_it() {
     let unknown = "1 invoke write 1; 1 info write 1;".to_string() + &write(2, 2);
     assert_eq!(judge(&(unknown.clone() + &read(3, "1")), None, Some(0)).verdict, Verdict::Valid);
     let seen = "1 invoke write 1; 1 info write 1;".to_string() + &read(4, "1") + &write(2, 2);
@@ -92,7 +92,7 @@ fn unknown_write_counts_from_when_somebody_read_it() {
 }
 
 #[test]
-fn value_that_nobody_wrote_needs_no_limit() {
+fn value_that_no_client_wrote_needs_no_limit() {
     let check = |text: &str, words: &str, culprits: &[&str]| {
         check_invalid(Model::BoundedStaleness, text, words, culprits);
     };

@@ -68,7 +68,7 @@ fn message_that_never_comes_is_lost() {
 }
 
 #[test]
-fn message_that_nobody_acknowledged_must_come_again() {
+fn message_that_no_consumer_acknowledged_must_come_again() {
     let text = publish(1, "7") + &receive(2, "[1,7]");
     let gone = text.clone() + &receive(3, "null").repeat(4);
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "3 receive -> empty ok"];
@@ -94,7 +94,7 @@ fn waiting_begins_when_the_last_fault_has_ended() {
 }
 
 #[test]
-fn message_after_its_ack_convicts_only_who_promises_more_than_at_least_once() {
+fn message_after_its_ack_violates_only_guarantees_stronger_than_at_least_once() {
     let text = publish(1, "7") + &receive(2, "[1,7]") + &ack(2, "1") + &receive(3, "[2,7]");
     let allowed = judge(Guarantee::AtLeastOnce, &text);
     assert_eq!(allowed.verdict, Verdict::Valid);
@@ -162,7 +162,7 @@ fn consumers_may_name_a_delivery_in_other_ways() {
         let report = judge(Guarantee::AtLeastOnce, &(got.clone() + &ack(2, named)));
         assert_eq!(report.verdict, Verdict::Valid, "{named}: {report:#?}");
     }
-    // Some recordings have one value for an operation.
+    // Some histories have one value for an operation.
     check_valid(
         Model::Delivery,
         &(publish(1, "7") + &done(2, "receive", "7", "null", "") + &ack(2, "7")),

@@ -1,4 +1,4 @@
-//! A simulated broker, sound or with a mistake that it counts. The check must find the same.
+//! A simulated broker, correct or with a bug that it counts. The check must find the same.
 
 use std::collections::BTreeMap;
 
@@ -228,7 +228,7 @@ fn trial(seed: u64, mistake: Mistake) -> Trial {
     trial
 }
 
-/// Judges trials of a broker with a mistake. Returns how often it was seen.
+/// Judges trials of a broker with a bug. Returns how often it was seen.
 fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
     let options = Options {
         delivery: guarantee,
@@ -261,7 +261,7 @@ fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
 }
 
 #[test]
-fn sound_broker_is_never_convicted() {
+fn correct_broker_never_fails() {
     assert_eq!(check(Mistake::None, Guarantee::AtLeastOnce), 0);
     assert_eq!(check(Mistake::None, Guarantee::ExactlyOnce), 0);
 }

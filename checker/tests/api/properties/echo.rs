@@ -19,7 +19,7 @@ fn equal_answers_are_valid() {
 }
 
 #[test]
-fn another_answer_convicts() {
+fn another_answer_is_a_violation() {
     let text = echo("7", "7") + &echo("8", "7");
     check_invalid(Model::Echo, &text, "process 1 on n1 sent 8 and got 7", &["1 echo 7 ok"]);
     for (sent, answer) in [("8", "null"), ("8", "\"8\""), ("[8]", "[9]"), ("{\"a\":1}", "{}")] {

@@ -87,8 +87,8 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
     let judgement = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
     let told: Vec<_> =
         judgement.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
-    // The second transaction began when the first was over, and did not see it. What nothing is
-    // said of must be strictly serializable.
+    // The second transaction began when the first was over, and did not see it. A history without a
+    // declared level must be strictly serializable.
     let expected = [
         ("strict-serializable", Verdict::Invalid),
         ("serializable", Verdict::Valid),
@@ -98,7 +98,7 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
 }
 
 #[test]
-fn a_recording_is_asked_for_all_that_makes_it_prove_something() {
+fn a_history_is_asked_for_all_that_makes_it_prove_something() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("history.jsonl");
     std::fs::write(&path, BANK).unwrap();

@@ -14,7 +14,7 @@ fn check(text: &str, limit: u64) -> CheckReport {
 }
 
 #[test]
-fn quantiles_are_measured_and_limits_convict() {
+fn quantiles_are_measured_and_limits_are_enforced() {
     let text = read(1, "1") + "2 invoke read;" + &done(1, "write", "2", "2", "") + "2 ok read 2;";
     let report = check_valid(Model::Latency, &text);
     assert_eq!(report.figures["read_latency_ns"]["p50"], 1_000_000);

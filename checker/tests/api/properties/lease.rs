@@ -49,7 +49,7 @@ fn wait(milliseconds: usize) -> String {
 
 #[test]
 fn lease_is_free_when_its_time_to_live_is_over() {
-    // Asked for at 0 ms, so nobody may rely on it from 9 ms on.
+    // Asked for at 0 ms, so no client may rely on it from 9 ms on.
     let text = |pause| acquire(1, "a", "1") + &wait(pause) + &acquire(2, "b", "2");
     assert_eq!(figure(&check_valid(10, &text(6)), "expired"), 2);
     let culprits = ["1 acquire -> 1 ok", "2 acquire -> 2 ok"];
@@ -113,7 +113,7 @@ fn token_that_does_not_grow_is_named() {
 }
 
 #[test]
-fn acquisition_of_unknown_outcome_convicts_nobody() {
+fn acquisition_of_unknown_outcome_is_no_violation() {
     let lost = "1 invoke acquire \"a\"; 1 info acquire \"a\";".to_string();
     check_valid(100, &(lost + &acquire(2, "b", "2") + &release(2, "b") + &acquire(3, "c", "3")));
 }
@@ -168,7 +168,7 @@ fn renewal_cannot_revive_a_lost_lease() {
     check(&(acquire(2, "b", "2") + &wait(20)), "2 acquire -> 2 ok");
     check(&release(1, "a"), "1 release ok");
     check("1 invoke renew \"a\"; 1 refused renew \"a\";", "1 renew \"a\" fail");
-    // A lease may last longer than promised.
+    // A lease may last longer than guaranteed.
     let late = acquire(1, "a", "1") + &wait(20) + &renew(1, "a") + &release(1, "a");
     check_valid(10, &(late + &acquire(2, "b", "2")));
 }

@@ -55,7 +55,7 @@ fn what_cannot_be_compared_is_undecided() {
     let again = writes() + &txn(5, r#"[["w","y",2]]"#);
     let fork = again + &group(3, "1", "null") + &group(4, "null", "1");
     check_unknown(Model::LongFork, &fork, "1 key written several times");
-    // What a transaction wrote itself tells nothing.
+    // What a transaction wrote itself proves nothing.
     let own = txn(1, r#"[["w","x",1],["r","x",1],["r","y",null]]"#)
         + &txn(2, r#"[["w","y",1],["r","y",1],["r","x",null]]"#);
     check_unknown(Model::LongFork, &own, "fewer than two transactions");

@@ -38,7 +38,7 @@ fn identifiers_of_overlapping_requests_may_have_either_order() {
     let text = overlap.to_string() + &generate(3, "8");
     let culprits = ["1 generate -> 8 ok", "3 generate -> 8 ok"];
     check_invalid(Model::MonotonicIds, &text, "8 is not greater than 8", &culprits);
-    // Nobody got an identifier from a request without an answer.
+    // No client got an identifier from a request without an answer.
     let lost = generate(1, "7") + "2 invoke generate; 2 info generate;" + &generate(3, "8");
     check_valid(Model::MonotonicIds, &lost);
 }
@@ -63,7 +63,7 @@ fn without_an_order_nothing_is_proved() {
 }
 
 #[test]
-fn clock_that_jumps_back_is_counted_and_told_in_part() {
+fn clock_that_jumps_back_is_counted_and_reported_in_part() {
     let text: String = (0..100).map(|id| generate(1, &(1000 - id).to_string())).collect();
     let report = judge(Model::MonotonicIds, &text);
     assert_eq!((figure(&report, "not_grown"), report.violations.len()), (99, 16));

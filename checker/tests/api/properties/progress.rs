@@ -86,7 +86,7 @@ fn availability(judgement: &Judgement) -> &CheckReport {
 }
 
 #[test]
-fn a_healthy_majority_that_serves_nobody_is_a_violation() {
+fn a_healthy_majority_that_serves_no_client_is_a_violation() {
     let stalled = judge_run(&killed(), MAJORITY, |_, time| !(5.0..15.0).contains(&time));
     let report = progress(&stalled).unwrap();
     assert_eq!(report.verdict, Verdict::Invalid, "{report:#?}");
@@ -176,7 +176,7 @@ fn a_slow_host_excuses_a_stall() {
 }
 
 #[test]
-fn without_a_healthy_majority_nothing_is_expected_and_that_is_said() {
+fn without_a_healthy_majority_nothing_is_expected_and_that_is_reported() {
     let never = |_: &str, time: f64| time < 1.0;
     let not_judged = |lines: &[(f64, Value)], expect: &str, reason: &str| {
         let judged = judge_run(lines, expect, never);
@@ -188,7 +188,7 @@ fn without_a_healthy_majority_nothing_is_expected_and_that_is_said() {
     not_judged(&[(0.0, conditions(&["n1", "n2"], &[], &[]))], MAJORITY, no_majority);
     let around_n2 = [["n1", "n2"], ["n3", "n2"]];
     not_judged(&[(0.0, conditions(&["n1"], &around_n2, &[]))], MAJORITY, no_majority);
-    // n1 may lead over its slow links, and serve nobody.
+    // n1 may lead over its slow links, and serve no client.
     not_judged(
         &[(0.0, conditions(&[], &[["n1", "n2"], ["n1", "n3"]], &[]))],
         MAJORITY,
@@ -203,7 +203,7 @@ fn without_a_healthy_majority_nothing_is_expected_and_that_is_said() {
 
 #[test]
 fn clients_of_a_node_that_cannot_lead_do_not_count() {
-    // n1 is cut off. Its clients are refused all the time, and nobody else asks.
+    // n1 is isolated. Its clients are refused all the time, and no other client asks.
     let cut = [["n1", "n2"], ["n2", "n1"], ["n1", "n3"], ["n3", "n1"]];
     let links: Vec<_> = cut.iter().map(|[from, to]| format!("{from}->{to}")).collect();
     let mut lines = vec![

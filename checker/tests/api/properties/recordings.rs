@@ -1,4 +1,4 @@
-//! Redis with Sentinel, its primary cut off, recorded elsewhere: acknowledged adds are lost unless
+//! Redis with Sentinel, its primary isolated, recorded elsewhere: acknowledged adds are lost unless
 //! the client waits for a replica. Not part of a public clone.
 
 use checker::history::History;
@@ -10,7 +10,7 @@ use super::support::figure;
 use crate::shared_data::shared_data;
 
 #[test]
-fn recordings_of_redis_get_their_known_verdicts() {
+fn histories_of_redis_get_their_known_verdicts() {
     let Some(folder) = shared_data("systems") else { return };
     for (name, verdict, lost) in
         [("default.invalid", Verdict::Invalid, 544), ("wait.valid", Verdict::Valid, 0)]

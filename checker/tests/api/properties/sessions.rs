@@ -42,7 +42,7 @@ fn a_read_that_goes_back_is_named() {
         let text = write(1, 1) + &write(1, 2) + &read(3, "2") + &read(3, "1");
         let culprits = ["1 write 1 ok", "1 write 2 ok", "3 read -> 2 ok", "3 read -> 1 ok"];
         check_invalid(model, &text, "monotonic reads broken at 0.007 s", &culprits);
-        // An info write had taken effect once somebody saw it.
+        // An info write had taken effect once a client saw it.
         let text = "1 invoke write 1; 1 info write 1;".to_string() + &read(4, "1") + &write(2, 2);
         let culprits = [
             "1 write 1 info",

@@ -30,7 +30,7 @@ fn element_missing_in_all_later_reads_is_lost() {
         "element 7 is lost: known at 0.001 s, missing in a read that began at 0.008 s",
         &culprits,
     );
-    // An add of unknown outcome is known as soon as somebody saw it.
+    // An add of unknown outcome is known as soon as a client saw it.
     let text = "1 invoke add 7; 1 info add 7;".to_string() + &read(2, "[7]") + &read(2, "[]");
     let culprits = ["1 add 7 info", "2 read -> [7] ok", "2 read -> [] ok"];
     check_invalid(
@@ -44,7 +44,7 @@ fn element_missing_in_all_later_reads_is_lost() {
 }
 
 #[test]
-fn an_element_that_comes_back_is_stale_and_convicts_where_reads_are_linearizable() {
+fn an_element_that_reappears_is_stale_and_a_violation_where_reads_are_linearizable() {
     let text = add(1, 7) + &read(2, "[]") + &read(3, "[7]");
     let report = check_valid(Model::SetFull, &text);
     assert_eq!(figure(&report, "stale"), 1);
@@ -53,7 +53,7 @@ fn an_element_that_comes_back_is_stale_and_convicts_where_reads_are_linearizable
     let report = properties::check(&history(&text), Model::SetFull, &options);
     let culprits = ["1 add 7 ok", "2 read -> [] ok", "3 read -> [7] ok"];
     is_invalid(&report, "a stale read lacks element 7", &culprits);
-    // It was seen by a read that ended after the one that lacks it: it may have come back.
+    // It was seen by a read that ended after the one that lacks it: it may have reappeared.
     let overlap = "2 invoke read; 3 invoke read; 3 ok read []; 2 ok read [7]";
     assert_eq!(figure(&check_valid(Model::SetFull, &(add(1, 7) + overlap)), "stale"), 1);
 }
@@ -141,7 +141,7 @@ fn keys_are_judged_apart() {
 }
 
 #[test]
-fn many_are_counted_and_some_are_told() {
+fn many_are_counted_and_some_are_reported() {
     let adds: String = (0..100).map(|element| add(1, element)).collect();
     let report = judge(Model::SetFull, &(adds + &read(2, "[0]")));
     assert_eq!((figure(&report, "lost"), report.violations.len()), (99, 16));

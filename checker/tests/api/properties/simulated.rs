@@ -1,5 +1,5 @@
-//! Small random histories of simulated systems. A sound system is never convicted, and a faulty one
-//! sometimes.
+//! Small random histories of simulated systems. A correct system never fails the check, and a
+//! faulty one sometimes does.
 
 use checker::models::Model;
 use checker::properties::{self, Options};
@@ -17,7 +17,7 @@ struct Request {
     process: u64,
     f: &'static str,
     argument: String,
-    /// What the server answered, or that it refused.
+    /// What the server returned, or that it refused.
     answer: Option<Result<String, ()>>,
 }
 
@@ -113,7 +113,7 @@ fn leases(random: &mut Random, length: u64) -> String {
 }
 
 #[test]
-fn leases_convict_only_a_server_that_ends_them_early() {
+fn leases_fail_only_a_server_that_ends_them_early() {
     let ttl = 24_000_000;
     let options = Options { ttl: Some(ttl), drift: Some(0), ..Options::default() };
     let convicted = |length| convicted(Model::Lease, &options, |random| leases(random, length));
@@ -140,7 +140,7 @@ fn replicas(random: &mut Random, lag: u64) -> String {
 }
 
 #[test]
-fn old_reads_convict_only_replicas_that_lag_too_much() {
+fn old_reads_fail_only_replicas_that_lag_too_much() {
     let options = Options { staleness_max: Some(20_000_000), ..Options::default() };
     let convicted =
         |lag| convicted(Model::BoundedStaleness, &options, |random| replicas(random, lag));
@@ -171,7 +171,7 @@ fn sequence(random: &mut Random, cached: u64) -> String {
 }
 
 #[test]
-fn identifiers_convict_only_a_sequence_with_caches() {
+fn identifiers_fail_only_a_sequence_with_caches() {
     let options = Options::default();
     let convicted =
         |cached| convicted(Model::MonotonicIds, &options, |random| sequence(random, cached));

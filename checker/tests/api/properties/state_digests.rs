@@ -54,7 +54,7 @@ fn a_node_without_a_common_index_is_named_and_not_doubted() {
 }
 
 #[test]
-fn a_node_that_a_fault_cuts_off_for_good_may_be_behind() {
+fn a_node_that_a_fault_isolates_permanently_may_be_behind() {
     let judged = |impaired: &str, n2: &str| {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"impaired":{impaired}}}"#);
         let digests =

@@ -72,7 +72,7 @@ fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
 }
 
 #[test]
-fn entry_that_nobody_looked_for_is_undecided() {
+fn entry_that_no_consumer_looked_for_is_undecided() {
     let both = || send(1, 10, 3) + &send(1, 11, 5);
     let end = both() + &poll(3, "0", "[[3,10]]");
     let report = judge(Model::Stream, &end);
@@ -120,14 +120,14 @@ fn consumer_neither_goes_back_nor_skips_what_others_got() {
     invalid(&(read() + &poll(3, "4", "[[3,10]]")), back, &culprits);
     let text = read() + &poll(3, "null", "[[3,10]]") + &poll(3, "null", "[[3,10]]");
     invalid(&text, "It had got offset 3 before", &[culprits[0]; 2]);
-    // Nobody knows where a consumer is after a poll that failed.
+    // It is unknown where a consumer is after a poll that failed.
     let failed = "3 invoke poll null k; 3 fail poll null k;";
     let text = read() + &poll(3, "null", "[[3,10]]") + failed + &poll(3, "null", "[[9,12]]");
     check_valid(Model::Stream, &text);
 }
 
 #[test]
-fn entry_that_nobody_can_have_sent_is_named() {
+fn entry_that_no_producer_can_have_sent_is_named() {
     let got = || poll(3, "0", "[[3,10]]");
     let failed = "1 invoke send 10 k; 1 fail send 10 k;".to_string();
     let culprits = ["1 send 10 fail", "3 poll -> [[3,10]] ok"];
@@ -218,7 +218,7 @@ const KAFKA: [&str; 7] = [
 ];
 
 #[test]
-fn recordings_of_jepsen_are_read() {
+fn histories_of_jepsen_are_read() {
     let more = [
         "2 ok txn [[:poll {}] [:send 0 [3 4]]]",
         "1 invoke debug-topic-partitions [0 5]",

@@ -20,7 +20,7 @@ fn drain(result: &str) -> String {
 fn what_comes_out_once_is_valid() {
     let text = enqueue(1, "7") + &enqueue(1, "8") + &dequeue(2, "8") + &drain("[7]");
     check_valid(Model::TotalQueue, &text);
-    // All came out: nobody has to look whether more is there.
+    // All came out: no client has to look whether more is there.
     check_valid(Model::TotalQueue, &(enqueue(1, "7") + &dequeue(2, "7")));
     let recovered = "1 invoke enqueue 7; 1 info enqueue 7;".to_string() + &dequeue(2, "7");
     assert_eq!(figure(&check_valid(Model::TotalQueue, &recovered), "recovered"), 1);

@@ -89,7 +89,7 @@ struct Member {
     agrees: bool,
 }
 
-/// Whether a promise about time puts one transaction before another.
+/// Whether a time-order guarantee puts one transaction before another.
 type IsBefore = fn(&Member, &Member) -> bool;
 
 fn in_process(first: &Member, second: &Member) -> bool {
@@ -152,7 +152,7 @@ fn member(model: Model, transactions: &[Transaction], place: usize) -> Option<Me
         let others = match (model, own[key].last()) {
             (Model::ListAppend, _) => seen.strip_suffix(&own[key][..])?,
             (_, None) => seen,
-            // Its own writes tell nothing of others.
+            // Its own writes reveal nothing about others.
             (_, last) if seen.last() == last => continue,
             _ => return None,
         };
@@ -275,7 +275,7 @@ impl Oracle {
         fits.into_iter().for_each(|(level, holds)| self.set(level, holds));
     }
 
-    /// Whether an order keeps a promise about time.
+    /// Whether an order satisfies a time-order guarantee.
     fn keeps(&self, order: &[usize], is_before: IsBefore) -> bool {
         let member = |at: usize| &self.members[order[at]];
         let mut pairs = (0..order.len()).flat_map(|b| (0..b).map(move |a| (a, b)));

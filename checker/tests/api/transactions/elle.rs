@@ -67,7 +67,7 @@ impl<'a> Case<'a> {
         Self { case, id: case["id"].as_u64().unwrap(), consistency: models, findings }
     }
 
-    /// What is said differently, if anything.
+    /// What is reported differently, if anything.
     fn disagreement(&self) -> Option<String> {
         let found: Vec<_> =
             self.findings.anomalies.iter().filter(|found| self.counts(found)).collect();

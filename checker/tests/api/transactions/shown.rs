@@ -110,10 +110,10 @@ fn long_fork_violates_snapshot_isolation_and_write_skew_does_not() {
     check(ListAppend, "serializable", &skew, Verdict::Invalid, &["G2-item"]);
 }
 
-/// Both append to x, which nobody reads. Each missed what the other did, so neither order of the
-/// two elements lets one of them see the other's append before its own.
+/// Both append to x, which no transaction reads. Each missed what the other did, so neither order
+/// of the two elements lets one of them see the other's append before its own.
 #[test]
-fn appends_that_nobody_read_count_for_snapshots() {
+fn appends_that_no_transaction_read_count_for_snapshots() {
     let lines = [
         r#"0 invoke [["r", "y", null], ["append", "x", 1], ["append", "z", 1]]"#,
         r#"1 invoke [["r", "z", null], ["append", "x", 2], ["append", "y", 2]]"#,
@@ -381,7 +381,7 @@ fn an_assumption_about_registers_that_contradicts_itself_is_named() {
 }
 
 #[test]
-fn overwriter_of_the_initial_state_is_not_said_to_have_read_null() {
+fn overwriter_of_the_initial_state_is_not_reported_to_have_read_null() {
     let lines = one_after_another(&[
         r#"0 begin [["r","x",null],["append","x",1]]"#,
         r#"1 begin [["r","x",null],["append","x",2]]"#,

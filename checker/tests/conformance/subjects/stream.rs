@@ -75,7 +75,7 @@ impl Subject for Stream {
         }
     }
 
-    /// That nobody sent an entry shows only beside the sends.
+    /// That no producer sent an entry shows only beside the sends.
     fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
         let steps = parse::request(self, op).map(|request| request.steps).unwrap_or_default();
         listed.len() == 1 && steps.iter().any(|step| matches!(step, parse::Step::Send { .. }))

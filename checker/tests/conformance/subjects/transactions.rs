@@ -18,7 +18,7 @@ use crate::subject::Subject;
 
 const KEYS: usize = 3;
 
-/// The consistency models, each with what it promises.
+/// The consistency models, each with what it guarantees.
 const LEVELS: [(&str, Isolation, Time); 7] = [
     ("strict-serializable", Serial, Op::precedes),
     ("strong-session-serializable", Serial, in_session),
@@ -47,7 +47,7 @@ enum Isolation {
     Serial,
     /// The same, but a scan may miss keys that its transaction has neither written nor found.
     Repeatable,
-    /// One for all reads, after which nobody else wrote what it writes.
+    /// One for all reads, after which no other transaction wrote what it writes.
     Snapshot,
     /// Any for each read.
     Committed,

@@ -27,7 +27,7 @@ struct Write {
 pub(super) struct Member {
     pub(super) reads: Vec<Read>,
     writes: Vec<Write>,
-    /// Those that the same process ran before, if the level promises their order.
+    /// Those that the same process ran before, if the level guarantees their order.
     earlier: Vec<usize>,
 }
 
@@ -47,7 +47,7 @@ impl Member {
 }
 
 /// Reads the transactions of a core. `absent` are those that are assumed not to have happened.
-/// `sessions` says whether the level promises the order of each process.
+/// `sessions` says whether the level guarantees the order of each process.
 pub(super) fn members(facts: &Facts, core: &[u32], absent: &[u32], sessions: bool) -> Vec<Member> {
     let mut members: Vec<_> =
         core.iter().map(|place| member(facts, core, absent, *place)).collect();

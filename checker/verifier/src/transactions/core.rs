@@ -48,13 +48,13 @@ impl Verifier<'_> {
 /// A transaction of the core. Sets of others are bits.
 #[derive(Default)]
 struct Member {
-    /// Its external reads whose writer is a member or nobody: number of the key, and value.
+    /// Its external reads whose writer is a member or does not exist: number of the key, and value.
     reads: Vec<(usize, ValueId)>,
     /// The last value that it wrote to each key.
     writes: Vec<(usize, ValueId)>,
-    /// Those that the level promises to take effect before it.
+    /// Those that the level guarantees to take effect before it.
     earlier: u64,
-    /// Those that the level promises to take effect after it.
+    /// Those that the level guarantees to take effect after it.
     later: u64,
     /// Those that write a key that it writes.
     conflicting: u64,
@@ -227,7 +227,7 @@ fn appended_before(facts: &Facts, first: &Transaction, second: &Transaction) -> 
         })
 }
 
-/// Whether the level promises that one transaction takes effect before another.
+/// Whether the level guarantees that one transaction takes effect before another.
 fn is_before(time: TimeOrder, first: &Transaction, second: &Transaction) -> bool {
     match time {
         TimeOrder::None => false,

@@ -14,7 +14,7 @@
 //!
 //! **Registers.** Three rules order the versions. The initial version comes first. A transaction
 //! that read a version and then wrote the key overwrote that version. If the isolation level
-//! promises it, a transaction that completed before another began precedes it.
+//! guarantees it, a transaction that completed before another began precedes it.
 //!
 //! * wr: the second transaction read a version that the first wrote.
 //! * ww: both wrote the key, and the version of the first precedes that of the second.

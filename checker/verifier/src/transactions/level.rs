@@ -1,7 +1,7 @@
 //! Decides which isolation levels a cycle or an anomaly contradicts, after Adya 1999 and Cerone,
 //! Bernardi and Gotsman 2015. The names of the levels are those of Elle.
 
-/// The order in time that an isolation level promises.
+/// The order in time that an isolation level guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TimeOrder {
     /// None.
@@ -12,7 +12,7 @@ pub(super) enum TimeOrder {
     RealTime,
 }
 
-/// Splits a consistency model into its isolation level and its promise about time. Unknown names
+/// Splits a consistency model into its isolation level and its time-order guarantee. Unknown names
 /// keep the strongest meaning.
 pub(super) fn parts(consistency: &str) -> (&str, TimeOrder) {
     match consistency {

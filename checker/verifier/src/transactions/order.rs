@@ -1,11 +1,11 @@
 //! Verifies an order of transactions by replaying it on lists or registers.
 //!
-//! A serial order proves serializability and every weaker level. If the level also promises an
+//! A serial order proves serializability and every weaker level. If the level also guarantees an
 //! order in time, the serial order must respect it: real time by the running maximum as for
 //! objects, and process order by the last transaction of each process.
 //!
 //! For snapshot isolation and weaker levels, a transaction may occur twice. At the first place it
-//! reads from the state of that moment. At the second place it commits, and nobody may have
+//! reads from the state of that moment. At the second place it commits, and no transaction may have
 //! committed to the same keys in between. For read committed, each read may return any version that
 //! was committed before.
 
@@ -22,7 +22,7 @@ impl Verifier<'_> {
     pub(super) fn execution(&mut self, places: &[u32], order: &[u32]) -> Result<(), Refusal> {
         let facts = Facts::read(self)?;
         let (level, time) = parts(self.consistency);
-        // An unknown level may promise anything.
+        // An unknown level may guarantee anything.
         let time = if is_known(level) { time } else { TimeOrder::RealTime };
         let mut left: HashMap<u32, u32> = HashMap::new();
         order.iter().for_each(|place| *left.entry(*place).or_default() += 1);
@@ -94,7 +94,7 @@ impl Verifier<'_> {
     }
 }
 
-/// The promise about time that the order must respect.
+/// The time-order guarantee that the order must respect.
 struct Clock {
     time: TimeOrder,
     latest: u32,

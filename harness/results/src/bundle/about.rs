@@ -6,11 +6,11 @@ use faultline_base::run_directory::RunInfo;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::file::SystemFile;
 
-/// What the recording does not tell of the system.
+/// What the run directory does not reveal about the system.
 #[derive(Clone, Debug, Default)]
 pub struct About {
     pub(super) name: String,
-    /// What the system promises, and where.
+    /// What the system guarantees, and where.
     pub(super) promise: Option<String>,
     /// The values of `with`, one on each line.
     pub(super) settings: String,

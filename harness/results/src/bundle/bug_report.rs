@@ -222,7 +222,7 @@ fn row(operation: &OperationReport) -> String {
     // `cas 1 -> 2` is what was asked, `read -> 1` has the answer.
     let (request, value) = match operation.split_once(" -> ") {
         Some((request, value)) if !request.starts_with("cas") => (request, Some(value)),
-        // The history shows what came back.
+        // The history shows what was returned.
         _ if outcome == "ok" && operation.starts_with("echo ") => {
             ("echo", operation.strip_prefix("echo "))
         }

@@ -1,4 +1,4 @@
-//! The folder that becomes a bundle. Every text in it is cleaned of what tells of the machine.
+//! The folder that becomes a bundle. Every text in it is cleaned of what identifies the machine.
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;

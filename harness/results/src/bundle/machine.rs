@@ -1,9 +1,9 @@
-//! What tells of the machine on which a bundle is made.
+//! Details that identify the machine on which a bundle is made.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Parts of names of environment variables whose values are nobody else's business.
+/// Parts of names of environment variables whose values are secret.
 const SECRET_NAMES: [&str; 9] =
     ["AUTH", "COOKIE", "CREDENTIAL", "KEY", "PASS", "PRIVATE", "SECRET", "SESSION", "TOKEN"];
 /// Shorter values are too likely to be a word by chance.
@@ -11,7 +11,7 @@ const SECRET_LENGTH_MIN: usize = 6;
 /// Folders at the root that every Linux system has, with the same programs in them.
 const COMMON_FOLDERS: [&str; 9] =
     ["bin", "dev", "etc", "lib", "lib64", "proc", "sbin", "sys", "usr"];
-/// Folders that other machines may have. A recording can come from one.
+/// Folders that other machines may have. A run directory can come from one.
 const OTHER_FOLDERS: [&str; 14] = [
     "Users",
     "build",

@@ -1,7 +1,7 @@
-//! A bundle: one file with which somebody else can repeat a violation.
+//! A bundle: one file with which another user can repeat a violation.
 //!
-//! It has the workload, the system file, the recording, a script that runs them, and a text for a
-//! bug report. [`redact`] removes what tells of the machine on which it was made.
+//! It has the workload, the system file, the run directory, a script that runs them, and a text for
+//! a bug report. [`redact`] removes what identifies the machine on which it was made.
 
 mod about;
 mod archive;
@@ -71,8 +71,8 @@ pub struct Bundle {
 }
 
 impl Bundle {
-    /// Begins a bundle in a folder that nobody needs later. `words` has the text of workload and
-    /// system file, whose words tell nothing of this machine.
+    /// Begins a bundle in a folder that is not needed later. `words` has the text of workload and
+    /// system file, whose words reveal nothing about this machine.
     pub fn new(place: &Path, words: &str) -> Self {
         let machine = Machine::this();
         let of_settings = secrets::variables().into_iter().filter(|it| is_distinctive(&it.1));
@@ -155,8 +155,8 @@ impl Bundle {
         program::copy(&mut self.folder, program, is_trusted).context("cannot copy the binary")
     }
 
-    /// Adds the recording of a run, which may come from anybody, and its report page. `command`
-    /// repeats the run in the bundle.
+    /// Adds the recorded files of a run, which may come from anybody, and its report page.
+    /// `command` repeats the run in the bundle.
     pub fn add_recording(
         &mut self,
         run: &Path,
@@ -237,7 +237,8 @@ impl Bundle {
         .with_context(|| format!("cannot write {}", file.display()))
     }
 
-    /// Returns what was replaced. Nobody knows the folders that only the making needed.
+    /// Returns what was replaced. The folders that only served to build the bundle are unknown to
+    /// users.
     pub fn replaced(&self) -> Vec<Replaced> {
         let mut all = self.folder.redactor.replaced();
         all.retain(|one| !Path::new(&one.what).starts_with(&self.place));
@@ -265,7 +266,8 @@ impl Bundle {
     }
 }
 
-/// Refuses a recording with links: they could lead to any file of this machine, and no run has any.
+/// Refuses a run directory with links: they could lead to any file of this machine, and no run has
+/// any.
 pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
     let mut open = vec![run.to_path_buf()];
     while let Some(folder) = open.pop() {

@@ -34,7 +34,8 @@ impl Passwords {
         let entry = |(name, value): (String, String)| {
             (value.clone(), (name.replace(|it: char| !it.is_ascii_alphanumeric(), "_"), value))
         };
-        // Nobody could guess what `DESKTOP_SESSION=system` stood for, and everybody `postgres`.
+        // No reader could guess what `DESKTOP_SESSION=system` stood for, and any could guess
+        // `postgres`.
         let configuration = without_literals(words);
         let is_ordinary_word = |(name, value): &(String, String)| {
             let is_word = !is_distinctive(value) && value.chars().all(char::is_lowercase);

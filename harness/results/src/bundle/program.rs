@@ -21,7 +21,7 @@ pub(super) fn copy(
     let mut moved = program.clone();
     let own = Some(&mut moved.program).filter(|name| name.contains('/'));
     if !is_trusted {
-        // A run from somebody else may name any file of this machine.
+        // A run from another user may name any file of this machine.
         let reason = "the files of a program are copied only with --trust";
         folder.leave_out(&program.program, reason)?;
         return Ok(moved);

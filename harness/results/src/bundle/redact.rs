@@ -1,4 +1,4 @@
-//! Replaces what tells of a machine in texts that others will read.
+//! Replaces details that identify a machine in texts that others will read.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -14,7 +14,7 @@ use super::machine::Machine;
 
 /// Shorter names of hosts and users are too likely to be a word by chance.
 const NAME_LENGTH_MIN: usize = 3;
-/// Names that tell nothing.
+/// Names that reveal nothing.
 const COMMON_NAMES: [&str; 5] = ["localhost", "nobody", "root", "ubuntu", "user"];
 
 static CREDENTIALS: LazyLock<Regex> = LazyLock::new(|| pattern(r#"://[^/\s:@"']+:[^/\s@"']+@"#));
@@ -51,7 +51,7 @@ pub(super) struct Redactor {
     /// Folders that the bundle has, with their names in it.
     folders: Vec<(String, &'static str)>,
     paths: Regex,
-    /// Whether paths in files that somebody runs may be those of an image.
+    /// Whether paths in files that a user runs may be those of an image.
     pub(super) has_images: bool,
     /// The names of nodes by their addresses.
     nodes: BTreeMap<Ipv4Addr, String>,
@@ -61,8 +61,8 @@ pub(super) struct Redactor {
 }
 
 impl Redactor {
-    /// Prepares to replace what tells of a machine. Names of hosts and users stay if `words` has
-    /// them: they are words of the workload.
+    /// Prepares to replace details that identify a machine. Names of hosts and users stay if
+    /// `words` has them: they are words of the workload.
     pub(super) fn new(machine: Machine, words: &str) -> Self {
         let Machine { secrets, folders, hosts: host_names, users } = machine;
         let folders: Vec<_> = folders.iter().map(|name| escape(name)).collect();
@@ -107,7 +107,7 @@ impl Redactor {
         self.nodes.extend(hosts.lines().rev().filter_map(address));
     }
 
-    /// Returns a text without what tells of the machine.
+    /// Returns a text without details that identify the machine.
     pub(super) fn clean(&mut self, text: &str) -> String {
         self.clean_with(text, "elsewhere/")
     }
@@ -139,7 +139,7 @@ impl Redactor {
         (1..).zip(text.split_inclusive('\n')).filter(is_suspicious).map(|it| it.0).collect()
     }
 
-    /// Like [`Self::clean`], for a file that somebody runs. Of paths only the names are left, so a
+    /// Like [`Self::clean`], for a file that a user runs. Of paths only the names are left, so a
     /// program is found on the PATH.
     pub(super) fn clean_configuration(&mut self, text: &str) -> String {
         let text = self.clean_with(text, "");
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn what_tells_of_the_machine_is_replaced() {
+    fn what_identifies_the_machine_is_replaced() {
         let mut redactor = redactor();
         for (text, cleaned) in [
             ("token=s3cr3t-value", "token=removed"),

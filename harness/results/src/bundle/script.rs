@@ -29,7 +29,7 @@ pub struct Repetition {
     pub programs: BTreeSet<String>,
     /// What to install if one is missing.
     pub install: String,
-    /// How often the violation came back. None if nobody tried.
+    /// How often the violation reproduced. None if that was not tried.
     pub rate: Option<Rate>,
 }
 
@@ -74,7 +74,7 @@ impl Repetition {
         }
     }
 
-    /// Says how often the violation came back.
+    /// Says how often the violation reproduced.
     pub(super) fn told(&self) -> String {
         match self.rate {
             Some(rate) => format!("On the original machine, it reproduced in {rate}."),

@@ -19,7 +19,7 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
         lines.extend(time.map(|time| line(Origin::Event, time, name, node, &text)));
     };
     for (number, incident) in (1..).zip(&verdict.incidents) {
-        // A fault is recorded once it is in force, which nodes may notice sooner.
+        // A fault is recorded once it is active, which nodes may notice sooner.
         let cause = match incident.faults.first() {
             Some(fault) => format!(": injecting {fault}"),
             None => " without a fault".into(),

@@ -1,5 +1,5 @@
-//! What GitHub Actions shows without being told: an annotation at the workload of each run that did
-//! not pass or has a warning, and a summary below the job.
+//! What GitHub Actions shows without configuration: an annotation at the workload of each run that
+//! did not pass or has a warning, and a summary below the job.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_tell_of_runs_that_have_not_started() {
+    fn reports_mention_runs_that_have_not_started() {
         let place = tempfile::tempdir().unwrap();
         let [junit, summary] = ["new/junit.xml", "summary.md"].map(|name| place.path().join(name));
         let files = ReportFiles { junit: Some(junit.clone()), summary: Some(summary.clone()) };

@@ -15,10 +15,10 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite
 use super::run_record::{Outcome, RunRecord};
 use super::{NO_FAULTS, cause, decisive, denied, had_no_faults, not_started, skipped};
 
-/// A recording as a suite of tests.
+/// A run or bare history as a suite of tests.
 struct Recording<'a> {
     name: String,
-    /// None for a history that nobody knows more of.
+    /// None for a history about which nothing more is known.
     run: Option<&'a RunRecord>,
     command: String,
     took: Duration,

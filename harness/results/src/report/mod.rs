@@ -73,7 +73,7 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Writes JUnit for one recording, a run directory or a bare history.
+/// Writes JUnit for one run directory or bare history.
 pub fn write_junit(recording: &Path, judgement: &RunVerdict, file: &Path) -> anyhow::Result<()> {
     let text = match recording.is_dir() {
         true => junit::junit(&[recorded(recording, judgement)?], 0)?,
@@ -82,7 +82,7 @@ pub fn write_junit(recording: &Path, judgement: &RunVerdict, file: &Path) -> any
     output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// Returns the run of a directory. Its time is that of the recording.
+/// Returns the run of a directory. Its time is that of the history.
 fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecord> {
     let info = RunInfo::read(directory)?;
     let history = History::read(&directory.join("history.jsonl"))?;
@@ -106,8 +106,7 @@ fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecor
     })
 }
 
-/// Writes the page of a recording, a run directory or a bare history, to a file that the user
-/// names.
+/// Writes the page of a run directory or a bare history to a file that the user names.
 pub fn write_page(
     recording: &Path,
     judgement: &RunVerdict,
@@ -223,7 +222,7 @@ fn is_run(judgement: &RunVerdict) -> bool {
     judgement.checks.iter().any(|check| check.name == faults_effective::NAME)
 }
 
-/// Names the checks that could not judge the run, if there are any.
+/// Names the checks that could not evaluate the run, if there are any.
 fn blind_checks(info: &RunInfo) -> Option<String> {
     let names = info.blind_checks.join(", ");
     (!names.is_empty())
@@ -233,7 +232,7 @@ fn blind_checks(info: &RunInfo) -> Option<String> {
 /// What every report of a run without faults says: a pass means less then.
 const NO_FAULTS: &str = "no faults were injected";
 
-/// Whether a run had no faults. Of a history that stands alone, nobody knows that.
+/// Whether a run had no faults. For a bare history, that is unknown.
 fn had_no_faults(judgement: &RunVerdict) -> bool {
     is_run(judgement) && judgement.faults.is_empty()
 }
@@ -294,8 +293,8 @@ fn culprit(judgement: &RunVerdict) -> &'static str {
     }
 }
 
-/// Says what was judged of a history that stands alone. It may be any recording of any system, so
-/// nothing is said of the system's other promises.
+/// Says what was judged of a history that stands alone. It may be any history of any system, so
+/// nothing is claimed about the system's other guarantees.
 fn finding(judgement: &RunVerdict) -> String {
     let decisive =
         |check: &&Report| check.verdict == judgement.verdict && Class::of(check).is_about_system();

@@ -167,7 +167,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     Section { title, items, listing: is_listed.then_some(&finding.workload) }
 }
 
-/// Says what a variant shows, unless the first one has said it. Outages differ only in that.
+/// Says what a variant shows, unless the first one has reported it. Outages differ only in that.
 fn difference(variant: &Finding, first: &Finding) -> String {
     let is_same = variant.fingerprint == first.fingerprint && !variant.is_outage;
     if is_same { String::new() } else { format!("{}; ", variant.summary) }

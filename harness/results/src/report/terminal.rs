@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn checks_that_could_not_judge_are_named() {
+    fn checks_that_could_not_evaluate_the_run_are_named() {
         assert!(!shown(Verdict::Valid).contains("not checked"));
         let info = RunInfo { blind_checks: vec!["vote-once".into()], ..info() };
         let text = terminal(Some(&info), None, &judgement(Verdict::Valid), &PIPE);
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_line_on_a_bare_history_promises_nothing_of_the_system() {
+    fn the_last_line_on_a_bare_history_claims_nothing_about_the_system() {
         let text = terminal(None, None, &judgement(Verdict::Valid), &PIPE);
         assert!(!text.contains("verdict      pass\n"), "{text}");
         assert!(text.ends_with("nothing else was checked\n"), "{text}");

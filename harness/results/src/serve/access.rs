@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_token_only_names_of_this_machine_are_answered() {
+    fn without_a_token_only_names_of_this_machine_are_served() {
         let access = Access::new(None);
         for host in ["localhost", "localhost:80", "127.0.0.1:8080", "[::1]:80", "[::1]"] {
             assert_eq!(status(&access, header::HOST, host), None, "{host}");

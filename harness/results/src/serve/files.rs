@@ -26,7 +26,7 @@ pub(super) fn text(run: &Path, folder: &str, file: &str) -> io::Result<Option<St
     Ok(Some(sanitize::output(&String::from_utf8_lossy(&bytes))))
 }
 
-/// Refuses a run directory with a link where recordings should be: it may lead anywhere.
+/// Refuses a run directory with a link where recorded files should be: it may lead anywhere.
 pub(super) fn refuse_links(run: &Path) -> anyhow::Result<()> {
     for folder in ["", "logs", "trace"] {
         for entry in std::fs::read_dir(run.join(folder)).into_iter().flatten().flatten() {

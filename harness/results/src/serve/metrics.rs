@@ -32,7 +32,7 @@ const NAME_CHARS_MAX: usize = 100;
 #[derive(Debug, Default)]
 pub(super) struct Metrics(Mutex<BTreeMap<PathBuf, Sums>>);
 
-/// What a history has told so far.
+/// The totals of a history so far.
 #[derive(Debug, Default)]
 struct Sums {
     /// How much of it was read, in uncompressed bytes.

@@ -1,8 +1,8 @@
 //! `faultline serve`: the runs and campaigns of a folder in a browser.
 //!
-//! Anybody may have written a run directory. Each page is therefore built here from the recording,
-//! with all text escaped; a `report.html` is never sent. Files are found by comparing names with
-//! what a folder lists, so no address leads out of it.
+//! Anybody may have written a run directory. Each page is therefore built here from the recorded
+//! files, with all text escaped; a `report.html` is never sent. Files are found by comparing names
+//! with what a folder lists, so no address leads out of it.
 
 mod access;
 mod campaigns;
@@ -126,8 +126,8 @@ async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>)
     answer(&server, page).await
 }
 
-/// Shows the recording of a trial. The address is that of the file in the directory, so that the
-/// links of the campaign's page lead here too, but the page is built here.
+/// Shows a recorded trial. The address is that of the file in the directory, so that the links of
+/// the campaign's page lead here too, but the page is built here.
 async fn trial(
     State(server): State<Arc<Server>>,
     Parts((campaign, trial, run)): Parts<(String, String, String)>,
@@ -185,7 +185,7 @@ fn limits() -> InputLimits {
 enum Failure {
     Absent,
     NotTwo,
-    /// The recording cannot be read.
+    /// The run directory cannot be read.
     Unreadable(anyhow::Error),
 }
 

@@ -178,8 +178,8 @@ impl Results {
         Ok(results)
     }
 
-    /// Whether any failure of a run has too few examples. Its first violation alone would not tell:
-    /// a merge may know that one, and need the run for another.
+    /// Whether any failure of a run has too few examples. Its first violation alone would not
+    /// decide that: a merge may know that one, and need the run for another.
     fn has_room_for(&self, record: &Record) -> bool {
         let kept = self.kept.iter().filter_map(|id| self.trials.get(id));
         let kept = Vec::from_iter(kept.filter(|it| !self.replaced.contains(&Case::of(&it.plan))));

@@ -55,7 +55,7 @@ pub enum Change {
     Worse,
     /// By no more than the tolerance, if at all.
     Tolerated,
-    /// The trials are too few to tell.
+    /// The trials are too few to decide.
     Unclear,
 }
 
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_beyond_the_tolerance_is_told_from_noise_and_from_too_few_trials() {
+    fn loss_beyond_the_tolerance_is_distinguished_from_noise_and_from_too_few_trials() {
         let base = [100, 110, 90, 105, 95, 100, 102, 98, 101, 99];
         let change = |factor: u64, count: usize| {
             let new = base.map(|gap| gap * factor / 100);

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn campaign_file_is_told_from_a_workload() {
+    fn campaign_file_is_distinguished_from_a_workload() {
         let file = read("workloads: [a.yaml]\nseeds: 2..5\nprograms: [bin/x]\n").unwrap();
         assert!(file.workloads[0].is_absolute() && file.workloads[0].ends_with("a.yaml"));
         assert!(file.programs[0].ends_with("bin/x"));
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_refused_with_their_place() {
+    fn errors_are_refused_with_their_place() {
         let check = |text: &str, expected: &str| {
             let error = read(&format!("workloads: [a.yaml]\n{text}\n")).unwrap_err();
             assert!(error.contains(expected), "{error}");

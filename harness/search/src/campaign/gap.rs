@@ -8,10 +8,10 @@ use serde::Serialize;
 
 use super::record::Record;
 
-/// Stands between a step of the protocol and the fault that was in force.
+/// Stands between a step of the protocol and the fault that was active.
 const DURING: &str = " during ";
 
-/// Situations that no trial reached. Mistakes that need them were not looked for.
+/// Situations that no trial reached. Bugs that need them were not looked for.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Gap {
     /// The kind of fault during which they were not reached. None if they never were.
@@ -25,7 +25,7 @@ impl Gap {
         "No run reached these situations, so bugs that depend on them could not be detected:";
 
     /// Returns the gaps of a campaign: first what was never reached at all, then by kind of fault.
-    /// Without traces of nodes, nobody knows.
+    /// Without traces of nodes, they are unknown.
     pub(super) fn all(trials: &[&Record]) -> Vec<Self> {
         let reached: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.reached).collect();
         if reached.is_empty() {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_said_about_systems_without_traces() {
+    fn nothing_is_reported_about_systems_without_traces() {
         assert!(gaps(&[&[], &[]]).is_empty());
     }
 }

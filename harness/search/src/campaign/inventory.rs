@@ -93,7 +93,7 @@ impl Inventory {
 }
 
 /// Returns a hash of how a system is named, which is the same for all its builds. So a merge can
-/// tell two builds of one system from two systems, even if their workloads differ.
+/// distinguish two builds of one system from two systems, even if their workloads differ.
 fn identity(system: &SystemSection, variant: &Variant) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     let relative = |path: &Path| path.strip_prefix(&here).unwrap_or(path).display().to_string();

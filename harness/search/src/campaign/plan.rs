@@ -98,7 +98,7 @@ impl Case {
     }
 }
 
-/// Returns the variant of a trial that runs a workload with this text unchanged.
+/// Returns the variant of a trial that uses a workload with this text unchanged.
 pub(super) fn unchanged(text: &str, simulated: bool) -> Variant {
     Variant { revision: Some(hash(text)), simulated, ..Variant::default() }
 }

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn engines_tell_the_part() {
+    fn engines_report_the_part() {
         let detected = |variables: &[(&str, &str)]| {
             let value = |name: &str| variables.iter().find(|(known, _)| *known == name);
             Shard::detect(&|name| value(name).map(|(_, value)| value.to_string()))

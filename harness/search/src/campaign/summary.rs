@@ -111,7 +111,7 @@ pub struct Group {
     pub also: BTreeSet<String>,
     /// The command that repeats the example.
     pub command: String,
-    /// One of the trials, with a recording if there is one.
+    /// One of the trials, with a run directory if there is one.
     pub example: Record,
 }
 

@@ -51,12 +51,12 @@ pub struct Run {
     pub(crate) earlier: Vec<Attempt>,
     /// The folder of this run alone.
     pub(crate) folder: PathBuf,
-    /// The run directory, and the judgement with its checks, violations and figures. None if the
-    /// run itself failed.
+    /// The run directory, and the result with its checks, violations and figures. None if the run
+    /// itself failed.
     pub result: Option<RunResult>,
     /// Why the run itself failed.
     pub error: Option<String>,
-    /// Whether the runner, or this run, was told to stop before the run ended.
+    /// Whether the runner, or this run, was asked to stop before the run ended.
     pub(crate) was_interrupted: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Tells the loss of a register's value from other stale reads.
+//! Distinguishes the loss of a register's value from other stale reads.
 //!
 //! The checker reports the first violation of each key, and calls both a stale read. A system that
 //! reads stale values without any fault would so hide that a fault erases its data. This only

@@ -1,4 +1,4 @@
-//! `faultline search`: finds bugs in a system for which nobody has written a workload.
+//! `faultline search`: finds bugs in a system that has no workload yet.
 //!
 //! `lifecycle` begins and ends a [`Search`], and the `planner` is its loop. The first `phase` is a
 //! baseline without faults. Then the planner writes ordinary workloads, for three kinds of runs:

@@ -1,7 +1,7 @@
 //! Waits that were in vain: what did not happen, and how much that proves.
 //!
 //! A cluster that stalls keeps its faults for the full limit, because the outage may depend on its
-//! past. So one run is enough for a finding, and a repetition only tells how often it recurs.
+//! past. So one run is enough for a finding, and a repetition only shows how often it recurs.
 
 use std::time::Duration;
 

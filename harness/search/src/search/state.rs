@@ -32,7 +32,7 @@ pub struct State {
     pub(super) kept: BTreeSet<PathBuf>,
     /// One for each shard.
     pub(super) headers: Vec<Header>,
-    /// Whether the results are meant to be those of all shards.
+    /// Whether the results are expected to be those of all shards.
     pub(super) is_merged: bool,
     /// The last ending of each shard that has ended, by the number of shards and its index.
     pub(super) endings: BTreeMap<(u64, u64), Ending>,

@@ -344,7 +344,7 @@ fn not_reached(state: &State) -> Vec<Note> {
             line(format!("`{name}`: the adapter for `{client}` lacks it"), 1)
         }),
     );
-    // Nobody misses a particular random combination.
+    // No user misses a particular random combination.
     let missed = state
         .scenarios
         .iter()

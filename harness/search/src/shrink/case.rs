@@ -101,7 +101,7 @@ impl Case {
     }
 }
 
-/// Makes a workload use a system file, whatever described its system before.
+/// Makes a workload use a system file, whatever defined its system before.
 fn set_system(file: &mut Value, path: &Path) {
     if let Some(Value::Object(system)) = file.get_mut("system") {
         system.remove("kind");

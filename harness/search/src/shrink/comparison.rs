@@ -1,10 +1,10 @@
-//! Decides with few runs whether a violation comes back as often as before.
+//! Decides with few runs whether a violation reproduces as often as before.
 
 use super::rate::Rate;
 
 /// A much smaller case may show the violation this much more rarely, and must not be kept then.
 const MUCH_RARER: f64 = 0.25;
-/// The rates that can be told from others with few runs.
+/// The rates that can be distinguished from others with few runs.
 const RATE_MIN: f64 = 0.1;
 const RATE_MAX: f64 = 0.9;
 /// How much more likely one answer must be than the other: each is wrong in about 10 % of cases.
@@ -13,7 +13,7 @@ const ODDS: f64 = 9.0;
 /// Says whether a case with these `runs` shows the violation about as often as `before`, once that
 /// is clear, or after `runs_max`.
 ///
-/// This is Wald's sequential probability ratio test (1945): does the violation come back at the
+/// This is Wald's sequential probability ratio test (1945): does the violation reproduce at the
 /// known rate, or at a quarter of it? A hopeless case is clear after few runs.
 pub(super) fn comes_back(runs: Rate, before: Rate, runs_max: u32) -> Option<bool> {
     let rate = before.share().clamp(RATE_MIN, RATE_MAX);

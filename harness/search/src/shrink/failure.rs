@@ -20,7 +20,7 @@ pub struct Failure {
     pub original: Case,
     /// The same with the faults that happened, each at its time.
     pub explicit: Option<Case>,
-    /// What had happened by the time of the violation, if the history tells.
+    /// What had happened by the time of the violation, if the history shows it.
     pub timeline: Option<Timeline>,
     /// What all runs have in common.
     pub variant: Variant,

@@ -17,7 +17,7 @@ const LISTED_MAX: usize = 40;
 pub struct Attempt {
     /// What it lacks, or has less of.
     pub change: String,
-    /// Whether it still showed the violation. None if there was no time or no need to tell.
+    /// Whether it still showed the violation. None if there was no time or no need to find out.
     pub(crate) still_there: Option<bool>,
     /// How often it ran.
     pub runs: u64,

@@ -1,4 +1,4 @@
-//! Tells whether a run shows the same violation as an earlier one.
+//! Decides whether a run shows the same violation as an earlier one.
 
 use std::fmt;
 

@@ -60,7 +60,7 @@ fn missing_or_malformed_echo_fails() {
 }
 
 #[test]
-fn mistakes_with_registers_and_transactions_fail() {
+fn bugs_with_registers_and_transactions_fail() {
     let append = "-w txn-list-append --node-count 2 --time-limit 3 --rate 100 --latency 20";
     run(&[
         (LIN_KV, "kv.py", 0, PASS),
@@ -72,7 +72,7 @@ fn mistakes_with_registers_and_transactions_fail() {
 }
 
 #[test]
-fn mistakes_with_logs_fail() {
+fn bugs_with_logs_fail() {
     let shared = "-w kafka --node-count 2 --time-limit 3 --rate 100 --key-count 1 --latency 20";
     run(&[
         (KAFKA, "log.py -- --late", 0, PASS),

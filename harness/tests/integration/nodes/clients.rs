@@ -81,7 +81,7 @@ fn members_come_and_go_while_the_cluster_serves() {
 }
 
 #[test]
-fn whoever_waits_for_a_node_that_ends_is_told_so() {
+fn whoever_waits_for_a_node_that_ends_is_notified() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader();
     cluster.change(&Command::Add { key: "sum".into(), amount: 1 }).unwrap();
@@ -90,7 +90,7 @@ fn whoever_waits_for_a_node_that_ends_is_told_so() {
     let add = Command::Add { key: "sum".into(), amount: 1 };
     let requests = vec![Request::Propose(Proposal::Plain(add)); 40];
     let ended = cluster.ask_many(leader, requests, || {
-        // Nobody is there to agree to what its log has taken in. It gives up on them when it ends,
+        // No peer is there to agree to what its log has taken in. It gives up on them when it ends,
         // if not before.
         cluster.wait_for("all are in the log", |cluster| {
             (cluster.status(leader)?.last_index >= before + 40).then_some(())

@@ -14,7 +14,7 @@ fn count(trace: &[serde_json::Value], event: &str) -> usize {
     trace.iter().filter(|line| line["event"] == event).count()
 }
 
-/// What the state machine had come to when the node was told to end.
+/// What the state machine had come to when the node was asked to end.
 fn digest(cluster: &Cluster, trace: &str) -> serde_json::Value {
     let trace = cluster.trace(trace);
     let last = trace.iter().rfind(|line| line["event"] == "state_digest").expect("it ended");
@@ -53,7 +53,7 @@ fn a_damaged_node_gets_back_what_it_lost_and_has_no_vote_meanwhile() {
     }
     assert_eq!(count(&cluster.trace("n1.trace"), "became_pre_candidate"), 0);
 
-    // A second crash does not make it forget, and now nobody need tell it to repair.
+    // A second crash does not make it forget, and now it needs no instruction to repair.
     cluster.kill(1);
     let inspected = cluster.place.output(&["node", "inspect", "n1"]);
     assert_eq!(inspected.status.code(), Some(0));
@@ -128,7 +128,7 @@ fn a_follower_with_a_full_disk_acknowledges_nothing() {
     let leader = cluster.leader();
     let full = if leader == 1 { 2 } else { 1 };
     fill(&cluster, full);
-    // The others go on, and would hear of it if it told more than is on its disk.
+    // The others go on, and would hear of it if it reported more than is on its disk.
     for value in 0..5 {
         assert_eq!(cluster.change(&large(value)), Ok(Answer::Done));
     }

@@ -22,7 +22,7 @@ fn data_directory(place: &Place) -> (Storage, PathBuf) {
 }
 
 #[test]
-fn a_sound_directory_is_shown() {
+fn a_healthy_directory_is_shown() {
     let place = Place::new();
     drop(data_directory(&place));
     let words = [
@@ -59,7 +59,7 @@ fn damaged_slot_of_the_watermark_is_named_and_a_node_can_start() {
 }
 
 #[test]
-fn a_torn_write_is_sound_and_shown() {
+fn a_torn_write_is_healthy_and_shown() {
     let place = Place::new();
     let (storage, segment) = data_directory(&place);
     drop(storage);

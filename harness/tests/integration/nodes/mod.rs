@@ -32,7 +32,8 @@ impl Drop for Node {
     }
 }
 
-/// An address of this process alone, with a port that the system gives to nobody who asks for any.
+/// An address of this process alone, with a port that the system never assigns as an ephemeral
+/// port.
 fn unused_address() -> SocketAddr {
     static NEXT: AtomicU16 = AtomicU16::new(20_000);
     let [_, high, middle, low] = std::process::id().to_be_bytes();
@@ -134,7 +135,7 @@ impl Cluster {
         (output.status.code().unwrap(), printed.trim().to_string())
     }
 
-    /// What a node answers, if it does.
+    /// The response of a node, if any.
     pub(crate) fn ask(&self, node: u32, request: &Request) -> Option<Response> {
         let address = self.addresses[node as usize - 1];
         self.runtime.block_on(async {

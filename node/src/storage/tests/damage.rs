@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Opens a modified directory. Returns whether it counts as sound, after checking that nothing is
+/// Opens a modified directory. Returns whether it counts as healthy, after checking that nothing is
 /// missing then.
 fn passes(dir: &Path, what: &str) -> bool {
     let found = recovery::read(&Directory::from(dir)).unwrap().unwrap();

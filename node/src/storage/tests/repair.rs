@@ -68,7 +68,7 @@ fn repair_keeps_the_log_before_the_damage_and_knows_the_missing_rest() {
 }
 
 #[test]
-fn a_sound_directory_is_not_repaired() {
+fn a_healthy_directory_is_not_repaired() {
     let (place, dir) = place();
     let (_storage, recovered, repaired) = repair(&dir);
     assert_eq!((repaired, recovered.repairing, recovered.entries), (None, None, small_log()));

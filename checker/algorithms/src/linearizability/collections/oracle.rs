@@ -289,7 +289,7 @@ fn drafts(mix: &[&'static str], count: usize, values: usize, random: &mut Random
     (0..count).map(|process| draft(process, random)).collect()
 }
 
-/// Converts the operations to a history with the names that recordings use.
+/// Converts the operations to a history with the names that history files use.
 fn history(operations: &[Operation]) -> History {
     let written = |operation: &Operation| {
         let (f, argument, result) = match operation.f {

@@ -1,8 +1,8 @@
 //! Reads the operations on a register.
 //!
 //! Operations without consequence are left out: failed operations, reads without a result, and
-//! *info* writes that nobody can have observed. A failed cas that reports a mismatch stays, because
-//! it observed that the value was *not* the expected one.
+//! *info* writes that no operation can have observed. A failed cas that reports a mismatch stays,
+//! because it observed that the value was *not* the expected one.
 
 use std::collections::HashMap;
 
@@ -14,7 +14,7 @@ use rustc_hash::FxBuildHasher;
 pub(crate) type Dense = u32;
 /// The initial value of every register.
 pub(crate) const INITIAL: Dense = 0;
-/// Stands for all values that no operation observes, because they cannot be told apart.
+/// Stands for all values that no operation observes, because they cannot be distinguished.
 pub(super) const UNOBSERVED: Dense = Dense::MAX;
 
 /// The effect of an operation on the register, or its observation.
@@ -184,7 +184,7 @@ impl Register {
         let mut values = self.values.clone();
         if let Step::Write(value) | Step::Cas(_, value) = &mut calls[writer as usize].step {
             if *value == UNOBSERVED {
-                // Nobody asks for the value of this number.
+                // No operation asks for the value of this number.
                 *value = values.len() as Dense;
                 values.push(values[INITIAL as usize]);
             }

@@ -52,7 +52,7 @@ impl<'a> RegisterJudge<'a> {
     }
 
     /// Returns the number of registers if all of them are linearizable. Returns nothing if a quick
-    /// test cannot tell.
+    /// test cannot decide.
     pub(super) fn all_are_valid(&self) -> Option<usize> {
         unique::zones_of_all(&self.functions, self.history)
     }

@@ -55,7 +55,7 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
     Argument { kind, culprit: evidence.culprit, steps: explanation, shown }
 }
 
-/// Names the violation, as far as the model tells more than that the result is impossible.
+/// Names the violation, as far as the model reveals more than that the result is impossible.
 fn kind(history: &History, model: Model, culprit: View<'_>) -> Cow<'static, str> {
     match (model, culprit.value().as_i64()) {
         (Model::Counter, Some(sum)) => SumBounds::of(history, culprit).kind(sum.into()),

@@ -1,5 +1,5 @@
 //! Tests the search against an oracle that tries every order. The oracle has its own sequential
-//! semantics for the JSON of a recording. It *defines* what is right, and is never optimised.
+//! semantics for the JSON of a history. It *defines* what is right, and is never optimised.
 
 use std::collections::HashSet;
 

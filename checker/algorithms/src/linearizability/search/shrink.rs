@@ -3,8 +3,8 @@
 //! Not every part of a history that is not linearizable proves a violation. A part does if it is
 //! *closed*: it contains every operation that one of its own could observe, and all operations on a
 //! value that can only be left out as a whole. Proof: take a linearization of the whole and remove
-//! all other operations. None of those that are left can tell. Operations that complete after the
-//! end count as *info*, because they may take effect later.
+//! all other operations. None of those that are left can observe the difference. Operations that
+//! complete after the end count as *info*, because they may take effect later.
 
 use std::cell::Cell;
 use std::collections::HashMap;

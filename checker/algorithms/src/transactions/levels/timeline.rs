@@ -9,7 +9,7 @@ use super::super::versions::NONE;
 use super::conflict::{Attempt, Conflict, Link};
 use super::facts::{Facts, Read};
 
-/// When transactions read, and what that promises.
+/// When transactions read, and what that guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Snapshots {
     /// Every read has a snapshot of its own, none older than the last.

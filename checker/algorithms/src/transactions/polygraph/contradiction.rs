@@ -24,7 +24,7 @@ const STEPS_FACTOR: u64 = 20;
 /// How many steps a reduction may take in any case.
 const STEPS_MIN: u64 = 1_000_000;
 
-/// Reduces transactions that are impossible together, and returns the mildest promise that they
+/// Reduces transactions that are impossible together, and returns the weakest guarantee that they
 /// break. `steps` is the length of the search that found them.
 pub(super) fn reduce(
     transactions: &Transactions<'_>,

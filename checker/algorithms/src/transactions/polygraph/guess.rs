@@ -124,7 +124,7 @@ impl<'a> Guess<'a> {
         transaction < self.begun && self.states[transaction as usize] == State::Waiting
     }
 
-    /// Finds a writer that was over before somebody began who still saw this version.
+    /// Finds a writer that was over before the start of a transaction that still saw this version.
     fn hidden_writer(&mut self, key: u32, version: u32) -> Option<u32> {
         let begun = &mut self.begun_writes[key as usize];
         let writer = |version: u32| self.accesses.writer(version);

@@ -1,5 +1,5 @@
 //! What is known about the order of transactions before any search: readers come after writers, and
-//! an isolation may promise an order in time.
+//! an isolation may guarantee an order in time.
 
 use std::collections::HashMap;
 

@@ -1,8 +1,8 @@
 //! Decides whether any order of the versions explains a history. Where writers of a register
 //! neither read it nor wrote one after the other, the order of their versions is unknown. So is the
-//! order of appends to a list that nobody read. Then the dependencies form a *polygraph*: of two
-//! possible edges one must hold (Papadimitriou 1979; Tan et al., *Cobra*, 2020; Huang et al.,
-//! *PolySI*, 2023).
+//! order of appends to a list that no transaction read. Then the dependencies form a *polygraph*:
+//! of two possible edges one must hold (Papadimitriou 1979; Tan et al., *Cobra*, 2020; Huang et
+//! al., *PolySI*, 2023).
 //!
 //! Each transaction reads at one node of a graph and writes at another one. For serializability
 //! both are the same node. An order of all nodes then is an execution.
@@ -31,11 +31,11 @@ use super::micro::Transactions;
 use super::order::explains_registers;
 use super::versions::Versions;
 
-/// What a consistency model promises about the order of transactions.
+/// What a consistency model guarantees about the order of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Isolation {
-    /// Whether a transaction reads from a snapshot and commits later, if nobody else wrote the same
-    /// keys since. Otherwise it takes effect at one moment.
+    /// Whether a transaction reads from a snapshot and commits later, if no other transaction wrote
+    /// the same keys since. Otherwise it takes effect at one moment.
     snapshots: bool,
     /// The order in time that transactions keep.
     time: Order,
@@ -58,15 +58,15 @@ impl Isolation {
         Self { snapshots, time, timely_writes: matches!(time, Order::RealTime) }
     }
 
-    /// Lists stronger promises to try first. Real time leaves few orders, and most systems keep to
-    /// it even if they need not, at least with their writes.
+    /// Lists stronger guarantees to try first. Real time leaves few orders, and most systems keep
+    /// to it even if they need not, at least with their writes.
     fn shortcuts(self) -> impl Iterator<Item = Self> {
         let both =
             [Self::new(self.snapshots, Order::RealTime), Self { timely_writes: true, ..self }];
         both.into_iter().filter(move |stronger| *stronger != self)
     }
 
-    /// Returns the promise of a model; nothing if it is weaker than snapshot isolation.
+    /// Returns the guarantee of a model; nothing if it is weaker than snapshot isolation.
     pub(super) fn of(model: Consistency) -> Option<Self> {
         let (snapshots, time) = match model {
             Consistency::Serializable => (false, Order::Plain),
@@ -154,9 +154,9 @@ pub(super) fn in_real_time(
     explains_registers(transactions, &order).then(|| (order, accesses.any_dependency()))
 }
 
-/// Looks for an order that keeps any of these promises, and says whether any transaction depends on
-/// another. Anomalies other than cycles must have been excluded. A read of null may follow any
-/// write whose value `is_delete`. Finding none proves nothing.
+/// Looks for an order that satisfies any of these guarantees, and says whether any transaction
+/// depends on another. Anomalies other than cycles must have been excluded. A read of null may
+/// follow any write whose value `is_delete`. Finding none proves nothing.
 pub(super) fn find_order(
     transactions: &Transactions<'_>,
     versions: &Versions,
@@ -179,7 +179,7 @@ pub(super) fn find_order(
     Some((order, accesses.any_dependency()))
 }
 
-/// Returns the places of the transactions in an order that keeps a promise, if one is found.
+/// Returns the places of the transactions in an order that satisfies a guarantee, if one is found.
 fn order_of(accesses: &Accesses, isolation: Isolation, limits: Budget) -> Option<Vec<u32>> {
     let solution = Solver::new(accesses, isolation, limits).solve(&mut 0);
     let Ok(Solution::Order(order)) = solution else { return None };

@@ -161,7 +161,7 @@ fn value(transaction: &Transaction, is_over: bool) -> Value {
     transaction.steps.iter().map(step).collect()
 }
 
-/// The promise of a consistency model.
+/// The guarantee of a consistency model.
 #[derive(Clone, Copy)]
 struct Promise {
     snapshots: bool,

@@ -43,7 +43,7 @@ pub struct Row {
 pub struct Layout {
     /// The name of the field with the outputs.
     pub output: Option<String>,
-    /// Whether the user said that it holds results.
+    /// Whether the user declared that it holds results.
     pub is_output_declared: bool,
     /// Whether function, key and value are parts of the input, as in Porcupine.
     pub is_nested: bool,

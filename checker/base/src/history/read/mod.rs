@@ -47,8 +47,9 @@ impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
     /// logs or CSV (`docs/convert.md`). Each may be packed with gzip or zstd.
     ///
-    /// A last line that is cut off is left out, because the writer may have been killed while
-    /// writing it; [`History::cut_off`] tells. Any other line that is not an event is an error.
+    /// A last line that is truncated is left out, because the writer may have been killed while
+    /// writing it; [`History::cut_off`] reports that. Any other line that is not an event is an
+    /// error.
     pub fn read(path: &Path) -> Result<Self, Error> {
         Self::read_with(path, Tuples::Detect)
     }

@@ -83,8 +83,8 @@ pub enum WriteError {
 }
 
 impl History {
-    /// Whether a form cannot tell that operations were done by one process, because one begins at
-    /// the very time at which another ends. Each then has a process of its own.
+    /// Whether a form cannot express that operations were done by one process, because one begins
+    /// at the very time at which another ends. Each then has a process of its own.
     pub fn loses_sessions(&self, format: Format) -> bool {
         matches!(format, Format::JepsenLog | Format::Porcupine) && has_continued(self)
     }

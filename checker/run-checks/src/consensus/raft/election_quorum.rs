@@ -1,8 +1,8 @@
 //! Election quorum: a leader has the votes of a majority of the voters (Raft, 5.2).
 //!
 //! What a leader says of its votes is no proof, so the voters' own traces are asked. A voter writes
-//! its vote to its trace before it answers the candidate. So every vote that a candidate can have
-//! counted is there, even that of a node that was killed since.
+//! its vote to its trace before it replies to the candidate. So every vote that a candidate can
+//! have counted is there, even that of a node that was killed since.
 //!
 //! The voters are those of the latest configuration in the leader's own log (`voters.rs`).
 

@@ -154,7 +154,7 @@ mod tests {
         // Cut and appended again, and over a restart.
         let cut = "n2.1 1 append 1@1 f\nn2.1 2 truncate 1\nn2.1 2 append 1@1 a\nn2.1 2 append 2@1 b\nn2.2 2 restart 2@1 b\n";
         valid(check, &(COMMITTED.to_string() + cut + "n2.2 3 leader 2@1"), detail);
-        // Its log was written behind the trace's back; what it applies of it later tells what it
+        // Its log was written behind the trace's back; what it applies of it later shows what it
         // was.
         let learned =
             "n2.1 1 restart 3@2 d\nn2.1 2 leader 3@2\nn2.1 2 apply 1@1 a\nn2.1 2 apply 2@1 b";

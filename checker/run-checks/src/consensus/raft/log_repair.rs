@@ -1,10 +1,10 @@
 //! Whether a node lacks entries that it may have acknowledged, and knows it.
 //!
-//! A node whose disk was damaged may start on what is left of its log, if it says so
-//! (`repairing`). Until it has committed everything up to the index that it names, it gives no
-//! vote and acknowledges nothing. Then nobody counts on what it has forgotten, and losing it is
-//! no violation. A node that names too low an index, or forgets that it lacks entries, gets no
-//! such excuse.
+//! A node whose disk was damaged may start on what is left of its log, if it says so (`repairing`).
+//! Until it has committed everything up to the index that it names, it gives no vote and
+//! acknowledges nothing. Then no node relies on what it has forgotten, and losing it is no
+//! violation. A node that names too low an index, or forgets that it lacks entries, gets no such
+//! excuse.
 
 use checker_base::trace::Event;
 

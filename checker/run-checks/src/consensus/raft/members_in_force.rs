@@ -1,4 +1,4 @@
-//! Members in force: a node uses the latest configuration in its log, committed or not (Raft, 6).
+//! Active members: a node uses the latest configuration in its log, committed or not (Raft, 6).
 //!
 //! So it adopts the members of an entry when it appends that entry, and returns to the earlier ones
 //! when it removes the entry. A snapshot brings the members as of its last entry, and a restarted
@@ -92,8 +92,8 @@ impl<'a> Changes<'a> {
         Self { by_entry, applied, applied_tails }
     }
 
-    /// The members in force with the log of a node that restarts, if its last entries tell. One
-    /// that was applied somewhere proves the whole log before it, because hashes are chained.
+    /// The active members with the log of a node that restarts, if its last entries determine them.
+    /// One that was applied somewhere proves the whole log before it, because hashes are chained.
     fn at_restart(&self, place: Place<'a>) -> Option<Configuration<'a>> {
         last_entries(place).find_map(|entry| match self.by_entry.get(&entry) {
             Some((members, _)) => Some(members.clone()),
@@ -120,14 +120,14 @@ fn last_entries(place: Place<'_>) -> impl Iterator<Item = (u64, Hash)> {
     (1..=last_index).rev().zip(hashes.iter().rev().copied())
 }
 
-/// The configurations in the log of one incarnation, by index. The first one was in force at its
+/// The configurations in the log of one incarnation, by index. The first one was active at its
 /// start or came with a snapshot.
 #[derive(Default)]
 struct Configurations<'a>(BTreeMap<u64, Configuration<'a>>);
 
 impl<'a> Configurations<'a> {
     /// Follows a line. Returns the members that the next line must report, and why, if the traces
-    /// tell.
+    /// determine them.
     fn follow(
         &mut self,
         place: Place<'a>,
@@ -234,7 +234,8 @@ mod tests {
         refuted(check, &restart("2@1 a,b\nn1.2 1 members n1,n2,n3"), who, &["line 1 of its trace"]);
         // Their entry is too old to be among the last ones.
         refuted(check, &restart("3@1 c\nn1.2 1 members n1,n2,n3"), who, &[]);
-        // A tail that nobody applied proves nothing, and neither does a node that names nobody.
+        // A tail that no node applied proves nothing, and neither does a node that names no
+        // members.
         unknown(check, &restart("3@1 d\nn1.2 1 members n1,n2,n3"));
         unknown(check, &restart("2@1 a,b\nn1.2 1 follower"));
     }

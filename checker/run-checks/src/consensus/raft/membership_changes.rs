@@ -85,7 +85,7 @@ struct Leader<'a> {
     log_ends: u64,
     /// The index of its latest change, or 0.
     changed_at: u64,
-    /// Where it committed the joint configuration in force, and the last index of its log then.
+    /// Where it committed the active joint configuration, and the last index of its log then.
     joint: Option<(Place<'a>, u64)>,
     /// Where it committed the loss of its vote, and the last index of its log then.
     lost_vote: Option<(Place<'a>, u64)>,
@@ -98,7 +98,7 @@ impl<'a> Leader<'a> {
     }
 
     /// Records a commit during a joint configuration. Returns a violation if that is committed and
-    /// has been in force for too long.
+    /// has been active for too long.
     fn commits_jointly(&mut self, commit: Place<'a>, index: u64) -> Option<Violation> {
         if index <= self.last_index || index < self.changed_at {
             return None;

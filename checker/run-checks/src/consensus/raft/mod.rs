@@ -141,7 +141,7 @@ impl<'a> Place<'a> {
         &self.trace.lines[self.seq]
     }
 
-    /// The configuration that the line puts in force. The node reports it in the next line.
+    /// The configuration that the line activates. The node reports it in the next line.
     fn configures(self) -> Option<&'a Event> {
         let next = &self.trace.lines.get(self.seq + 1)?.event;
         matches!(next, Event::Configured { .. }).then_some(next)

@@ -3,7 +3,7 @@
 //! as a voter may lose its disk and begin anew (`voter_duty.rs`).
 //!
 //! Each election begins a new term (5.2), and a pre-vote does not (dissertation, 9.6): otherwise a
-//! node that was cut off would depose the leader when it returns.
+//! node that was isolated would depose the leader when it returns.
 
 use checker_base::report::{Report, Violation, fingerprint};
 use checker_base::trace::{Event, Trace};

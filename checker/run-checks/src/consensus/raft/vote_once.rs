@@ -51,7 +51,7 @@ impl<'a> Votes<'a> {
                 self.given.extend(vote.as_deref().map(|vote| (term, (vote, place))));
                 None
             }
-            // The vote was on disk before the trace told of it.
+            // The vote was on disk before the trace reported it.
             Event::Restarted { vote, .. } => match (self.given.get(&term), vote) {
                 (Some((earlier, given)), vote) => (vote.as_deref() != Some(*earlier))
                     .then(|| forgotten(earlier, *given, vote.as_deref(), place)),

@@ -27,7 +27,7 @@ enum Duty {
     Unknown,
     /// It has never been a voter, or its duty is over.
     None,
-    /// It votes by its own configuration, or somebody counted its vote.
+    /// It votes by its own configuration, or a candidate counted its vote.
     Bound,
     /// Its configuration no longer has it as a voter: over once this index is committed.
     UntilCommitted(u64),

@@ -135,7 +135,7 @@ fn slow_host_is_blamed_for_timeouts_and_not_for_a_wrong_password() {
 }
 
 #[test]
-fn leader_that_nobody_replaces_is_a_warning() {
+fn leader_that_no_node_replaces_is_a_warning() {
     assert_eq!(Run::new().kill("n1", 1.0..2.0).leader(2.5, "n1").warnings(), ["no-failover"]);
     assert!(Run::new().kill("n1", 1.0..2.0).leader(1.5, "n2").warnings().is_empty());
     assert!(Run::new().kill("n2", 1.0..2.0).warnings().is_empty());

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::case::{Case, Op};
 
-/// How tags are told from messages.
+/// How tags are distinguished from messages.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Notation {
     /// Tags are the positive integers, and messages are other values.

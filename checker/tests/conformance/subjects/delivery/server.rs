@@ -15,7 +15,7 @@ const DRAINER: u64 = 100;
 /// So many deliveries are made before that. The oracle takes exponential time.
 const EARLY_DELIVERIES_MAX: usize = 4;
 
-/// What a broker promises, and how its clients work.
+/// What a broker guarantees, and how its clients work.
 pub(super) struct Style {
     guarantee: &'static str,
     notation: Notation,

@@ -1,4 +1,4 @@
-//! Tries every order of the requests against what lock services promise.
+//! Tries every order of the requests against what lock services guarantee.
 //!
 //! A lease lasts at least its time to live, and perhaps longer. While it lasts no other owner gets
 //! it, and once it is lost no renewal brings it back. Each new lease has a greater token. The

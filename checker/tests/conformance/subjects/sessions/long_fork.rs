@@ -44,7 +44,7 @@ impl Subject for Snapshots {
         Case::new(ops, json!({}))
     }
 
-    /// Reads of values that nobody wrote are left to the checks of transactions, as in Jepsen.
+    /// Reads of values that no client wrote are left to the checks of transactions, as in Jepsen.
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let possible = case.ops.iter().filter(|op| op.outcome != Outcome::Fail);
         let (writes, reads): (Vec<_>, Vec<_>) = possible.partition(|op| op.argument[0][0] == "w");

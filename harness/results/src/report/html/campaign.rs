@@ -1,4 +1,4 @@
-//! The page of a campaign: failures in groups, with links to their recordings.
+//! The page of a campaign: failures in groups, with links to their run directories.
 
 use std::collections::BTreeMap;
 use std::path::Path;

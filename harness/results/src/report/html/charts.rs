@@ -17,7 +17,7 @@ use super::svg::{TOP, TimeScale, chart, paths, round_up};
 const LATENCY_HEIGHT: f64 = 230.0;
 const RATE_HEIGHT: f64 = 130.0;
 const LANE_HEIGHT: f64 = 24.0;
-/// The row of operations whose outcome nobody knows, above the scale of latencies.
+/// The row of operations whose outcome is unknown, above the scale of latencies.
 const INFO_ROW: f64 = 16.0;
 /// Latencies from 0.1 ms to 10 s, in powers of ten of a millisecond.
 const DECADES: (f64, f64) = (-1.0, 4.0);

@@ -10,7 +10,7 @@ use super::super::seconds;
 /// How many entries are shown before the first difference, and how many from there on.
 const ENTRIES: (u64, u64) = (2, 6);
 
-/// The log of a node, as far as its traces tell.
+/// The log of a node, as far as its traces show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct NodeLog {
     /// Term of each entry, and the hash of the log up to it, by index.

@@ -1,4 +1,4 @@
-//! `report.html`: one file, no network. The same recording gives the same bytes.
+//! `report.html`: one file, no network. The same input gives the same bytes.
 //!
 //! Verdict, violations, tables and static charts are plain HTML and SVG. The script in `script/`
 //! adds a timeline that can be zoomed and searched. A Content-Security-Policy permits this script
@@ -76,8 +76,8 @@ fn address(path: &str) -> String {
     path.bytes().map(encoded).collect()
 }
 
-/// Builds the page of a recording: of a run directory with its `info`, or of a bare history. Links
-/// to files of the run begin with `links`.
+/// Builds the page of a run directory with its `info`, or of a bare history. Links to files of the
+/// run begin with `links`.
 pub(super) fn page(
     path: &Path,
     info: Option<&RunInfo>,
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_recording_is_rendered() {
+    fn empty_history_is_rendered() {
         for verdict in [Verdict::Valid, Verdict::Unknown] {
             let html = rendered(verdict, "", None);
             assert!(html.contains(word(verdict)) && html.ends_with("</html>\n"));

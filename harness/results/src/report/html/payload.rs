@@ -1,4 +1,4 @@
-//! The recording as the script of the page reads it (`script/data.js`): names as JSON, then columns
+//! The run data as the script of the page reads it (`script/data.js`): names as JSON, then columns
 //! of numbers, all packed.
 //!
 //! Nothing in it can become markup or code: it is base64 in an element that no browser runs, and
@@ -35,7 +35,7 @@ const NAME_CHARS_MAX: usize = 80;
 /// From here on, a number in the column of values is the number of a text.
 const FIRST_TEXT: u32 = 1 << 31;
 
-/// Packs a recording for the script.
+/// Packs the run data for the script.
 pub(super) fn payload(recording: &Recording, judgement: &RunVerdict, quotes: &Quotes) -> String {
     let tick = tick(recording.end);
     let mut columns = Columns { tick, ..Columns::default() };
@@ -70,7 +70,7 @@ pub(super) fn payload(recording: &Recording, judgement: &RunVerdict, quotes: &Qu
 /// bits.
 fn tick(end: u64) -> u64 {
     let ticks = [1, 1_000, 1_000_000, 1_000_000_000];
-    // In a short recording, or one without times, every nanosecond counts.
+    // In a short history, or one without times, every nanosecond counts.
     let fits = |tick: &u64| end / tick < if *tick == 1 { 100_000_000 } else { 1 << 32 };
     ticks.into_iter().find(fits).unwrap_or(1_000_000_000_000)
 }
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_recording_is_the_header_and_the_columns() {
+    fn packed_history_is_the_header_and_the_columns() {
         let text = pack(&json!({ "a": "</script>" }), &[1, 2]);
         assert!(!text.contains('<'));
         let packed = STANDARD.decode(text).unwrap();

@@ -1,4 +1,4 @@
-//! What the page shows of a recording: a run directory or a bare history.
+//! What the page shows of a run directory or a bare history.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +11,7 @@ use checker::trace::{self, Trace};
 use super::messages::Message;
 use super::roles::{self, Lane};
 
-/// A recording, ready to be drawn.
+/// A run or bare history, ready to be drawn.
 #[derive(Debug, Default)]
 pub(super) struct Recording {
     pub(super) history: History,
@@ -25,7 +25,7 @@ pub(super) struct Recording {
     pub(super) copies: CopiesOverTime,
     /// What each node was over time.
     pub(super) lanes: Vec<Lane>,
-    /// The last moment of the recording, in nanoseconds.
+    /// The last moment of the history, in nanoseconds.
     pub(super) end: u64,
 }
 

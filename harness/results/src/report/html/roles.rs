@@ -47,7 +47,7 @@ impl Role {
 }
 
 impl Lane {
-    /// Returns what the node was at a moment. Nothing if it was down or nobody knows.
+    /// Returns what the node was at a moment. Nothing if it was down or its role is unknown.
     pub(super) fn at(&self, time: u64) -> Option<&Segment> {
         self.segments.iter().rfind(|segment| segment.from <= time && time < segment.to)
     }

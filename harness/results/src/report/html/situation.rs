@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_isolated_node_is_said_to_be_behind_faulty_links() {
+    fn only_the_isolated_node_is_reported_to_be_behind_faulty_links() {
         let links = serde_json::json!([["n1", "n3"], ["n2", "n3"], ["n3", "n1"], ["n3", "n2"]]);
         let event = serde_json::json!({
             "index": 0, "time": 3, "process": "nemesis", "type": "info", "f": "conditions",

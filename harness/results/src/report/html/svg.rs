@@ -22,7 +22,7 @@ pub(super) struct TimeScale {
 }
 
 impl TimeScale {
-    /// A scale from the beginning of the recording to its end.
+    /// A scale from the beginning of the history to its end.
     pub(super) fn new(end: u64) -> Self {
         Self { to: end.max(1) as f64 }
     }

@@ -69,11 +69,11 @@ fn events(writer: &Writer<'_>) -> [(&'static str, Vec<Value>); 2] {
     ]
 }
 
-/// The wall clock of one node jumps, as when NTP corrects it, and the node is cut off.
+/// The wall clock of one node jumps, as when NTP corrects it, and the node is isolated.
 pub(super) fn clocks(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut all = Vec::new();
     let can_partition = writer.voters() > 2 && writer.subject.allows("partition");
-    // Leases promise their time only under a small drift.
+    // Leases guarantee their time only under a small drift.
     if writer.subject.clients.iter().all(Client::holds_locks) {
         return all;
     }

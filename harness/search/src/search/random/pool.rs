@@ -105,7 +105,7 @@ impl Entry {
 
     fn can_work(&self, writer: &Writer<'_>) -> bool {
         match self.kind.as_str() {
-            // Leases promise their time only under a small drift.
+            // Leases guarantee their time only under a small drift.
             "clock" => !writer.subject.clients.iter().all(|client| client.holds_locks()),
             "partition" | "packets" | "connections" | "messages" => writer.layout.nodes.len() > 1,
             _ => self.effect != Effect::Erases || writer.voters() > 2,

@@ -1,8 +1,8 @@
 //! Simulates whole clusters in one thread, from one seed. Links lose, delay, repeat and reorder
 //! messages, and partitions come and go. Nodes crash between any two effects, and disks lose
 //! acknowledged entries. Meanwhile operators change members and transfer the leadership, and the
-//! checker judges the clients' history. After the faults the cluster must elect a leader and serve
-//! every key.
+//! checker validates the clients' history. After the faults the cluster must elect a leader and
+//! serve every key.
 //!
 //! The harness simulates whole nodes (`faultline_run::simulation`). Here it is the core alone, so
 //! that a node can crash between any two effects.
@@ -45,7 +45,7 @@ const VOTERS_MIN: usize = 3;
 const LEASE_TICKS: u32 = 8;
 /// The number of applied entries after which a node takes a snapshot.
 const SNAPSHOT_ENTRIES: u64 = 15;
-/// The number of seeds within which every planted bug must be convicted.
+/// The number of seeds within which every planted bug must be detected.
 const BUG_SEEDS_MAX: u64 = 400;
 /// The checks that have something to judge only if the members change.
 const OF_CHANGES: [&str; 2] = [raft::membership_changes::NAME, raft::members_in_force::NAME];
@@ -178,7 +178,7 @@ fn sim_the_same_seed_gives_the_same_bytes() {
     assert_ne!(run(3, None).history, run(4, None).history);
 }
 
-/// Requires that some seed convicts the bug, for each of these checks.
+/// Requires that some seed exposes the bug, for each of these checks.
 fn convict(bug: Bug, by: &[&str]) {
     let mut convictions: BTreeMap<String, u32> = BTreeMap::new();
     for seed in 0..BUG_SEEDS_MAX {
@@ -197,7 +197,7 @@ fn convict(bug: Bug, by: &[&str]) {
 }
 
 #[test]
-fn sim_planted_bugs_are_convicted() {
+fn sim_planted_bugs_are_detected() {
     convict(Bug::DoubleVote, &["vote-once", "election-safety"]);
     convict(Bug::VoteNotPersisted, &["vote-once"]);
     convict(Bug::MinorityQuorum, &["commit-quorum", "linearizable"]);

@@ -210,7 +210,7 @@ impl<'a> Chains<'a> {
                 blocks.push(self.block(value)?);
             }
         }
-        // A write whose value nobody observed is a block of its own.
+        // A write whose value no operation observed is a block of its own.
         for (place, call) in self.register.calls.iter().enumerate() {
             if matches!(call.step, Step::Write(value) if !self.sees(value)) && call.is_certain() {
                 blocks.push(self.anonymous(place as u32));

@@ -15,8 +15,8 @@ use super::super::calls::Function;
 /// before every event.
 #[derive(Clone, Copy)]
 struct Cluster {
-    /// The first completion. [`NEVER`] means that nobody certainly wrote or observed the value, so
-    /// the cluster may be left out.
+    /// The first completion. [`NEVER`] means that no operation certainly wrote or observed the
+    /// value, so the cluster may be left out.
     first: u32,
     /// The last invocation.
     last: u32,

@@ -121,7 +121,7 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
                 history::Ending::Failed => continue,
             };
             let f = self.functions[operation.function as usize];
-            // Nobody can tell whether it took effect.
+            // No operation can observe whether it took effect.
             if ending == Ending::Unknown && self.specification.is_reader(f) {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! Recordings whose clients got no answer to some operations.
+//! Histories whose clients got no answer to some operations.
 
 use checker_base::history::{History, Recorder};
 use checker_base::specification::{Call, ObjectConsistency, Specification};
@@ -33,7 +33,7 @@ impl Specification for Account {
     }
 }
 
-/// Records clients of a sound account. Some get no answer, and what they asked for happens much
+/// Records clients of a correct account. Some get no answer, and what they asked for happens much
 /// later.
 fn recorded_account(random: &mut Random, operations: u64) -> History {
     let (mut recorder, mut balance, mut process) = (Recorder::new(), 0, 3);

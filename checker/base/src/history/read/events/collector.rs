@@ -73,7 +73,7 @@ pub(crate) struct Collector<'a> {
     may_be_tuples: bool,
     /// Whether some value can only be a tuple.
     must_be_tuples: bool,
-    /// The first event that cannot be collected. Syntax errors are told before it.
+    /// The first event that cannot be collected. Syntax errors are reported before it.
     wrong: Option<Error>,
 }
 

@@ -30,7 +30,7 @@ impl LastWord {
         (is_cas && may_become_mismatch(error)).then_some(Self::CutOff)
     }
 
-    /// Whether the last line is whole, as far as the lines above it tell.
+    /// Whether the last line is whole, as far as the lines above it show.
     pub(crate) fn is_whole(
         self,
         above: &[Collected],
@@ -64,7 +64,7 @@ fn stores(f: &str) -> bool {
 }
 
 /// Whether a value is the argument of its operation, or what others wrote if no longer one begins
-/// with it. If that was cut off all the same, nobody wrote the whole value.
+/// with it. If that was truncated all the same, no client wrote the whole value.
 fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> bool {
     let Some(word) = word(history, last.event.value) else { return true };
     let clients = || above.iter().filter(|collected| collected.is_client());

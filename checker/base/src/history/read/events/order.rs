@@ -4,7 +4,7 @@
 //!   up to [`JITTER_NS`] before that of the line above is raised to it.
 //! * If times run backwards further, the lines are not in order: people join the files of their
 //!   clients, for instance. Then the times decide, as they do for operations that stand on one line
-//!   each. The same holds, however short the recording, if the lines are grouped by client.
+//!   each. The same holds, however short the history, if the lines are grouped by client.
 //!
 //! Where times decide, events at the same time are concurrent: every operation that begins then
 //! does so before any ends. [`sessions`](super::sessions) keeps the order in which each client did

@@ -87,7 +87,7 @@ impl Operations {
     fn sessions(&mut self) -> Vec<Session> {
         let are_in_order = self.are_in_order;
         let follows = |last: &Span, next: &Span| {
-            // Of two that took no time, only the lines can tell which was first.
+            // Of two that took no time, only the lines can show which was first.
             let is_told = are_in_order || last.begin != next.end;
             is_told && (last.end == UNKNOWN || last.end <= next.begin)
         };

@@ -144,7 +144,7 @@ pub(crate) struct Chunk {
     pub(crate) first_line: usize,
     /// The first and the last index.
     pub(crate) indexes: Option<(u64, u64)>,
-    /// Whether its last line is cut off.
+    /// Whether its last line is truncated.
     pub(crate) is_cut_off: bool,
     /// The first invalid line, from 1. Nothing after it is read.
     wrong: Option<(usize, LineError)>,

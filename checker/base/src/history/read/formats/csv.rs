@@ -160,7 +160,7 @@ pub(crate) fn each_row(
         let (seen, end) = (seen.get(), rows.position().byte());
         let open = seen.open().filter(|_| end == seen.bytes);
         let is_cut_off = end == seen.bytes && (seen.last != b'\n' || open.is_some());
-        // The reader tells where a row ends, and skips blank lines before it.
+        // The reader reports where a row ends, and skips blank lines before it.
         let within = row.as_slice().matches('\n').count() as u64;
         let line = rows.position().line() - u64::from(!is_cut_off) - within;
         if let Some(line) = seen.unclosed(end).or_else(|| open.filter(|_| within > 0)) {
@@ -218,8 +218,8 @@ fn take(
     pushed.map_err(|reason| events.no_event(place, &reason))
 }
 
-/// How a table spells `null`, `true` and `false` among its values. With two spellings, nobody knows
-/// if they are one value.
+/// How a table spells `null`, `true` and `false` among its values. With two spellings, it is
+/// unknown if they are one value.
 #[derive(Debug, Default)]
 struct Spellings([Option<String>; 3]);
 

@@ -10,7 +10,7 @@ use crate::history::{EventType, History, Malformed, Outcome, Shape, ValueId, Val
 /// What the outputs of a file hold.
 #[derive(Debug, Default)]
 pub(crate) struct Column {
-    /// Whether the user said that all are results.
+    /// Whether the user declared that all are results.
     is_declared: bool,
     /// Whether booleans are outcomes.
     has_boolean_outcomes: bool,

@@ -16,7 +16,7 @@ pub(crate) enum Role {
     Input,
     Output,
     Outcome,
-    /// Whether nobody knows how the operation ended.
+    /// Whether the outcome of the operation is unknown.
     Unknown,
     Error,
     Node,
@@ -111,7 +111,7 @@ pub(crate) struct Fields {
     names: Vec<String>,
     roles: Vec<Option<Role>>,
     units: Vec<Option<Unit>>,
-    /// What the user said that each means.
+    /// The meaning that the user declared for each.
     meanings: Vec<Option<String>>,
 }
 
@@ -149,8 +149,8 @@ impl Fields {
         &self.names
     }
 
-    /// Returns what the user said that a field means, or else its name. A row of a table may have
-    /// more cells than its head.
+    /// Returns the meaning that the user declared for a field, or else its name. A row of a table
+    /// may have more cells than its head.
     pub(crate) fn meaning(&self, place: usize) -> &str {
         let meaning = self.meanings.get(place).and_then(Option::as_ref);
         meaning.or_else(|| self.names.get(place)).map_or("(cells without a name)", String::as_str)
@@ -162,7 +162,7 @@ impl Fields {
         places.map(|place| self.meaning(place))
     }
 
-    /// Whether the user said which field has this role.
+    /// Whether the user declared which field has this role.
     pub(crate) fn is_declared(&self, role: Role) -> bool {
         self.place(role).is_some_and(|place| self.meanings[place].is_some())
     }

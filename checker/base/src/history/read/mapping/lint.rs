@@ -90,7 +90,7 @@ impl Usage {
         warnings
     }
 
-    /// Finds a mistake such as `code == '503'` for a column of numbers.
+    /// Finds an error such as `code == '503'` for a column of numbers.
     fn wrong_type(&self, comparison: &Comparison, mapping: &Mapping) -> Option<String> {
         // A filter may change the type, as in `code | string == '503'`.
         if !comparison.is_direct {

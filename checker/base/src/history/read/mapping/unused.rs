@@ -57,8 +57,8 @@ pub(super) fn warning(history: &History) -> Option<String> {
     })
 }
 
-/// Lists the noted fields that differ between operations. A constant one cannot tell keys or
-/// outcomes apart.
+/// Lists the noted fields that differ between operations. A constant one cannot distinguish keys or
+/// outcomes.
 fn varying(history: &History, kind: &str) -> Vec<Part> {
     let mut parts = Parts::default();
     for (place, name, value) in notes::entries(history, kind) {

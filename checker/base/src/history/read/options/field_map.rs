@@ -43,7 +43,7 @@ impl FieldMap {
         self.mapping.as_deref()
     }
 
-    /// Returns what a field of the file means, if the user said so.
+    /// Returns what a field of the file means, if the user declared it.
     pub(crate) fn meaning(&self, name: &str) -> Option<&str> {
         self.entries.iter().find(|entry| entry.1 == name).map(|entry| entry.0.as_str())
     }

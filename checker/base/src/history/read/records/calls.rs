@@ -17,7 +17,7 @@ use crate::history::read::syntax::edn::words;
 use crate::history::read::syntax::text::Place;
 use crate::history::{Event, EventType, Process, field_name};
 
-/// The names of the field that tells a call from a return.
+/// The names of the field that distinguishes a call from a return.
 const KINDS: [&str; 6] = ["kind", "event", "event_type", "event_kind", "phase", "type"];
 pub(crate) const CALLS: [&str; 6] = ["call", "invoke", "invocation", "request", "start", "begin"];
 const RETURNS: [&str; 7] = ["return", "ret", "response", "reply", "end", "complete", "completion"];
@@ -32,7 +32,7 @@ type Entries = Vec<(String, Value)>;
 pub(crate) struct Calls<'a> {
     map: &'a FieldMap,
     records: Records<'a>,
-    /// The name of the field that tells a call from a return.
+    /// The name of the field that distinguishes a call from a return.
     kind: String,
     /// The calls that have not returned, by their ids, each with its client.
     open: HashMap<String, Vec<(Value, Event)>>,

@@ -103,7 +103,7 @@ impl<'a> Data<'a> {
             .collect();
         for (places, group) in self.all.iter_mut().zip(groups) {
             let lacks_argument = places.argument.is_none() && places.needs_argument();
-            // A cas has two values, which `find_swapped_values` tells apart.
+            // A cas has two values, which `find_swapped_values` distinguishes.
             if lacks_argument && !places.is_cas() {
                 let best = most_shared(&places.inputs, &group.requests, &returned);
                 places.argument = places.unless_tied(best);

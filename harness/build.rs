@@ -1,4 +1,4 @@
-//! Tells the binary its commit, for `run.json`, and whether it is optimised. Links it to start
+//! Embeds in the binary its commit, for `run.json`, and whether it is optimised. Links it to start
 //! quickly. Only this crate is rebuilt after a commit.
 
 use std::env::var;

@@ -1,4 +1,4 @@
-//! Reads small text files that somebody else may have written.
+//! Reads small text files that another user may have written.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};

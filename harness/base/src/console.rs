@@ -1,7 +1,7 @@
 //! Writes to the standard streams of the process.
 //!
 //! A closed pipe (`| head`) or a full disk does not end a run, as it would with `println!`, which
-//! panics. What could not be written is remembered, and [`exit_code`] tells of it.
+//! panics. What could not be written is remembered, and [`exit_code`] reports it.
 //!
 //! Declared secrets are masked in all text.
 
@@ -23,7 +23,7 @@ use crate::sanitize::{self, secrets};
 /// Whether standard output failed in another way than by a closed pipe.
 static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);
 
-/// Takes the place of standard error, once nobody reads that.
+/// Takes the place of standard error, once that has no reader.
 static ERROR_LOG: OnceLock<File> = OnceLock::new();
 
 /// Whether a CI service reads the output, and takes some of it for commands.
@@ -99,7 +99,7 @@ pub fn write_output(text: &str) {
 /// Writes text and a line end to standard error; see [`err`].
 pub fn write_error(text: &str) {
     let text = without_commands(sanitize::message(&secrets::for_output(text)));
-    // There is nobody left to tell if this fails.
+    // There is nowhere left to report a failure.
     let _ = match ERROR_LOG.get() {
         Some(mut log) => writeln!(log, "{text}"),
         None => writeln!(std::io::stderr(), "{text}"),

@@ -7,8 +7,8 @@ use std::fs::{File, TryLockError};
 pub struct Lock(File);
 
 impl Lock {
-    /// Locks an open file or directory. Returns None if somebody else holds the lock. Where the
-    /// file system has no locks, nobody is kept away.
+    /// Locks an open file or directory. Returns None if the lock is already held. Where the file
+    /// system has no locks, there is no mutual exclusion.
     pub fn take(file: File) -> Option<Self> {
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => None,
@@ -16,7 +16,7 @@ impl Lock {
         }
     }
 
-    /// The same, but waits until nobody else holds the lock.
+    /// The same, but waits until the lock is free.
     pub fn wait(file: File) -> Self {
         let _ = file.lock();
         Self(file)

@@ -76,7 +76,7 @@ struct State {
     served: BTreeMap<String, BTreeSet<String>>,
     /// When each kind of operation first began in the current phase.
     requested: BTreeMap<String, u64>,
-    /// The counts of acknowledged writes that somebody waits for.
+    /// The counts of acknowledged writes that are being awaited.
     write_counts: Vec<Weak<WriteCount>>,
     /// What was recorded as unsupported, with the node.
     unsupported: BTreeSet<(String, String)>,

@@ -1,4 +1,4 @@
-//! The directory of a run, with all its recordings (`docs/formats.md`).
+//! The directory of a run, with all its recorded files (`docs/formats.md`).
 
 pub mod logs;
 
@@ -63,7 +63,7 @@ pub struct RunInfo {
     /// What the workload asks of the checks beyond that plan. Older runs do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub demands: Option<Demands>,
-    /// The checks of nodes that could not judge the run, because the nodes tell too little.
+    /// The checks of nodes that could not reach a verdict, because the nodes report too little.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blind_checks: Vec<String>,
     /// The checks that the workload leaves out. Their results are shown, and do not count.
@@ -129,7 +129,7 @@ impl RunInfo {
 #[derive(Clone, Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// Tells `faultline cleanup` that the harness of this run is alive.
+    /// Reports `faultline cleanup` that the harness of this run is alive.
     _lock: Arc<Lock>,
 }
 

@@ -51,7 +51,7 @@ pub enum Purpose {
     Run,
 }
 
-/// Whether a text is meant as a Compose file. No file of Faultline has these keys.
+/// Whether a text is intended as a Compose file. No file of Faultline has these keys.
 pub fn is_compose_file(text: &str) -> bool {
     let keys = serde_yaml::from_str::<BTreeMap<String, IgnoredAny>>(text).unwrap_or_default();
     keys.contains_key("services") || keys.contains_key("include")

@@ -125,7 +125,8 @@ impl HttpClient {
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
             message = match sent.map_err(|_| TimedOut)? {
                 Ok(response) => return Ok((idle, response)),
-                // It comes back if the connection was found closed before a byte was written.
+                // The request is returned if the connection was found closed before a byte was
+                // written.
                 Err(mut error) => {
                     error.take_message().ok_or_else(|| NoAnswer(chain(error.error())))?
                 }

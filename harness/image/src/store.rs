@@ -157,7 +157,7 @@ impl Store {
                 self.remove_abandoned_work();
                 lock.unlock()?;
             }
-            // On a file system without locks, nobody removes abandoned work either.
+            // On a file system without locks, abandoned work is not removed either.
             let _ = lock.lock_shared();
             fs::create_dir_all(self.0.join(WORK))?;
             anyhow::Ok(Workspace { directory: TempDir::new_in(self.0.join(WORK))?, _lock: lock })
@@ -197,7 +197,7 @@ impl Store {
         rustix::fs::syncfs(File::open(new)?)?;
         let target = self.0.join(UNPACKED).join(digest.hex());
         if fs::rename(new, &target).is_err() && self.image(digest)?.is_none() {
-            // Somebody has removed a part of the image. The rest goes with the workspace.
+            // Part of the image was removed. The rest goes with the workspace.
             fs::rename(&target, new.with_file_name("old"))?;
             fs::rename(new, &target)?;
         }

@@ -11,7 +11,7 @@ pub(crate) const PAGE: u64 = 4096;
 const WRITES_MAX: usize = 1024;
 
 /// The durable content of a file that has changed since its last sync: its size, and the old bytes
-/// of the pages that were overwritten or cut off. All other bytes are still in the file.
+/// of the pages that were overwritten or truncated. All other bytes are still in the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Contents {
     pub(crate) size: u64,

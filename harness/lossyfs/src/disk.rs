@@ -80,7 +80,7 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) nodes: BTreeMap<Inode, Node>,
     pub(crate) objects: S,
     next: Inode,
-    /// Files and folders without a name, which may still be open or come back.
+    /// Files and folders without a name, which may still be open or be restored.
     nameless: BTreeSet<Inode>,
     /// Whether it has no power. It then neither reads nor writes.
     pub(crate) is_off: bool,
@@ -93,7 +93,7 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) aim: Aim,
     pub(crate) skew: Skew,
     pub(crate) unsupported: Unsupported,
-    /// What somebody looks for in writes.
+    /// What writes are searched for.
     pub(crate) followed: Option<Followed>,
     /// How long something stays dirty without a sync, and when the clock for that started.
     pub(crate) writeback: Option<(Duration, Instant)>,
@@ -322,7 +322,7 @@ impl<S: ObjectStore> Disk<S> {
         self.changed(inode, range.end.max(size))
     }
 
-    /// Cuts a file off, or extends it by zeros.
+    /// Truncates a file, or extends it by zeros.
     pub(crate) fn resize(&mut self, inode: Inode, to: u64) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         self.update_cached(inode, &(to..u64::MAX), &[]);
@@ -422,7 +422,7 @@ impl<S: ObjectStore> Disk<S> {
         }
     }
 
-    /// Forgets files and folders that nobody can reach any more.
+    /// Forgets files and folders that are no longer reachable.
     fn collect(&mut self) {
         let Self { nameless, nodes, journal, objects, followed, unwritten, .. } = self;
         nameless.retain(|inode| {

@@ -7,7 +7,7 @@ use rustix::io::Errno;
 
 /// Decides what becomes of the requests to a disk.
 pub trait Faults: Debug + Send + Sync {
-    /// Whether any fault is in force. Otherwise nothing else is asked.
+    /// Whether any fault is active. Otherwise nothing else is asked.
     fn is_active(&self) -> bool;
 
     /// Whether the disk reports that it has no free space.

@@ -1,12 +1,12 @@
-//! Tells somebody when what they look for in the writes of programs is durable.
+//! Notifies a follower when the data that it looks for in the writes of programs is durable.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use crate::journal::Inode;
 
-/// How many bytes of two writes in a row are searched together, on each side: what somebody looks
-/// for may lie across both.
+/// How many bytes of two writes in a row are searched together, on each side: a match may span
+/// both.
 const SEAM: usize = 32;
 
 /// Looks for something in what programs write, and hears when it is durable.
@@ -71,7 +71,7 @@ impl Followed {
         }
     }
 
-    /// Tells what has become durable: everything in files that have nothing else to lose.
+    /// Reports what has become durable: everything in files that have nothing else to lose.
     pub(crate) fn synced(&mut self, is_durable: impl Fn(Inode) -> bool) {
         let mut durable = Vec::new();
         self.by_file.retain(|inode, found| {

@@ -12,8 +12,8 @@
 //! A failed sync loses the writes to its file that a power failure would (`unwritten.rs`).
 //!
 //! Owners, permissions and times are durable at once. Nothing becomes durable just because time
-//! passes, unless somebody asks for that: a kernel does write back what has been dirty for long,
-//! but no program may rely on it.
+//! passes, unless that is requested: a kernel does write back what has been dirty for long, but no
+//! program may rely on it.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,7 +136,7 @@ impl Journal {
         self.emptied.insert(inode);
     }
 
-    /// Changes what a name means. Returns what it meant before.
+    /// Changes what a name refers to. Returns what it referred to before.
     pub(crate) fn set(&mut self, folder: Inode, name: &OsStr, to: Option<Inode>) -> Option<Inode> {
         let names = self.folders.entry(folder).or_default();
         let before = match to {
@@ -264,7 +264,7 @@ impl Journal {
         }
     }
 
-    /// Whether a file or folder has a name that comes back when the power fails.
+    /// Whether a file or folder has a name that survives a power loss.
     pub(crate) fn is_durable(&self, inode: Inode) -> bool {
         self.old_names.values().any(|old| *old == Some(inode))
     }

@@ -111,7 +111,7 @@ impl DiskControl {
         lock(&self.0).inherit_cached()
     }
 
-    /// Makes all files and names durable, as `sync` and `syncfs` do. The kernel does not tell a
+    /// Makes all files and names durable, as `sync` and `syncfs` do. The kernel does not notify a
     /// file system of these calls, so whoever sees one has to call this.
     ///
     /// Fails if the disk has lost its power.
@@ -194,7 +194,7 @@ impl LossyDisk {
         *writeback = Some((age, writeback.map_or_else(Instant::now, |(_, start)| start)));
     }
 
-    /// Lets somebody follow what programs write from now on, until the end of the disk.
+    /// Lets a follower observe what programs write from now on, until the end of the disk.
     pub fn follow(&self, follower: Box<dyn Follower>) {
         lock(&self.disk).followed = Some(Followed::new(follower));
     }

@@ -1,4 +1,4 @@
-//! Takes back what is not durable, and tells what that was.
+//! Takes back what is not durable, and reports what that was.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -81,7 +81,7 @@ impl<S: ObjectStore> Disk<S> {
         let mut lost: Vec<_> = lost.filter(|(_, bytes)| *bytes > 0).collect();
         let mut undone = self.journal.lose_power();
         let durable = self.paths();
-        // Nobody can see what becomes of a file without a name.
+        // The fate of a file without a name is not observable.
         undone.contents.retain(|inode, _| durable.contains_key(inode));
         paths.extend(durable);
         // Files that were removed for good are no loss.

@@ -45,7 +45,7 @@ impl MemoryDisk {
         self.disk.followed = followed.map(Followed::restart);
     }
 
-    /// Lets somebody follow what is written from now on.
+    /// Lets a follower observe what is written from now on.
     pub fn follow(&mut self, follower: Box<dyn Follower>) {
         self.disk.followed = Some(Followed::new(follower));
     }
@@ -95,7 +95,7 @@ impl MemoryDisk {
         self.disk.write(file, offset, bytes)
     }
 
-    /// Cuts a file off, or extends it by zeros.
+    /// Truncates a file, or extends it by zeros.
     pub fn set_len(&mut self, file: u64, bytes: u64) -> io::Result<()> {
         self.disk.resize(file, bytes)
     }
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn folder_goes_to_the_real_disk_and_comes_back() {
+    fn directory_round_trips_through_the_real_disk() {
         let (real, mut disk) = (tempfile::tempdir().unwrap(), MemoryDisk::default());
         disk.create_folder(Path::new("data/inner")).unwrap();
         for (path, text) in [("data/a", "1"), ("data/inner/b", "2"), ("beside", "3")] {

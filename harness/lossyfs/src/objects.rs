@@ -23,7 +23,7 @@ pub(crate) trait ObjectStore {
 
     fn write_at(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Cuts a content off, or extends it by zeros.
+    /// Truncates the content, or extends it by zeros.
     fn set_len(&mut self, inode: Inode, bytes: u64) -> io::Result<()>;
 
     /// Replaces a range within a content by zeros.

@@ -52,13 +52,13 @@ pub use switch::{
 
 /// The links of a run. They close when this is dropped.
 pub trait Links: Debug + Send + Sync {
-    /// Puts a fault in force on the given links.
+    /// Activates a fault on the given links.
     fn begin(&self, fault: &str, rules: &[(LinkName, Rule)]);
 
     /// Ends a fault and returns its tally by link.
     fn end(&self, fault: &str) -> BTreeMap<LinkName, Tally>;
 
-    /// Refuses what is sent into the given links, as a host does on which nobody listens. Each
+    /// Refuses what is sent into the given links, as a host does on which nothing listens. Each
     /// successful call needs a matching [`Self::accept`].
     fn refuse(&self, links: &[LinkName]) -> anyhow::Result<()>;
 
@@ -72,8 +72,8 @@ pub trait Links: Debug + Send + Sync {
         bail!("only relays can give a node another port")
     }
 
-    /// Silences a node until [`Self::power_on`], before its processes are killed: nobody hears that
-    /// its kernel closes their connections. Links without connections need not do anything.
+    /// Silences a node until [`Self::power_on`], before its processes are killed: no peer learns
+    /// that its kernel closes their connections. Links without connections need not do anything.
     fn power_off(&self, _node: &str) {}
 
     /// Makes a node without power forget its connections, after its processes have ended. Blocks
@@ -91,11 +91,11 @@ pub trait Links: Debug + Send + Sync {
     /// Makes sure that a packet travels every link, so that a silent one is not whole.
     fn probe(&self);
 
-    /// Returns how many packets with data a fault affected, if the links can tell them from bare
-    /// acknowledgements and keep-alives.
+    /// Returns how many packets with data a fault affected, if the links can distinguish them from
+    /// bare acknowledgements and keep-alives.
     fn data_packets(&self, tally: &Tally) -> Option<u64>;
 
-    /// Returns the single messages between nodes, if somebody reads them.
+    /// Returns the single messages between nodes, if they are decoded.
     fn messages(&self) -> Option<&Arc<MessageLinks>> {
         None
     }
@@ -105,7 +105,7 @@ pub trait Links: Debug + Send + Sync {
         false
     }
 
-    /// Writes what the nodes said on the links, if somebody reads it.
+    /// Writes the wire traces, if the traffic is decoded.
     fn finish(&self) {}
 
     /// Makes the links ignore every fault. This is a planted bug that the harness's own checks must

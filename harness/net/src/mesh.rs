@@ -14,7 +14,7 @@ pub struct Mesh<T> {
     ends: Vec<String>,
     /// By sender and receiver.
     links: Vec<Link<T>>,
-    /// Whether any link has a fault in force or a late item.
+    /// Whether any link has an active fault or a late item.
     is_disturbed: bool,
 }
 
@@ -40,7 +40,7 @@ impl<T: Clone> Mesh<T> {
         Self { ends, links, is_disturbed: false }
     }
 
-    /// Applies the faults in force to an item. Late ones come from [`Self::release`].
+    /// Applies the active faults to an item. Late ones come from [`Self::release`].
     pub fn offer(
         &mut self,
         link: (usize, usize),

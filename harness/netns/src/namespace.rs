@@ -1,4 +1,4 @@
-//! Namespaces that live as long as somebody uses them.
+//! Namespaces that live as long as they are in use.
 
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
@@ -71,7 +71,7 @@ pub fn leave_network() -> io::Result<()> {
 }
 
 /// Moves the calling thread into a mount namespace of its own. Mounts that it makes are seen by the
-/// processes that it starts, and by nobody else.
+/// processes that it starts, and by nothing else.
 pub fn leave_mounts() -> io::Result<()> {
     unshare(UnshareFlags::NEWNS)?;
     // Otherwise new mounts may spread to the namespace that this one was copied from.

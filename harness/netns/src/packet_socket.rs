@@ -15,7 +15,7 @@ const BUFFER_BYTES: usize = 16 * 1024 * 1024;
 /// A packet socket on one interface (`man 7 packet`).
 ///
 /// Every frame begins with [`PacketSocket::OFFLOAD_BYTES`] bytes of `struct virtio_net_hdr`. They
-/// tell what the kernel left to the network card: checksums, and cutting TCP data into packets.
+/// describe what the kernel left to the network card: checksums, and cutting TCP data into packets.
 #[derive(Debug)]
 pub struct PacketSocket(OwnedFd);
 

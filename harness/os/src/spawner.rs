@@ -32,7 +32,7 @@ enum Request {
     Spawn(Box<Command>, Placement, oneshot::Sender<io::Result<Child>>),
     CreateMachine(Boot, oneshot::Sender<Option<Machine>>),
     CreateMemory(Arc<Machine>, oneshot::Sender<Option<Memory>>),
-    /// Call a function, which answers by itself. It gets the network namespace of the harness.
+    /// Call a function, which responds by itself. It gets the network namespace of the harness.
     Call(Box<dyn FnOnce(&Namespace) + Send>),
     /// End whatever the started processes left behind. The reply is the pid of the first process.
     Close(oneshot::Sender<Option<u32>>),
@@ -47,8 +47,8 @@ pub struct Spawner {
 }
 
 impl Spawner {
-    /// Starts the thread. Every process that it starts is in the ledger before anybody is told of
-    /// it, and in a PID namespace of the run if `isolated` and the kernel allows it.
+    /// Starts the thread. Every process that it starts is in the ledger before the process is
+    /// announced, and in a PID namespace of the run if `isolated` and the kernel allows it.
     ///
     /// Names in `hosts`, if given, resolve for all of them.
     pub fn start(ledger: Arc<Ledger>, isolated: bool, hosts: Option<PathBuf>) -> io::Result<Self> {

@@ -29,7 +29,7 @@ const ELECTION_LOOK: Duration = Duration::from_millis(1);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Leader {
     pub node: String,
-    /// Its term. None if the system does not tell.
+    /// Its term. None if the system does not expose it.
     pub term: Option<u64>,
     /// When it was first seen to lead, on the clock of the run.
     since: Duration,
@@ -54,12 +54,12 @@ impl Leader {
     }
 }
 
-/// The latest status of a node; None if it did not answer.
+/// The latest status of a node; None if it did not respond.
 #[derive(Clone, Debug)]
 pub(crate) struct Seen {
     /// When the node was asked, on the clock of the run.
     asked: Duration,
-    /// Since when it has claimed to lead, as far as its answers tell.
+    /// Since when it has claimed to lead, as far as its answers show.
     leads_since: Option<Duration>,
     /// When it was asked for the latest of these claims.
     claimed: Option<Duration>,
@@ -250,7 +250,7 @@ fn candidates(board: &Board) -> Vec<String> {
     board.iter().filter(|(_, seen)| stands(seen)).map(|(name, _)| name.clone()).collect()
 }
 
-/// Returns the leader that all members among `names` follow, as far as they tell.
+/// Returns the leader that all members among `names` follow, as far as they report it.
 fn agreed(board: &Board, names: &[String], since: Duration) -> Option<Leader> {
     let mut statuses: BTreeMap<&String, &Status> = BTreeMap::new();
     for name in names {
@@ -303,7 +303,7 @@ impl Poll {
                 let (before, claimed) = board
                     .get(&self.node)
                     .map_or((None, None), |seen| (seen.leads_since, seen.claimed));
-                // A node that does not answer has not said that it leads no more.
+                // A node that does not respond has not reported that it leads no more.
                 let (leads_since, claimed) = match &status {
                     Some(status) if !status.leads => (None, None),
                     Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),

@@ -1,10 +1,10 @@
 //! Judges a run while it goes on (`--fail-fast`). The recorder passes every event to the online
-//! judge, which has its own thread. Traces of nodes, and whatever else is not judged at every
+//! judge, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
 //! event, are checked several times a second.
 //!
 //! The judge never delays the recorder. If the queue of events is full, the judge has fallen
-//! behind, gets no more events and says so. A violation stops the run, and the whole recording is
-//! judged as for every run.
+//! behind, gets no more events and says so. A violation stops the run, and the whole run directory
+//! is judged as for every run.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The capacity of the queue.
 const QUEUE_MAX: usize = 65_536;
-/// The pause between two checks of everything that is not judged at every event.
+/// The pause between two checks of everything that is not evaluated at every event.
 const LOOK: Duration = Duration::from_millis(100);
 
 /// The online judge of a run.

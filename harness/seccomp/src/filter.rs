@@ -13,7 +13,7 @@ const ARCHITECTURE: u32 = 0xc000_0000 | 183;
 /// The offsets of the number and the architecture in `struct seccomp_data`.
 const NUMBER_AT: u32 = 0;
 const ARCHITECTURE_AT: u32 = 4;
-/// Numbers from here on are calls of the x32 convention, which nobody needs.
+/// Numbers from here on are calls of the x32 convention, which is not needed.
 const X32: u32 = 0x4000_0000;
 
 /// Returns a filter that holds the calls of some groups and lets all others pass.

@@ -1,4 +1,4 @@
-//! The descriptor through which held calls are announced and answered.
+//! The descriptor through which held calls are announced and responded to.
 
 use std::io;
 use std::mem::size_of;
@@ -13,9 +13,9 @@ use crate::filter::filter;
 /// Makes the kernel hold the calls of some groups, whenever this thread makes one, or a thread or
 /// program that comes from it. There is no way back.
 ///
-/// Each held call waits until it is answered through the [`Listener`] of the returned descriptor.
-/// Once that is closed everywhere, held calls fail with ENOSYS. So another process or thread must
-/// own it, and this thread may make none of these calls before.
+/// Each held call waits until it gets a response through the [`Listener`] of the returned
+/// descriptor. Once that is closed everywhere, held calls fail with ENOSYS. So another process or
+/// thread must own it, and this thread may make none of these calls before.
 pub fn install(groups: &[Group]) -> io::Result<OwnedFd> {
     // Otherwise only root may install a filter. Programs with more rights than their user, such as
     // `sudo`, do not get them any more.
@@ -40,18 +40,18 @@ fn set_filter(program: &sock_fprog, flags: c_ulong) -> io::Result<OwnedFd> {
     if result < 0 {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: With this flag a result of at least 0 is a new descriptor that nobody else owns.
+    // SAFETY: With this flag a result of at least 0 is a new descriptor that nothing else owns.
     Ok(unsafe { OwnedFd::from_raw_fd(result as RawFd) })
 }
 
-/// Receives held calls and answers them.
+/// Receives held calls and responds to them.
 #[derive(Debug)]
 pub struct Listener(OwnedFd);
 
 /// A call that the kernel holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Notification {
-    /// Identifies the call until it is answered.
+    /// Identifies the call until it gets a response.
     pub id: u64,
     /// The thread that made it. 0 if it is in a PID namespace that this process does not see.
     pub thread: u32,
@@ -121,8 +121,8 @@ impl Listener {
         Ok(Some(Notification { id, thread, number: data.nr.into(), arguments: data.args }))
     }
 
-    /// Answers a held call. Returns false if it has an answer, or is gone because its thread was
-    /// killed.
+    /// Responds to a held call. Returns false if it has an answer, or is gone because its thread
+    /// was killed.
     pub fn answer(&self, id: u64, answer: Answer) -> io::Result<bool> {
         let (val, error, flags) = match answer {
             Answer::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
@@ -134,8 +134,8 @@ impl Listener {
         let request = libc::SECCOMP_IOCTL_NOTIF_SEND;
         // SAFETY: The descriptor is open for as long as `self` is borrowed. If it is no listener,
         // the request is refused. The kernel reads no more than a `seccomp_notif_resp` (see `new`),
-        // and keeps no pointer. `Continue` is safe here, because answers protect nobody: they only
-        // decide which calls fail.
+        // and keeps no pointer. `Continue` is safe here, because responses are no security
+        // boundary: they only decide which calls fail.
         let result = unsafe { libc::ioctl(self.0.as_raw_fd(), request, &raw mut response) };
         if result >= 0 {
             return Ok(true);

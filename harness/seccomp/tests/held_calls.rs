@@ -1,4 +1,4 @@
-//! Calls of real threads, held by the kernel and answered here.
+//! Calls of real threads, held by the kernel and handled here.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -21,7 +21,7 @@ fn held<T: Send + 'static>(
 }
 
 #[test]
-fn held_calls_do_what_they_are_told() {
+fn held_calls_follow_their_responses() {
     let mut file = tempfile::tempfile().unwrap();
     let (listener, thread) = held(&[Group::Write, Group::Fsync], move || {
         let synced = file.sync_data().map_err(|error| error.raw_os_error());

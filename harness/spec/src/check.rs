@@ -137,7 +137,7 @@ impl Check {
         Self::with(|check| check.subject() == Subject::RareTraces)
     }
 
-    /// Returns the default checks of nodes that write no traces, by what their system file tells.
+    /// Returns the default checks of nodes that write no traces, by what their system file exposes.
     pub fn of_system_file(tells_terms: bool, tells_digests: bool) -> Vec<Self> {
         Self::with(|check| match check.subject() {
             Subject::Terms => tells_terms,
@@ -146,12 +146,12 @@ impl Check {
         })
     }
 
-    /// Whether the check judges traces, which only our own node writes in full.
+    /// Whether the check examines traces, which only our own node writes in full.
     pub fn needs_traces(self) -> bool {
         matches!(self.subject(), Subject::Traces | Subject::TracePairs | Subject::RareTraces)
     }
 
-    /// Whether the check judges what nodes tell of themselves, and not what clients saw.
+    /// Whether the check examines what nodes report about themselves, and not what clients saw.
     pub fn judges_nodes(self) -> bool {
         self.needs_traces() || matches!(self.subject(), Subject::Terms | Subject::Digests)
     }

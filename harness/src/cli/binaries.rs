@@ -57,7 +57,7 @@ impl BinaryArguments {
         Ok(Programs { all, single, next })
     }
 
-    /// Makes sure that a replay runs no program only because a recording names it.
+    /// Makes sure that a replay runs no program only because a run directory names it.
     ///
     /// `run.json` may come from anybody. So nodes that were this `faultline` (the same file, or the
     /// same bytes elsewhere) are this `faultline` again, and every other program must be named on
@@ -113,7 +113,7 @@ fn is_ourselves(path: &str) -> bool {
         || std::fs::canonicalize(OURSELVES).is_ok_and(|ourselves| ourselves == Path::new(path))
 }
 
-/// Refuses a program that only the recording names.
+/// Refuses a program that only the run directory names.
 fn unnamed(flag: &str, binary: &BTreeMap<String, String>) -> String {
     let known = |name: &str| binary.get(name).map_or("unknown", String::as_str);
     let flag = if flag.ends_with('=') { flag.to_string() } else { format!("{} ", flag.trim_end()) };

@@ -111,13 +111,13 @@ struct Request<'a> {
     measured: Option<Rate>,
 }
 
-/// What the bundle tells of: the recording of a run, and the workload that repeats it.
+/// What the bundle describes: a run directory, and the workload that repeats the run.
 struct Evidence {
     directory: PathBuf,
     info: RunInfo,
     judgement: RunVerdict,
     case: Case,
-    /// How often the violation came back. None if nobody tried.
+    /// How often the violation reproduced. None if that was not tried.
     rate: Option<Rate>,
 }
 
@@ -274,7 +274,7 @@ impl<'a> Request<'a> {
         })
     }
 
-    /// Runs smaller workloads, or that of the run. Returns how often the violation came back.
+    /// Runs smaller workloads, or that of the run. Returns how often the violation reproduced.
     fn run_again(
         &self,
         failure: &Failure,

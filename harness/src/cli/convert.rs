@@ -107,7 +107,7 @@ pub(super) fn convert(arguments: &ConvertArguments) -> Exit {
         None => to_output(&history, target, compression),
     };
     written.map_err(|error| super::fail(exit_code(&error), &error))?;
-    // What was written does not tell that its end is missing.
+    // What was written does not indicate that its end is missing.
     Ok(if history.cut_off().is_some() { ExitCode::Undecided } else { ExitCode::Valid })
 }
 

@@ -1,7 +1,7 @@
 //! The harness that `faultline up` leaves in the background.
 //!
 //! Its standard input is a socket to `up`. It sends the run directory when the cluster is ready,
-//! and `up` responds with a byte if it can pass that on. Without the byte, nobody knows of the
+//! and `up` responds with a byte if it can pass that on. Without the byte, no caller knows of the
 //! cluster, so it ends.
 
 use std::io::{self, Read, Write};
@@ -64,7 +64,7 @@ impl Harness {
         })
     }
 
-    /// Lets the harness outlive this process, unless nobody reads our output any more. Then the
+    /// Lets the harness outlive this process, unless our output has no reader any more. Then the
     /// caller has exited, and the supposed owner may only have adopted us.
     pub(super) fn detach(mut self) -> io::Result<()> {
         match has_event(io::stdout(), PollFlags::ERR) {
@@ -102,13 +102,13 @@ pub(super) fn is_detached(run: &Path) -> bool {
     run.join(LOG).exists()
 }
 
-/// Prints what the harness of a run has said in the background.
+/// Prints what the harness of a run has written in the background.
 pub(super) fn show_messages(run: &Path) {
     let log = read_text(&run.join(LOG), RECORDED_MIB_MAX).unwrap_or_default();
     log.lines().for_each(|line| err!("{line}"));
 }
 
-/// Waits until nobody owns the cluster, and says why.
+/// Waits until the cluster has no owner, and says why.
 fn await_loss(owner: &ProcessIdentity, mut up: &UnixStream) -> String {
     let mut is_detached = false;
     while owner.is_alive() {

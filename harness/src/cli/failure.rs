@@ -14,7 +14,7 @@ use faultline_systems::maelstrom::program_path;
 use super::binaries::BinaryArguments;
 use super::recording::Recording;
 
-/// Reads how to bring the violations of a recording back. `system` is its system file. Without
+/// Reads how to reproduce the violations of a recorded run. `system` is its system file. Without
 /// `binaries` nothing of it can run.
 pub(super) fn read(
     recording: &Recording,

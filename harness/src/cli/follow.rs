@@ -36,7 +36,7 @@ pub(super) enum FollowOutcome {
 pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOutcome> {
     let history = if path.is_dir() { &path.join("history.jsonl") } else { path };
     if located(history).extension().is_some_and(|name| name == "gz") {
-        return Ok(FollowOutcome::JudgeAll); // Only a recording that has ended is packed.
+        return Ok(FollowOutcome::JudgeAll); // Only a finished run is packed.
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -83,7 +83,7 @@ struct Follower {
     is_checking: bool,
     lines: Lines,
     judge: Judge,
-    /// The keys for which the user was told that they are not followed.
+    /// The keys for which the user was notified that they are not followed.
     reported: BTreeSet<String>,
     /// The time of the last event, in nanoseconds.
     time: u64,

@@ -62,7 +62,7 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
         err!("faultline guard: cannot tie this process to the harness: {error}");
         return ExitCode::RunFailed;
     }
-    // The parent may have died before the signal was set, and then nobody will send it. A parent
+    // The parent may have died before the signal was set, and then nothing will send it. A parent
     // outside our PID namespace has no pid here, and the whole namespace ends with it.
     let parent = getppid().map(|pid| pid.as_raw_nonzero().get());
     if parent.is_some() && parent != i32::try_from(arguments.parent).ok() {

@@ -1,7 +1,7 @@
 //! `faultline intercept --operation OPERATION… -- PROGRAM ARGUMENTS…`: becomes a program whose file
 //! operations the harness may disturb.
 //!
-//! Standard input is a socket. The harness gets the descriptor over it through which it answers
+//! Standard input is a socket. The harness gets the descriptor over it through which it responds
 //! (`disk/calls/`), and the program its own standard input, if it has one.
 
 use std::ffi::OsString;
@@ -41,7 +41,7 @@ pub(super) fn intercept(arguments: InterceptArguments) -> ExitCode {
     let mut groups = groups(&arguments.operations);
     groups.extend(arguments.opens.then_some(seccomp::Group::Open));
     let installed = seccomp::install(&groups);
-    // Until the harness has the descriptor, nobody answers, so nothing may be opened or written.
+    // Until the harness has the descriptor, nothing responds, so nothing may be opened or written.
     let handed_over = installed.and_then(|filter| hand_over(std::io::stdin(), &filter));
     if let Err(error) = handed_over {
         err!("faultline intercept: the system calls cannot be intercepted: {error}");

@@ -66,7 +66,7 @@ impl JudgeArguments {
             || self.fields.are_given()
     }
 
-    /// Returns why these arguments cannot go with a recording.
+    /// Returns why these arguments cannot go with a run directory.
     pub(super) fn contradiction(&self, path: &Path) -> Option<String> {
         (path.is_dir() && self.are_given()).then(|| {
             let history = path.join("history.jsonl");
@@ -97,7 +97,7 @@ impl JudgeArguments {
     }
 }
 
-/// A model that somebody chose.
+/// A model that the user chose.
 #[derive(Clone, Debug)]
 pub(super) enum ModelChoice {
     Known(Model),

@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Pause before a node is asked that another named as leader.
 const HINT_PAUSE: Duration = Duration::from_millis(5);
 
-/// How long to wait for a single node if others may answer too.
+/// How long to wait for a single node if others may respond too.
 const STATUS_LIMIT: Duration = Duration::from_millis(500);
 
 /// Arguments of a client.

@@ -27,7 +27,7 @@ use super::{Exit, run_failed, usage};
 
 const EXIT_CODES: &str =
     "Exit codes: 0 done, 2 a wrong request or no running cluster, 4 it could not be done";
-/// The exit code of a program whose output nobody reads any more, as in a shell.
+/// The exit code of a program whose output has no reader any more, as in a shell.
 const BROKEN_PIPE: u8 = 141;
 
 /// Which run to ask, and how to print its reply.

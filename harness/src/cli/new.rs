@@ -78,7 +78,7 @@ pub(super) fn new(arguments: &NewArguments) -> Exit {
 }
 
 fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
-    // `--system` tells a file from a built-in system by its ending.
+    // `--system` distinguishes a file from a built-in system by its ending.
     if !file.extension().is_some_and(|ending| ending == "yaml" || ending == "yml") {
         return Err(usage(format!("{}: a system file ends with .yaml", file.display())));
     }

@@ -19,12 +19,13 @@ use faultline_systems::system_file::{Omissions, sealed};
 
 use super::check::LimitArguments;
 
-/// What a recording may name, which can come from anybody.
+/// What a run directory may name, which can come from anybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trust {
     /// No system file.
     Nothing,
-    /// A system file, of which only the copy in the recording is read. Nothing of it is started.
+    /// A system file, of which only the copy in the run directory is read. Nothing of it is
+    /// started.
     Copies,
     /// A system file with programs that are started.
     Start,
@@ -45,7 +46,7 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    /// Reads the recording of a run.
+    /// Reads a run directory.
     pub(super) fn read(run: &Path, trust: Trust, limits: &LimitArguments) -> Result<Self, String> {
         let dir =
             std::fs::canonicalize(run).map_err(|error| format!("{}: {error}", run.display()))?;
@@ -177,7 +178,7 @@ fn workload(
     };
     let loaded = load::load_recorded(&file, folder, system.as_deref(), info);
     let mut workload = loaded.map_err(first_problem)?;
-    // A recording that hides its folder names programs all the same.
+    // A run directory that hides its folder names programs all the same.
     if !workload.system.is_reference() && trust == Trust::Nothing {
         return Err(wrong("workload.yaml", refusal));
     }
@@ -200,7 +201,7 @@ pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<RunVerdic
     }
 }
 
-/// Judges the recording of a run with this version.
+/// Judges a run directory with this version.
 fn judge_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     let options = JudgeOptions { limits: limits.limits(), ..JudgeOptions::default() };
     objects::analyze(dir, &options.into())

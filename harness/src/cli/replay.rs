@@ -63,7 +63,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
     Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
 }
 
-/// Reads the recording that is to be replayed, and chooses the programs for it.
+/// Reads the run directory that is to be replayed, and chooses the programs for it.
 fn read(arguments: &ReplayArguments) -> Result<(Recording, Programs), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
     let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn verdict_comes_back_if_a_violated_check_is_the_same() {
+    fn verdict_reproduces_if_a_violated_check_is_the_same() {
         let broken = |name| judgement(&[(name, Verdict::Invalid), ("other", Verdict::Valid)]);
         assert!(came_back(&broken("linearizable"), &broken("linearizable")));
         assert!(!came_back(&broken("linearizable"), &broken("election-safety")));

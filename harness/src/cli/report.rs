@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn history_file_is_judged_with_the_options_of_a_check() {
+    fn history_file_uses_the_options_of_the_check_command() {
         let place = tempfile::tempdir().unwrap();
         let verdict = |history: &str, options: &[&str]| {
             let path = place.path().join("history.jsonl");

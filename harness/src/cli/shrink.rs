@@ -130,7 +130,8 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Makes a folder for runs that nobody needs later. Systems that run as another user may enter it.
+/// Makes a folder for runs that are not needed later. Systems that run as another user may enter
+/// it.
 pub(super) fn folder_for_runs(parent: &Path) -> anyhow::Result<TempDir> {
     let permissions = Permissions::from_mode(0o755);
     let place =

@@ -1,4 +1,4 @@
-//! The help of all commands as a page of the documentation, and what is said about wrong usage.
+//! The help of all commands as a page of the documentation, and the usage errors.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -45,7 +45,7 @@ pub(super) fn ask_before_faults<'a>(
     }
 }
 
-/// Tells how a hook begins and ends a fault: `etcd: pause by `docker pause …`, ended by `…``.
+/// Describes how a hook begins and ends a fault: `etcd: pause by `docker pause …`, ended by `…``.
 fn line(file: &SystemFile, name: &str) -> Option<String> {
     let (begin, end) = match file.hooks.get(name)?.commands() {
         Some(commands) => commands.shown(),
@@ -90,7 +90,7 @@ pub(super) fn carry_out(repairs: &[OpenRepair], trust: bool) -> bool {
     all_ended
 }
 
-/// Asks a question, if somebody is there to answer.
+/// Asks a question, if a user is there to answer.
 fn is_agreed(question: &str) -> bool {
     if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return false;

@@ -18,7 +18,8 @@ use faultline_systems::system_file::file::SystemFile;
 
 pub(crate) use self::processes::{Sleeper, excludes_other_users};
 
-/// The capabilities that every run needs: links, nodes that can be ended, and a durable recording.
+/// The capabilities that every run needs: links, nodes that can be ended, and a durable run
+/// directory.
 const EVERY_RUN: &[Capability] = &[
     Capability::Udp,
     Capability::Descriptors,

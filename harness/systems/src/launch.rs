@@ -28,7 +28,7 @@ pub struct NodeStart<'a> {
     pub incarnation: u64,
     /// Whether the node runs the next version.
     pub upgraded: bool,
-    /// Whether it has joined a system that runs already.
+    /// Whether it has joined an existing cluster.
     pub joins: bool,
     /// The node from which an operator forms the cluster anew with this start.
     pub bootstrap: Option<&'a str>,

@@ -35,7 +35,7 @@ pub struct Outcome {
 /// Whether a retry can help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The system answered, and a retry would not change that.
+    /// The system responded, and a retry would not change that.
     Answered,
     /// No answer arrived.
     Unanswered,
@@ -101,7 +101,7 @@ impl Outcome {
         }
     }
 
-    /// Creates the outcome of a response that is no error, and no result either. Nobody knows what
+    /// Creates the outcome of a response that is no error, and no result either. It is unknown what
     /// the system did, and the run cannot pass.
     pub fn not_understood(operation: &Operation, why: impl Display) -> Self {
         Self::unanswered(EventType::Info, operation, format!("{NOT_UNDERSTOOD}{why}"))

@@ -5,7 +5,7 @@ use std::time::Duration;
 /// The status of a node, as it reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Status {
-    /// Its term. None if the system does not tell.
+    /// Its term. None if the system does not expose it.
     pub term: Option<u64>,
     /// Whether it is the leader, as far as it knows.
     pub leads: bool,
@@ -13,21 +13,21 @@ pub struct Status {
     pub campaigns: bool,
     /// The leader that it follows, or itself.
     pub leader: KnownLeader,
-    /// Since when it leads, on the clock of the run, if it tells.
+    /// Since when it leads, on the clock of the run, if it reports that.
     pub leads_since: Option<Duration>,
     /// How the node was seen to lead: `http`, `command`, `tcp` or `log`. None for our own node.
     pub source: Option<&'static str>,
     /// The last index of its log, and its commit index.
     pub log: Option<LogEnds>,
     pub members: Option<Members>,
-    /// The reads answered under a lease or as a follower since the start.
+    /// The reads served under a lease or as a follower since the start.
     pub reads: ReadCounts,
 }
 
 /// The leader that a node knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum KnownLeader {
-    /// The system does not tell.
+    /// The system does not expose it.
     #[default]
     Untold,
     /// The node knows none.
@@ -67,9 +67,9 @@ impl Members {
 /// Counts of reads on the optional read paths.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReadCounts {
-    /// Answered by the leader under its lease.
+    /// Served by the leader under its lease.
     pub leased: u64,
-    /// Answered by a follower at the leader's read index.
+    /// Served by a follower at the leader's read index.
     pub followed: u64,
 }
 
@@ -77,7 +77,7 @@ pub struct ReadCounts {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateDigest {
     pub value: String,
-    /// The last log entry that the state includes. None if the system does not tell.
+    /// The last log entry that the state includes. None if the system does not expose it.
     pub index: Option<u64>,
     /// Whether it is the text of a 404, which may mean an empty store or a wrong URL.
     pub is_not_found: bool,

@@ -37,7 +37,7 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// Takes note of a line that a node printed. Returns whether the line is left out of the log,
-    /// because it was meant for the harness.
+    /// because it was intended for the harness.
     fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool;
 
     /// Takes note of a line of standard output, where that is more than a log.
@@ -150,7 +150,7 @@ pub trait System: Debug + Send + Sync {
         true
     }
 
-    /// Whether nodes tell who leads.
+    /// Whether nodes report who leads.
     fn has_leaders(&self) -> bool {
         true
     }
@@ -221,7 +221,7 @@ pub trait System: Debug + Send + Sync {
 /// A connection that asks one node for its status.
 #[async_trait]
 pub trait Monitor: Send {
-    /// Returns the status of the node, or None if it does not answer within the limit. The probes
+    /// Returns the status of the node, or None if it does not respond within the limit. The probes
     /// of a system file may take longer.
     async fn status(&mut self, limit: Duration) -> Option<Status>;
 
@@ -234,7 +234,7 @@ pub trait Monitor: Send {
 /// An operator of the system, who changes members and transfers the leadership.
 #[async_trait]
 pub trait Operator: Send + Sync {
-    /// Returns the members as a node knows them, or None if it does not answer within the limit.
+    /// Returns the members as a node knows them, or None if it does not respond within the limit.
     async fn members(&mut self, node: &str, limit: Duration) -> Option<Members>;
 
     /// Asks the leader to make these the members.

@@ -58,7 +58,7 @@ pub fn to_item(value: &Value) -> Item {
 
 /// Converts a value of the language to JSON.
 pub fn to_json(item: &Item) -> serde_json::Result<Value> {
-    // `[[0] * 9999] * 9999` takes no work before somebody reads it.
+    // `[[0] * 9999] * 9999` takes no work before it is read.
     serde_json::to_writer(Room(JSON_BYTES_MAX), item)?;
     serde_json::to_value(item).map(plain)
 }
@@ -75,7 +75,7 @@ pub fn plain(value: Value) -> Value {
     }
 }
 
-/// Returns a key as JSON has it. A state is JSON, so the key 1 comes back from it as `"1"`.
+/// Returns a key as JSON has it. A state is JSON, so the key 1 is read back from it as `"1"`.
 pub fn key_of(key: &Item) -> Option<String> {
     match key.kind() {
         ValueKind::String => key.as_str().map(String::from),

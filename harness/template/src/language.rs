@@ -35,7 +35,7 @@ pub(super) static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(||
 });
 
 /// Formats a value for a place within a text. No text means *none* to every system. Many would take
-/// `null` for a value, and then be convicted for it.
+/// `null` for a value, and then fail a check because of it.
 fn filled_in(value: &Item) -> Result<String, Error> {
     if value.is_none() {
         return Err(invalid(
@@ -63,7 +63,7 @@ fn unbase64(text: &str) -> Result<String, Error> {
 }
 
 /// Converts a text or a number to a whole number. Nothing is rounded, because a value that was
-/// changed on its way would convict a system that is sound.
+/// changed on its way would cause a false positive.
 fn int(value: &Item) -> Result<i64, Error> {
     let number = match value.as_str() {
         Some(text) => text.trim().parse().ok(),

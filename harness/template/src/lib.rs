@@ -1,6 +1,6 @@
 //! Templates and expressions of system files, and the expressions of files that describe objects.
 //!
-//! Both are compiled when the file is read, so a mistake in one is an error of the file. They see
+//! Both are compiled when the file is read, so an invalid one is an error in the file. They see
 //! nothing but their [`Scope`], and a limit ends those that would never end.
 
 // The crate is internal, so it is documented with its private items.
@@ -420,7 +420,7 @@ fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Res
     Ok(())
 }
 
-/// Suggests the name that was probably meant, if there is one.
+/// Suggests the name that was probably intended, if there is one.
 pub fn hint(name: &str, names: &[&str]) -> String {
     let distance = |known: &&&str| strsim::damerau_levenshtein(known, name);
     let near = names.iter().min_by_key(distance).filter(|known| distance(known) <= 2);

@@ -25,7 +25,7 @@ fn template_fills_in_values_as_json_writes_them() {
 }
 
 #[test]
-fn mistakes_are_reported_when_the_file_is_read() {
+fn errors_are_reported_when_the_file_is_read() {
     let wrong = |yaml: &str| serde_yaml::from_str::<Template>(yaml).unwrap_err().to_string();
     assert!(wrong("'{{ key'").contains("the template `{{ key`: "), "{}", wrong("'{{ key'"));
     let misspelt = "there is no name `nod` for `{{ nod.name }}`; did you mean `node`?";

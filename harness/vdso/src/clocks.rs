@@ -27,8 +27,8 @@ pub struct ProcessClocks {
 }
 
 impl ProcessClocks {
-    /// Creates clocks that show the real time, and that no process sees yet. `unsupported` is told
-    /// of each use of a clock that cannot follow a change.
+    /// Creates clocks that show the real time, and that no process sees yet. `unsupported` is
+    /// notified of each use of a clock that cannot follow a change.
     pub fn new(unsupported: impl Fn(&str) + Send + 'static) -> io::Result<Self> {
         let ((jobs, queue), (started, is_started)) = (channel(), channel());
         std::thread::Builder::new().name("tracer".into()).spawn(move || {
@@ -98,8 +98,8 @@ impl ProcessClocks {
         self.apply(clock, change, true)
     }
 
-    /// Returns a function that tells how many nanoseconds the wall clock is ahead. It does not wait
-    /// for the tracer, which may itself be waiting for the caller's disk.
+    /// Returns a function that returns how many nanoseconds the wall clock is ahead. It does not
+    /// wait for the tracer, which may itself be waiting for the caller's disk.
     pub fn wall_offset(&self) -> impl Fn() -> i64 + Send + use<> {
         let wall = self.wall.clone();
         move || wall.lock().unwrap_or_else(PoisonError::into_inner).at(Clock::Wall.now())

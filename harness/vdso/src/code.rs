@@ -105,7 +105,7 @@ global_asm!(
     "    mov ecx, {monotonic_clocks}",
     "    bt ecx, edi",
     "    jc 6f",
-    "    ret", // It counts processor time, which nobody changes.
+    "    ret", // It counts processor time, which is never changed.
     "6:  lock inc qword ptr [r8 + {calls}]",
     "    mov r10, rax",
     "7:  mov rdi, [r8]",
@@ -187,7 +187,7 @@ pub(crate) fn system_call() -> u64 {
 pub(crate) fn bytes() -> &'static [u8] {
     let length = distance(&raw const END) as usize;
     // SAFETY: Both symbols are labels of the assembly above, in this order and in one section of
-    // constants, which nobody writes. So all bytes between them can be read for ever.
+    // constants, which nothing writes. So all bytes between them can be read for ever.
     unsafe { std::slice::from_raw_parts(&raw const BEGIN, length) }
 }
 

@@ -1,6 +1,6 @@
 //! The control page: what the clocks of a process are to show, and how often it asked them.
 //!
-//! It lies in the memory of the other process, behind the code that reads it (`code.rs`). The
+//! It resides in the memory of the other process, behind the code that reads it (`code.rs`). The
 //! harness reaches it through `/proc/<pid>/mem`. Children of the process share the page.
 
 use std::fs::File;
@@ -15,7 +15,7 @@ use crate::shift::Shift;
 /// Nanoseconds.
 pub(crate) const SECOND: i64 = 1_000_000_000;
 
-/// Offsets within the page: a number that tells pages apart, and what is known of each clock.
+/// Offsets within the page: a number that distinguishes pages, and what is known of each clock.
 const IDENTITY: u64 = 0;
 pub(crate) const WALL: u64 = 64;
 pub(crate) const MONOTONIC: u64 = 192;

@@ -1,4 +1,4 @@
-//! The vDSO of a process: the small library that the kernel maps into every program, which tells
+//! The vDSO of a process: the small library that the kernel maps into every program, which returns
 //! the time without a system call.
 
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! Changes the clocks that some processes see, and nobody else.
+//! Changes the clocks that some processes see, and affects no other process.
 //!
 //! Programs read clocks through the vDSO, a small library that the kernel maps into each of them.
 //! [`ProcessClocks::add`] stops a process for a moment and replaces the functions of its vDSO

@@ -131,7 +131,7 @@ fn exit_signal(thread: Pid) -> i32 {
 /// Sends a thread a signal that it never gets, because [`next_stop`] drops it.
 ///
 /// A thread whose system call a supervisor holds (seccomp_unotify(2)) cannot stop until that has
-/// answered. The supervisor looks for signals, and does not see an interruption.
+/// responded. The supervisor looks for signals, and does not see an interruption.
 pub(crate) fn nudge(process: u32, thread: Pid) {
     signal(process, thread, libc::SIGSTOP);
 }

@@ -1,6 +1,6 @@
 //! Suggestions for misspelt words.
 
-/// Returns the known word nearest to `word`, if it is similar enough to have been meant.
+/// Returns the known word nearest to `word`, if it is similar enough to be the intended one.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()

@@ -23,7 +23,7 @@ const SAMPLE: u32 = 30;
 pub struct Service {
     /// Whether it served any.
     pub served: bool,
-    /// Whether it left any without an answer, or has not answered for a while.
+    /// Whether it left any without an answer, or has not responded for a while.
     pub unserved: bool,
 }
 
@@ -117,7 +117,7 @@ impl Recorder {
         nodes.iter().filter_map(|node| state.nodes.nodes.get(node)).map(|node| node.begun).sum()
     }
 
-    /// Tells how a node has treated the operations that began since a moment.
+    /// Reports how a node has treated the operations that began since a moment.
     pub fn service(&self, node: &str, since: Duration) -> Service {
         let state = self.lock();
         let (since, now) = (since.as_nanos() as u64, self.now().as_nanos() as u64);

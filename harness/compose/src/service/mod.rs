@@ -79,7 +79,7 @@ pub(crate) enum Restart {
     Always,
 }
 
-/// Where a shared volume lies.
+/// Where a shared volume is located.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Shared {
     /// In a directory of the run.

@@ -1,4 +1,4 @@
-//! Answers the challenges of registries, with the credentials that Docker has stored.
+//! Responds to the challenges of registries, with the credentials that Docker has stored.
 
 use std::cell::OnceCell;
 use std::collections::HashMap;

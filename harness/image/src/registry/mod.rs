@@ -43,7 +43,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Asks which manifest the tag names, by a request that rate limits do not count. None if the
-    /// registry does not tell that way.
+    /// registry does not report it that way.
     pub(crate) fn current_digest(&self) -> Result<Option<Digest>> {
         let reply = self.request(&Method::HEAD, "manifests", self.name.version.as_str())?;
         match reply.status() {

@@ -1,4 +1,4 @@
-//! Registries that redirect, limit, fail or lie.
+//! Registries that redirect, limit, fail or return false data.
 
 use std::fs;
 use std::sync::Arc;

@@ -93,7 +93,7 @@ pub(super) fn response(status: u16, header: &str, body: &[u8]) -> Vec<u8> {
     [format!("HTTP/1.1 {status} Status\r\n{head}").as_bytes(), body].concat()
 }
 
-/// Answers as a registry in which every tag names the first image of a layout.
+/// Responds as a registry in which every tag names the first image of a layout.
 pub(super) fn from_layout(layout: &Layout, request: &Request) -> Vec<u8> {
     let index = fs::read(layout.0.join("index.json")).unwrap();
     let index: Value = serde_json::from_slice(&index).unwrap();

@@ -1,4 +1,5 @@
-//! Decompresses layers and archives. Their first bytes decide how, because media types often lie.
+//! Decompresses layers and archives. Their first bytes decide how, because media types are often
+//! wrong.
 
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 

@@ -63,7 +63,8 @@ impl Unpacker {
         self.tree.begin_layer();
         let allowed = self.bytes_max - self.layer_bytes + 1;
         let mut source = Hashing::new(decompressed(layer)?).take(allowed);
-        // Some tools omit the padding of the last file. The digest tells that from a truncation.
+        // Some tools omit the padding of the last file. The digest distinguishes that from a
+        // truncation.
         let applied = self.apply_entries(&mut source.by_ref().chain(&[0; 1024][..]));
         let applied = applied.and_then(|()| Ok(io::copy(&mut source, &mut io::sink())?));
         self.layer_bytes += allowed - source.limit();

@@ -1,7 +1,7 @@
 //! A root file system in the making, which no path can leave.
 //!
 //! The kernel never follows a link of an image. This module resolves each path as if the root were
-//! `/`, to a path of the host with only real directories before its last part. Nobody else writes
+//! `/`, to a path of the host with only real directories before its last part. Nothing else writes
 //! to the tree, so that stays true until the path is used.
 
 use std::collections::HashSet;

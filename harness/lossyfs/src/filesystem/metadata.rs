@@ -89,7 +89,7 @@ impl LossyFilesystem {
         })
     }
 
-    /// Answers an `ioctl` with so many bytes. No file has flags.
+    /// Responds to an `ioctl` with so many bytes. No file has flags.
     pub(super) fn control(&self, command: u32, input: &[u8], bytes: u32) -> Result<Vec<u8>, Errno> {
         let flags = input.first_chunk().map(|flags| u32::from_ne_bytes(*flags));
         match (command as u16).to_be_bytes() {

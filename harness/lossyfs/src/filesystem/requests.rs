@@ -1,4 +1,4 @@
-//! Answers the kernel's requests about a disk.
+//! Responds to the kernel's requests about a disk.
 
 use std::ffi::OsStr;
 use std::io;
@@ -18,19 +18,19 @@ use super::{LossyFilesystem, lock};
 use crate::disk::{Disk, Kind, Location};
 use crate::faults::AccessKind;
 
-/// How long the kernel may remember names and attributes. Nobody else changes them while the disk
+/// How long the kernel may remember names and attributes. Nothing else changes them while the disk
 /// is mounted.
 const REMEMBERED: Duration = Duration::from_secs(24 * 60 * 60);
 /// The largest write that the kernel sends at once.
 const WRITE_MAX: u32 = 1 << 20;
-/// Pages stay valid when a file is opened, and so memory maps do: nobody else changes the file.
+/// Pages stay valid when a file is opened, and so memory maps do: nothing else changes the file.
 const KEEP_CACHE: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 
 fn kind(kind: FileType, mode: u32, owner: Owner) -> Kind {
     Kind { kind, permissions: (mode & 0o7777) as u16, user: owner.uid, group: owner.gid, device: 0 }
 }
 
-/// Answers with what the kernel wants to know of a file.
+/// Responds with what the kernel wants to know of a file.
 fn entry(found: Result<FileAttr, Errno>, reply: ReplyEntry) {
     match found {
         Ok(attributes) => reply.entry(&REMEMBERED, &attributes, Generation(0)),
@@ -45,7 +45,7 @@ fn done(result: Result<(), Errno>, reply: ReplyEmpty) {
     }
 }
 
-/// Answers with bytes, or with their number if the program has no room for any.
+/// Responds with bytes, or with their number if the program has no room for any.
 fn sized(bytes: Result<Vec<u8>, Errno>, room: u32, reply: ReplyXattr) {
     match bytes {
         Ok(bytes) if room == 0 => reply.size(bytes.len() as u32),

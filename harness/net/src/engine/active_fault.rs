@@ -1,4 +1,4 @@
-//! One fault in force on one link, and its decisions about items.
+//! One active fault on one link, and its decisions about items.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use super::{Item, Passage};
 /// ECN-capable transport, congestion experienced (RFC 3168, section 5).
 const ECN_CE: u8 = 0b11;
 
-/// A fault in force on one link.
+/// An active fault on one link.
 #[derive(Debug)]
 pub(super) struct Fault {
     pub(super) id: String,
@@ -82,7 +82,7 @@ impl Decision {
 }
 
 impl Fault {
-    /// Puts a fault in force at `now`. `component` names its random streams.
+    /// Activates a fault at `now`. `component` names its random streams.
     pub(super) fn new(
         id: &str,
         number: u64,

@@ -11,7 +11,7 @@ use super::rule::Class;
 /// message on the message relay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counters {
-    /// Items that arrived while the fault was in force.
+    /// Items that arrived while the fault was active.
     pub seen: u64,
     /// The total size of these items.
     pub bytes: u64,

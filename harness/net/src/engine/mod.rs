@@ -1,5 +1,5 @@
-//! Applies faults to the items that travel a directed link. Pure: it knows the rules in force and
-//! the link's own random streams, and takes the time as an argument.
+//! Applies faults to the items that travel a directed link. Pure: it knows the active rules and the
+//! link's own random streams, and takes the time as an argument.
 //!
 //! An *item* has a size, a class and, for packets, an ECN mark. Its content (`T`) is opaque and is
 //! kept only while the item waits. So the same engine handles datagrams and messages.
@@ -101,7 +101,7 @@ struct Outcome {
 pub(crate) struct Link<T> {
     seed: u64,
     name: String,
-    /// The faults in force, in the order in which they began.
+    /// The active faults, in the order in which they began.
     faults: Vec<Fault>,
     /// The number of faults that have begun, which is also the number of the next one.
     begun: u64,
@@ -132,12 +132,12 @@ impl<T> Link<T> {
         }
     }
 
-    /// Puts a fault in force for all items.
+    /// Activates a fault for all items.
     pub(crate) fn begin(&mut self, id: &str, rule: Rule, now: Duration) {
         self.begin_for(Concern::default(), id, rule, now);
     }
 
-    /// Puts a fault in force for the selected items.
+    /// Activates a fault for the selected items.
     pub(crate) fn begin_for(&mut self, concern: Concern, id: &str, rule: Rule, now: Duration) {
         let component = format!("{} {id}", self.name);
         self.faults.push(Fault::new(id, self.begun, concern, rule, self.seed, &component, now));
@@ -164,15 +164,15 @@ impl<T> Link<T> {
         Some(tally)
     }
 
-    /// Returns the counters of a fault in force.
+    /// Returns the counters of an active fault.
     #[cfg(test)]
     pub(crate) fn counters(&self, id: &str) -> Counters {
         let fault = self.faults.iter().find(|fault| fault.id == id);
         fault.map(|fault| fault.tally.counters).unwrap_or_default()
     }
 
-    /// Whether items may pass without being judged. That needs no fault in force and no delayed
-    /// item that must go first.
+    /// Whether items may pass without being judged. That needs no active fault and no delayed item
+    /// that must go first.
     pub(crate) fn is_idle(&self) -> bool {
         self.faults.is_empty() && self.late.is_empty()
     }
@@ -191,7 +191,7 @@ impl<T> Link<T> {
     }
 
     /// Counts items that were passed on without being judged. This is correct on an idle link only.
-    /// Any fault in force counts them as leaked.
+    /// Any active fault counts them as leaked.
     pub(crate) fn pass_unjudged(&mut self, count: u64) {
         if count == 0 {
             return;

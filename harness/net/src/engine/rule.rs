@@ -8,7 +8,7 @@ use faultline_spec::workload::{Distribution, EcnMark};
 /// The kind of an item: the type of a message, or what a packet is for.
 pub(crate) type Class = LastingName;
 
-/// The class of packets on links that do not tell them apart.
+/// The class of packets on links that do not distinguish them.
 pub const PACKET: Class = "packet";
 
 /// Selects the items of a link that a fault applies to. The default selects all.
@@ -33,7 +33,7 @@ pub enum Rule {
     /// Blocks every item.
     Cut {
         mode: CutMode,
-        /// Alternates between down and up while the fault is in force.
+        /// Alternates between down and up while the fault is active.
         flapping: Option<Flapping>,
     },
     /// Lets items pass, but degrades the link: loss, delay, duplication and so on.

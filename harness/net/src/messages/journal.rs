@@ -32,7 +32,7 @@ pub struct Journal {
 struct State {
     file: Option<BufWriter<File>>,
     lines: u64,
-    /// The observed leaders of each term. If a term has several, the checker judges it.
+    /// The observed leaders of each term. If a term has several, the checker decides the verdict.
     leaders: BTreeSet<(u64, String)>,
     /// The number of messages of each kind sent on each link.
     arrived: BTreeMap<LinkName, BTreeMap<MessageKind, u64>>,
@@ -47,7 +47,7 @@ impl Journal {
         Ok(Self { recorder, state: Mutex::new(state) })
     }
 
-    /// Creates a journal that only counts messages, and tells the history who leads.
+    /// Creates a journal that only counts messages, and records the leader in the history.
     pub fn without_file(recorder: Arc<Recorder>) -> Self {
         Self { recorder, state: Mutex::default() }
     }

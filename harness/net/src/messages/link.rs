@@ -83,8 +83,8 @@ impl MessageLink {
         self.watches.retain(|watch| watch.id != id);
     }
 
-    /// Applies the faults in force to a message that was sent. Returns whether it passes now, and
-    /// its fate in one word, unless nothing happened to it.
+    /// Applies the active faults to a message that was sent. Returns whether it passes now, and its
+    /// fate in one word, unless nothing happened to it.
     pub(super) fn arrive(
         &mut self,
         message: &Message,
@@ -118,7 +118,7 @@ impl MessageLink {
         watched
     }
 
-    /// Whether no fault is in force and no message is late.
+    /// Whether no fault is active and no message is late.
     pub(super) fn is_idle(&self) -> bool {
         self.engine.is_idle()
     }

@@ -20,7 +20,7 @@ pub struct MessageLinks {
     links: BTreeMap<LinkName, Arc<SharedLink>>,
     journal: Journal,
     next_watch: AtomicU64,
-    /// Whether any link may have a fault in force or a late message.
+    /// Whether any link may have an active fault or a late message.
     is_disturbed: AtomicBool,
     /// Signals that a message may be due now, or earlier than before.
     changed: Notify,
@@ -76,7 +76,7 @@ impl MessageLinks {
         self.judge(name, message, frame).is_ok()
     }
 
-    /// Does the same, and tells why a message does not pass now.
+    /// Does the same, and reports why a message does not pass now.
     pub fn judge(&self, name: &LinkName, message: &Message, frame: &[u8]) -> Result<(), Gone> {
         self.judge_sent(None, name, message, frame)
     }
@@ -100,13 +100,13 @@ impl MessageLinks {
         passes
     }
 
-    /// Records a message that somebody else carries, so that no fault can strike it.
+    /// Records a message that is carried elsewhere, so that no fault can affect it.
     pub(crate) fn observe(&self, name: &LinkName, message: &Message) {
         self.links[name].lock().tell_watchers(name, message);
         self.journal.note(self.journal.now(), None, name, message, None);
     }
 
-    /// Records a message that no fault on single messages can strike, and its fate.
+    /// Records a message that no fault on single messages can affect, and its fate.
     pub fn note(
         &self,
         sent: Option<Duration>,
@@ -153,7 +153,7 @@ impl MessageLinks {
         }
     }
 
-    /// Puts a fault in force on the given links.
+    /// Activates a fault on the given links.
     pub fn begin(&self, fault: &str, links: &[LinkName], rule: &Messages) {
         for name in links {
             self.links[name].lock().link.begin(fault, rule, self.journal.now());

@@ -44,7 +44,7 @@ pub struct PacketRelays {
     pairs: BTreeMap<LinkName, Arc<Pair>>,
     timers: Vec<JoinHandle<()>>,
     relays: Mutex<BTreeMap<(LinkName, Way), JoinHandle<()>>>,
-    /// A planted bug for the harness's own tests: everything passes, whatever faults are in force.
+    /// A planted bug for the harness's own tests: everything passes, whatever faults are active.
     ignores_faults: bool,
 }
 

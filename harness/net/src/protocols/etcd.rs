@@ -136,7 +136,7 @@ impl Etcd {
         }
     }
 
-    /// Passes on what waits for more, because nobody will understand what comes now.
+    /// Passes on what waits for more, because what follows cannot be decoded.
     fn give_up(&mut self, end: End, pieces: &mut Vec<Piece>) {
         let bytes = self.begun(end);
         match end {
@@ -273,7 +273,7 @@ fn asked(method: &str, path: &str) -> Asked {
 /// same by themselves.
 type Streamed = (RaftMessage, Option<Vec<u8>>);
 
-/// The bytes of a stream that nobody has read.
+/// The unread bytes of a stream.
 struct Bytes<'a> {
     bytes: &'a [u8],
     /// How many more bytes the last attempt to take some had needed.
@@ -358,7 +358,7 @@ impl RaftMessage {
         Some(match self.kind {
             2 => MessageKind::PROPOSE,
             APPEND if !self.entries.is_empty() => MessageKind::APPEND_ENTRIES,
-            // A heartbeat from nobody keeps the connection alive.
+            // A heartbeat without a sender keeps the connection alive.
             8 if self.from == 0 && self.term == 0 => return None,
             APPEND | 8 => MessageKind::HEARTBEAT,
             4 | 9 => MessageKind::APPEND_REPLY,

@@ -1,6 +1,6 @@
 //! The protocol of the library hashicorp/raft, which Consul and Nomad use without TLS unless they
-//! are told to. A request is a byte for its type and a map in MessagePack. The answer to it is the
-//! text of an error, which may be empty, and another map.
+//! are configured to. A request is a byte for its type and a map in MessagePack. The answer to it
+//! is the text of an error, which may be empty, and another map.
 
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};

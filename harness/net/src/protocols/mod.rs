@@ -1,11 +1,11 @@
-//! Reads the messages of Raft between nodes of programs that nobody changed, from their TCP
-//! connections. What the nodes say there is written like the trace of our own node, and judged by
-//! the same checks (`raft::check_said` in the checker). Faults can wait for these messages.
+//! Reads the messages of Raft between nodes of unmodified programs, from their TCP connections.
+//! What is observed on the wire is written like the trace of our own node, and goes through the
+//! same checks (`raft::check_said` in the checker). Faults can wait for these messages.
 //!
-//! A [`Decoder`] finds the messages in a connection, one for each protocol, and `said` takes down
-//! what they prove. The [`ProtocolReader`] only listens: `tcp` puts the segments that pass the
-//! switch in order. If faults are to strike single messages, the [`ProtocolRelay`] stands between
-//! the nodes, and forwards their connections message by message.
+//! A [`Decoder`] finds the messages in a connection, one for each protocol, and `said` records what
+//! they prove. The [`ProtocolReader`] only listens: `tcp` puts the segments that pass the switch in
+//! order. If faults are to affect single messages, the [`ProtocolRelay`] stands between the nodes,
+//! and forwards their connections message by message.
 
 mod etcd;
 mod hashicorp;
@@ -54,7 +54,7 @@ trait Decoder: Send {
     fn rest(&mut self, from: End) -> Vec<u8>;
 }
 
-/// A part of what one end of a connection sent. All parts together say what it said.
+/// A part of what one end of a connection sent. All parts together are equivalent to the original.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Piece {
     /// A message, and the bytes that carry it.
@@ -127,7 +127,7 @@ enum Order {
 /// What a message says, as far as a rule of Raft can be judged by it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Says {
-    /// A leader sends entries of its log, tells how far it is committed, or both.
+    /// A leader sends entries of its log, reports how far it is committed, or both.
     Leads {
         entries: Vec<Entry>,
         commit: u64,

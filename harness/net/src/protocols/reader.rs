@@ -43,11 +43,11 @@ impl ProtocolReader {
         }
     }
 
-    /// Writes what the nodes said.
+    /// Writes the wire traces.
     pub(crate) fn finish(&self) {
         let _ = self.segments.send(None);
         let thread = self.thread.lock().expect("no thread panics while it holds this").take();
-        // A thread that panicked has written nothing, and the checks have nothing to judge.
+        // A thread that panicked has written nothing, and the checks have no input.
         let _ = thread.map(JoinHandle::join);
     }
 }
@@ -72,7 +72,7 @@ impl Connections {
         Self { transcript: Transcript::new(reading), messages, open: HashMap::new() }
     }
 
-    /// Reads until the end of the run, and writes what the nodes said.
+    /// Reads until the end of the run, and writes the wire traces.
     pub(super) fn read(mut self, segments: &Receiver<Option<Segment>>, has_lost: &AtomicBool) {
         while let Ok(Some(segment)) = segments.recv() {
             self.take(segment);

@@ -1,5 +1,5 @@
 //! Stands between the nodes, and forwards their connections message by message, so that faults can
-//! strike single ones.
+//! affect single ones.
 //!
 //! Each node has a *stand-in*: a network namespace with the same address. What a node sends to
 //! another at the port of the protocol reaches the stand-in of that one, where the relay accepts
@@ -101,7 +101,7 @@ impl ProtocolRelay {
         Ok(())
     }
 
-    /// Writes what the nodes said.
+    /// Writes the wire traces.
     pub(crate) fn finish(&self) {
         if let Some(transcript) = lock(&self.relay.transcript).take() {
             transcript.write();
@@ -214,7 +214,7 @@ impl<'a> Lane<'a> {
         Self { relay, conversation, end, to, number, late }
     }
 
-    /// Forwards what an end sends until it has said everything.
+    /// Forwards what an end sends until it has sent everything.
     async fn forward(mut self, mut from: ReadHalf<'_>) -> io::Result<()> {
         let mut buffer = vec![0; READ_BYTES];
         loop {
@@ -247,7 +247,7 @@ impl<'a> Lane<'a> {
         }
     }
 
-    /// Sends a piece, unless a fault strikes it. Fails if the connection cannot go on without it.
+    /// Sends a piece, unless a fault affects it. Fails if the connection cannot go on without it.
     async fn pass(&mut self, piece: Piece) -> io::Result<()> {
         let (message, bytes) = match piece {
             Piece::Message(message, bytes) => {

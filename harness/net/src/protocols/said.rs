@@ -1,4 +1,4 @@
-//! Takes down what nodes said to each other, in the form of traces.
+//! Records the messages between nodes as traces.
 //!
 //! It is less than a node would write: a message shows what its sender did before, not when. So the
 //! lines of a node are in the order of their terms, except where messages prove another (`terms`).
@@ -19,17 +19,17 @@ use crate::LinkName;
 /// The most lines for each node. What it says afterwards is not taken down.
 const LINES_MAX: usize = 1_000_000;
 
-/// What all nodes said.
+/// The wire traces of all nodes.
 #[derive(Debug)]
 pub(super) struct Said {
     protocol: Protocol,
     nodes: BTreeMap<String, Node>,
     voters: Voters,
-    /// Whether a node said more than is taken down.
+    /// Whether a node sent more than is recorded.
     is_truncated: bool,
 }
 
-/// What a node said.
+/// The wire trace of a node.
 #[derive(Debug, Default)]
 struct Node {
     lines: Vec<Line>,
@@ -110,7 +110,7 @@ impl Said {
 
     /// Whether a node of hashicorp/raft only gave up a candidacy. A heartbeat of the term before is
     /// handled beside the election that it has just begun, and takes it back to that term. It
-    /// cannot win then, and nobody has relied on its term.
+    /// cannot win then, and no node has relied on its term.
     pub(super) fn is_withdrawal(&self, name: &str, Regression { from, to }: Regression) -> bool {
         let Some(node) = self.nodes.get(name) else { return false };
         let mut votes = node.votes.iter().filter(|(term, _)| *term == from.term);

@@ -15,7 +15,7 @@ pub(crate) struct Segment {
     pub to: SocketAddrV4,
     /// Whether it is the first from its end of the connection.
     pub(crate) opens: bool,
-    /// Whether it answers something, as all segments do but the first of a connection.
+    /// Whether it acknowledges something, as all segments do but the first of a connection.
     pub answers: bool,
     pub number: u32,
     pub data: Vec<u8>,

@@ -21,7 +21,7 @@ pub struct Reading {
     pub nodes: HashMap<Ipv4Addr, String>,
     /// Whether the members stay the same.
     pub has_fixed_members: bool,
-    /// The folder for what each node said.
+    /// The folder for each node's wire trace.
     pub folder: PathBuf,
     pub recorder: Arc<Recorder>,
 }
@@ -34,7 +34,7 @@ impl Reading {
     }
 }
 
-/// What the nodes said to each other.
+/// The messages observed between the nodes.
 #[derive(Debug)]
 pub(super) struct Transcript {
     pub(super) reading: Reading,
@@ -58,7 +58,7 @@ impl Transcript {
         self.is_complete = false;
     }
 
-    /// Writes what the nodes said. The run is judged without it if it cannot be written.
+    /// Writes the transcript. The run is judged without it if it cannot be written.
     pub(super) fn write(mut self) {
         if self.is_complete {
             for ((node, regression), time) in self.late_leaders {

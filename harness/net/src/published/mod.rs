@@ -94,7 +94,8 @@ impl Proxy {
 
     fn update(&self) {
         self.gates.iter().for_each(|it| it.update());
-        // A machine that is cut off or has no power refuses nothing, and only a listener can drop.
+        // A machine that is partitioned or has no power refuses nothing, and only a listener can
+        // drop.
         let is_silent = || self.gates.as_ref().is_some_and(|it| it.is_silent());
         self.listener.set_open(|| !(self.is_down)() || is_silent());
     }

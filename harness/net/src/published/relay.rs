@@ -11,7 +11,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 
 /// Copies both directions. If either side fails, both are reset.
 pub(super) async fn relay(client: &TcpStream, node: &TcpStream) {
-    // The node comes first, because it may have said why it resets the connection.
+    // The node comes first, because it may have reported why it resets the connection.
     if tokio::try_join!(biased; copy(node, client), copy(client, node)).is_err() {
         reset_on_close(node);
         reset_on_close(client);

@@ -55,7 +55,7 @@ pub(super) async fn serve(listener: TcpListener, route: Route) {
 /// Relays a connection until both ends have closed it. If one end resets it, so is the other.
 ///
 /// If an end has no power, the other is reset once that is back. It cannot be left to find out for
-/// itself, because the kernel answers its keep-alives here.
+/// itself, because the kernel acknowledges its keep-alives here.
 async fn relay(mut dialed: TcpStream, route: Route) {
     let [mut observer, mut node] = route.power.clone();
     let boots = (observer.borrow().boot, node.borrow().boot);

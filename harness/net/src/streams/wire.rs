@@ -1,4 +1,4 @@
-//! One directed link of streams, and the faults in force on it.
+//! One directed link of streams, and the faults active on it.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard};

@@ -46,7 +46,7 @@ pub(super) enum Fate {
     ResetBoth,
 }
 
-/// A fault of connections in force.
+/// An active connection fault.
 #[derive(Debug)]
 pub(super) struct Breaker {
     how: Break,
@@ -58,7 +58,7 @@ pub(super) struct Breaker {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Connection {
-    /// Whether it was opened while the fault was in force.
+    /// Whether it was opened while the fault was active.
     is_new: bool,
     is_broken: bool,
     bytes: u64,
@@ -69,8 +69,8 @@ impl Breaker {
         Self { how, connections: BTreeMap::new(), broken: 0 }
     }
 
-    /// Decides about a segment. `may_break` tells whether it travels a link on which connections
-    /// are to be broken, and not only one on which the other end answers.
+    /// Decides about a segment. `may_break` indicates whether it travels a link on which
+    /// connections are to be broken, and not only one on which the other end responds.
     pub(super) fn judge(&mut self, segment: Segment, may_break: bool) -> Fate {
         let Segment { from, to, opens, resets, bytes } = segment;
         let is_full = self.connections.len() >= CONNECTIONS_MAX;

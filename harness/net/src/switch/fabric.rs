@@ -38,11 +38,11 @@ pub(super) struct Fabric {
     wires: Vec<Wire>,
     relayed: Option<RelayedPort>,
     epoch: Instant,
-    /// Reads what nodes send to each other, if somebody wants to know.
+    /// Reads what nodes send to each other, if requested.
     reader: OnceLock<ProtocolReader>,
     /// Hears of frames that the switch cannot forward.
     recorder: OnceLock<Arc<Recorder>>,
-    /// A planted bug for the harness's own tests: everything passes, whatever faults are in force.
+    /// A planted bug for the harness's own tests: everything passes, whatever faults are active.
     ignores_faults: AtomicBool,
     is_closing: AtomicBool,
     breakers: Mutex<Vec<BrokenLinks>>,
@@ -54,7 +54,7 @@ pub(super) struct Fabric {
     intercepts: AtomicBool,
 }
 
-/// A fault of TCP connections in force on some links.
+/// A fault of TCP connections that is active on some links.
 #[derive(Debug)]
 struct BrokenLinks {
     fault: String,
@@ -140,7 +140,7 @@ impl Fabric {
         self.ports.iter().for_each(Port::wake);
     }
 
-    /// Puts a fault in force. A cut also stops what the relay has taken over, and does not pass on.
+    /// Activates a fault. A cut also stops what the relay has taken over, and does not pass on.
     pub(super) fn begin(&self, link: (usize, usize), fault: &str, rule: Rule) {
         if let (Rule::Cut { .. }, Some(relayed)) = (&rule, self.onward(link)) {
             self.link(relayed).begin(fault, rule.clone(), self.now());
@@ -191,7 +191,7 @@ impl Fabric {
         tally
     }
 
-    /// Answers what the link drops with a TCP reset or ICMP port unreachable. Each call needs a
+    /// Responds to what the link drops with a TCP reset or ICMP port unreachable. Each call needs a
     /// matching [`Fabric::accept`].
     pub(super) fn refuse(&self, link: (usize, usize)) {
         for link in [Some(link), self.onward(link)].into_iter().flatten() {
@@ -305,7 +305,7 @@ impl Fabric {
         }
     }
 
-    /// Passes ARP between the addresses of the run, whatever faults are in force: without it no
+    /// Passes ARP between the addresses of the run, whatever faults are active: without it no
     /// packet sets out that they could affect. Returns false for other frames.
     fn forward_arp(&self, from: usize, packets: &Packets<'_>) -> bool {
         let Some((sender, target)) = packets.arp() else { return false };
@@ -337,7 +337,7 @@ impl Fabric {
         passages: &mut Vec<Passage>,
     ) {
         let mut guard = self.link(link);
-        // Nothing that travels a cut link may reach anybody, nor be answered.
+        // Nothing that travels a cut link may reach its destination or get a response.
         let breaks = self.has_breakers.load(Ordering::Relaxed)
             && !self.ignores_faults.load(Ordering::Relaxed);
         let fate = match breaks && !guard.is_cut(self.now()) {

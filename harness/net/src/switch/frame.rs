@@ -324,7 +324,7 @@ impl<'a> Packets<'a> {
         u32::from_be_bytes(self.bytes[place..place + 4].try_into().expect("four bytes"))
     }
 
-    /// Returns the frame with which a host answers if nobody listens there: a TCP reset, or ICMP
+    /// Returns the frame with which a host responds if nothing listens there: a TCP reset, or ICMP
     /// port unreachable for UDP. `None` if no answer is due, as for multicast, and for IPv6.
     pub(super) fn refusal(&self) -> Option<Vec<u8>> {
         let is_unicast = self.destination()[0] & 1 == 0;
@@ -444,7 +444,7 @@ fn expect_checksum(frame: &mut [u8], transport: usize, is_tcp: bool) {
 pub(super) fn corrupt(frame: &mut [u8], bit: usize) {
     let is_checked = |it: Packets<'_>| it.is_ipv4() || it.data > it.transport;
     if !Packets::read(frame).is_some_and(is_checked) {
-        // Virtual cables lack the checksum of Ethernet, but nobody accepts this reserved type.
+        // Virtual cables lack the checksum of Ethernet, but no host accepts this reserved type.
         return frame[IP - 2..IP].fill(0xff);
     }
     if frame[FLAGS] & NEEDS_CHECKSUM != 0 {

@@ -85,8 +85,8 @@ impl Gates {
         });
     }
 
-    /// Waits for the acknowledgements that clients owe. A socket does not tell what it has dropped,
-    /// so they would count as the effect of a cut during which no client sent anything.
+    /// Waits for the acknowledgements that clients owe. A socket does not report what it has
+    /// dropped, so they would count as the effect of a cut during which no client sent anything.
     pub(super) fn await_acknowledgements(&self) {
         let began = Instant::now();
         let waits = |gate: &Gate| {

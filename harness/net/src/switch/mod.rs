@@ -59,7 +59,7 @@ use super::{LinkName, Links, MessageLinks, Reading};
 const NETWORK: [u8; 3] = [10, 77, 0];
 /// The last number of the clients' address. Those of nodes are their positions, from 1.
 const CLIENTS_NUMBER: u8 = 100;
-/// The discard service (RFC 863), which nobody offers: probes go there.
+/// The discard service (RFC 863), which no host offers: probes go there.
 const DISCARD: u16 = 9;
 
 /// The network namespaces of a run and the switch between them. They close when this is dropped.
@@ -139,7 +139,7 @@ impl Switch {
     }
 
     /// Reads what the nodes send to each other. To be called once, before they start. Faults can
-    /// strike single messages if there is a relay.
+    /// affect single messages if there is a relay.
     pub fn read(&mut self, reading: Reading, messages: Arc<MessageLinks>) -> io::Result<()> {
         self.messages = Some(messages.clone());
         match self.fabric.relayed_port() {

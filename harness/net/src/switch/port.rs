@@ -61,7 +61,7 @@ impl Port {
         Ok(if is_discarded { 0 } else { length })
     }
 
-    /// Waits until a frame arrives, the time is over or somebody wakes the port.
+    /// Waits until a frame arrives, the time is over or the port is woken.
     pub(super) fn wait(&self, limit: Option<Duration>) {
         let timeout = limit.and_then(|limit| Timespec::try_from(limit).ok());
         let mut sources = [self.socket.as_fd(), self.wake.as_fd()]

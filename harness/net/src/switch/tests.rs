@@ -119,7 +119,7 @@ impl Lab {
         connect(&self.switch, "n1", "n2")
     }
 
-    /// Puts a fault in force on the link from n1 to n2.
+    /// Activates a fault on the link from n1 to n2.
     fn begin(&self, rule: Rule) {
         self.switch.begin("f1", &[(link("n1", "n2"), rule)]);
     }

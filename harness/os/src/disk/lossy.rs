@@ -34,7 +34,7 @@ pub struct LossyDisks {
     mounted: BTreeMap<String, Mounted>,
     /// How long after it first became dirty a file is durable without a sync.
     writeback: Option<Duration>,
-    /// Where to record which writes of clients are durable, if somebody wants to know.
+    /// Where to record which writes of clients are durable, if requested.
     recorder: Option<Arc<Recorder>>,
     /// Whether the thread that starts nodes has a mount namespace for them.
     has_namespace: bool,

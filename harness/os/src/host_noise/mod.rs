@@ -55,7 +55,8 @@ impl HostNoise {
     ) -> std::io::Result<Self> {
         let stop = Arc::new(AtomicBool::new(false));
         let syncs = Arc::new(Mutex::new(Syncs::default()));
-        // The file has no name in the directory, so nobody takes it for a part of the recording.
+        // The file has no name in the directory, so it is not mistaken for part of the run's
+        // output.
         let file = tempfile::tempfile_in(directory)?;
         let thread = |name: &str| std::thread::Builder::new().name(name.into());
         thread("host-syncs").spawn({

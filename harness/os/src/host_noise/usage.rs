@@ -43,7 +43,7 @@ impl Meter {
         let disk = rustix::fs::statvfs(directory).ok().filter(|it| it.f_blocks > 0);
         let disk = disk.map(|it| it.f_bavail.saturating_mul(it.f_frsize));
         Usage {
-            // The time of a process that nobody reaps vanishes with it.
+            // The time of a process that is never reaped vanishes with it.
             cpu: (cpu - last.cpu).max(0.0),
             waited: self.waits.waited_since(&last.waits),
             idle: self

@@ -38,7 +38,7 @@ pub struct OpenRepair {
 }
 
 impl OpenRepair {
-    /// Runs the command. Says what was done, or why the fault may still be in force.
+    /// Runs the command. Says what was done, or why the fault may still be active.
     pub fn carry_out(&self) -> Result<String, String> {
         let Repair { fault, command } = &self.repair;
         let what = format!("{}: {fault}: `{command}`", self.run.display());
@@ -229,8 +229,8 @@ fn examine(run: &Path) -> anyhow::Result<State> {
 }
 
 impl AbandonedRun {
-    /// Ends every process that carries the mark of the run. A pid in the ledger ends nobody: it
-    /// only tells which of them were nodes.
+    /// Ends every process that carries the mark of the run. No process is killed for its pid in the
+    /// ledger, which only indicates which of them were nodes.
     fn undo(self, report: &mut CleanupReport) {
         let mut all_ended = self.repairs.is_empty();
         for (process, ended) in self.mark.end_processes() {
@@ -266,7 +266,7 @@ impl AbandonedRun {
     }
 }
 
-/// Appends a line to the ledger of a killed harness. A torn last line is cut off first.
+/// Appends a line to the ledger of a killed harness. A torn last line is truncated first.
 fn complete(run: &Path, line: &Line) -> io::Result<()> {
     let path = run.join(FILE);
     let text = std::fs::read(&path)?;
@@ -324,7 +324,7 @@ mod tests {
         }
     }
 
-    /// A process that runs until the end of the test, if nobody ends it sooner.
+    /// A process that runs until the end of the test, unless it is killed sooner.
     struct Sleeper(Child);
 
     impl Sleeper {
@@ -339,7 +339,7 @@ mod tests {
             Self(child)
         }
 
-        /// Starts it as a process of nobody.
+        /// Starts it as a process that belongs to no run.
         fn unrelated() -> Self {
             Self(Command::new("sleep").arg("600").spawn().unwrap())
         }

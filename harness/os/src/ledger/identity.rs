@@ -1,4 +1,4 @@
-//! Tells processes apart: a pid alone may mean another process by now.
+//! Distinguishes processes: a pid alone may mean another process by now.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -81,7 +81,7 @@ impl std::fmt::Display for ProcessIdentity {
 /// Marks the processes of a run, by two variables in their environment.
 ///
 /// The second names the directory of the run. So a ledger that was copied or forged elsewhere
-/// claims nobody: a process belongs to the directory that it names itself.
+/// claims no process: a process belongs to the directory that it names itself.
 #[derive(Clone, Debug)]
 pub struct RunMark {
     pub(super) id: String,

@@ -2,8 +2,8 @@
 //!
 //! The ledger is written ahead: a line is in the file before the harness does what the line undoes,
 //! and another line crosses it out when it is undone. (A process has no pid before it is started,
-//! so its line is in the file before anybody is told of it.) `faultline cleanup`, and every run in
-//! the same directory of runs, undoes what was never crossed out.
+//! so its line is in the file before the process is announced.) `faultline cleanup`, and every run
+//! in the same directory of runs, undoes what was never crossed out.
 //!
 //! The kernel ends nodes with the harness anyway (`cli/guard.rs`). The ledger is for processes that
 //! the kernel misses: children of nodes, and nodes that gave their parent-death signal up. It also
@@ -48,7 +48,7 @@ enum Line {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Header {
-    /// The harness. While it is alive, nobody else may clean up.
+    /// The harness. While it is alive, no other process may clean up.
     harness: ProcessIdentity,
     /// The boot of the machine and the PID namespace, outside which pids mean nothing.
     place: String,
@@ -192,7 +192,7 @@ fn append(file: &mut File, line: &Line) -> io::Result<()> {
     file.sync_data()
 }
 
-/// Appends a line. One that cannot be written whole is cut off again, so that later lines stay
+/// Appends a line. One that cannot be written whole is truncated again, so that later lines stay
 /// readable.
 fn write(file: &mut File, line: &Line) -> io::Result<()> {
     let mut text = serde_json::to_vec(line)?;

@@ -142,7 +142,7 @@ pub(crate) fn unshare(flags: UnshareFlags) -> io::Result<()> {
     Ok(rustix::thread::unshare(flags)?)
 }
 
-/// Tells how processes that nodes leave behind are ended on this machine.
+/// Reports how processes that nodes leave behind are ended on this machine.
 pub fn probe() -> Result<String, String> {
     if may_make_pid_namespaces(&["first-process", "--try"]) {
         return Ok("nodes run in a PID namespace, which ends with the run".into());

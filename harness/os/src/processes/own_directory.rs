@@ -22,7 +22,7 @@ pub(super) struct Covered(OnceLock<Vec<OsString>>);
 
 impl Covered {
     /// Mounts `files` over a directory, whose entries stay visible: programs, system files and runs
-    /// may lie there.
+    /// may be located there.
     pub(super) fn cover(&self, place: &Path, files: &OwnedFd) -> io::Result<()> {
         let paths =
             self.0.get_or_init(|| show_host(place, files)).iter().map(|name| place.join(name));

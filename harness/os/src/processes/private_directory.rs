@@ -18,7 +18,7 @@ pub fn own_tmp() -> io::Result<()> {
 }
 
 /// Makes new entries of a directory private to this thread and the processes that it starts. Those
-/// that exist stay shared with the host: programs, system files and runs may lie there.
+/// that exist stay shared with the host: programs, system files and runs may be located there.
 ///
 /// Returns false, and does nothing, where the kernel allows no mount namespace.
 pub fn make_private(directory: &Path, options: &CStr) -> io::Result<bool> {

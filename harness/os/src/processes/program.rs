@@ -60,7 +60,7 @@ pub fn executable(path: &Path) -> Result<PathBuf, String> {
 /// The SHA-256 of the running program, once it is known.
 static OWN_FINGERPRINT: OnceLock<String> = OnceLock::new();
 
-/// Tells the SHA-256 of the running program to a process that need not compute it.
+/// Passes the SHA-256 of the running program to a process that need not compute it.
 pub fn set_own_fingerprint(hash: String) {
     let _ = OWN_FINGERPRINT.set(hash); // It is the same each time.
 }

@@ -1,4 +1,4 @@
-//! What clients were told about objects that may lag behind, and whether nodes know it.
+//! What was acknowledged to clients for objects that may lag behind, and whether nodes know it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::offset::{Offset, last_offset};
 
-/// What clients were told about each object.
+/// What was acknowledged to clients for each object.
 #[derive(Debug, Default)]
 pub struct Acknowledged(Mutex<BTreeMap<String, Content>>);
 
@@ -110,7 +110,7 @@ impl Acknowledged {
         contents.values().any(|content| content.last_consumed > content.offset_at_heal)
     }
 
-    /// Returns the greatest offset of a stream that clients were told.
+    /// Returns the greatest offset of a stream that was acknowledged to clients.
     pub(super) fn last_offset(&self, key: &str) -> Option<Offset> {
         self.0.lock().expect("no client panics").get(key)?.last_offset
     }
@@ -121,7 +121,7 @@ impl Acknowledged {
         1 + contents.values().map(|content| content.greatest_sent).max().unwrap_or_default()
     }
 
-    /// Whether nodes agree on an object, and none lacks anything that clients were told.
+    /// Whether nodes agree on an object, and none lacks anything that was acknowledged to clients.
     pub(super) fn is_known_to_all(&self, key: &str, answers: &[Option<&Value>]) -> bool {
         let contents = self.0.lock().expect("no client panics");
         let nothing = Content::default();
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_agree_when_all_have_what_clients_were_told() {
+    fn nodes_agree_when_all_have_the_acknowledged_writes() {
         let acknowledged = Acknowledged::default();
         let note = |key: &str, action: Action, event_type| {
             let operation = Operation::on(key, action);

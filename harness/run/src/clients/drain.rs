@@ -1,7 +1,8 @@
 //! Empties queues after the heal, by several clients at once.
 //!
-//! A message that a consumer did not acknowledge comes back after a while. So a queue is drained
-//! when it was found empty, and found empty again after that while, and nothing came in between.
+//! A message that a consumer did not acknowledge is redelivered after a while. So a queue is
+//! drained when it was found empty, and found empty again after that while, and nothing came in
+//! between.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -47,8 +48,8 @@ struct Queue {
 }
 
 impl ClientPool {
-    /// Empties queues, given the operations that take an element of each. Returns the keys of
-    /// those that answered, and were not drained in time.
+    /// Empties queues, given the operations that take an element of each. Returns the keys of those
+    /// that responded, and were not drained in time.
     pub(super) async fn drain(
         &self,
         workload: &Workload,
@@ -143,7 +144,7 @@ impl Drain {
         is_taken
     }
 
-    /// Returns the keys of queues that answered, and are not drained.
+    /// Returns the keys of queues that responded, and are not drained.
     fn left(&self) -> Vec<String> {
         let queues = self.queues.iter().map(locked);
         let left = queues.filter(|queue| queue.is_answered && !queue.is_drained);
@@ -198,7 +199,7 @@ mod tests {
         let (empty, element) = (Outcome::ok(Value::Null), Outcome::ok(json!(5)));
         assert_eq!(look(&empty, 2 * second), (false, false));
         tokio::time::advance(second).await;
-        // It came back, and another one may be on its way to nobody.
+        // It was redelivered, and another one may be in flight with no consumer to receive it.
         assert_eq!(look(&element, 2 * second), (true, false));
         assert_eq!(look(&empty, 2 * second), (false, false));
         tokio::time::advance(second).await;

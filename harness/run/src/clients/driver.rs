@@ -104,7 +104,7 @@ impl ClientPool {
     /// queues. Every attempt is recorded. Returns the queues that were not drained in time.
     ///
     /// Begins with the current leader, if it is known. A node that led before may not know yet that
-    /// it does not any more, and would answer with what it has.
+    /// it does not any more, and would respond with what it has.
     pub async fn finish(
         &self,
         workload: &Workload,
@@ -160,7 +160,7 @@ async fn repeat(
     }
 }
 
-/// Whether a lease was refused, because somebody else has it.
+/// Whether a lease was refused, because another client has it.
 fn is_held(operation: &Operation, outcome: &Outcome) -> bool {
     matches!(operation.action, Action::Lease(_)) && outcome.event_type != EventType::Ok
 }

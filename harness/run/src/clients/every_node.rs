@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn no_node_answers_for_another() {
+    async fn no_node_responds_for_another() {
         let text = "system: { kind: raft, nodes: 3 }\n\
                     clients: { count: 1, rate: 10/s, follower_reads: true, retry_for: 10s }\n\
                     workload: { kind: pn-counter, keys: 1 }\nduration: 5s\n";

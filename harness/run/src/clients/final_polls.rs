@@ -2,7 +2,8 @@
 //!
 //! An entry may become visible some time after its acknowledgement. So an empty poll is the end
 //! only behind the last entry that clients know of. If a stream never gets there, it is late or has
-//! lost entries. One more send tells which: a stream that has lost them uses their offsets again.
+//! lost entries. One more send indicates which: a stream that has lost them uses their offsets
+//! again.
 
 use std::time::Duration;
 

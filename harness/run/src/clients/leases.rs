@@ -15,7 +15,7 @@ pub(super) struct Leases {
     owners: BTreeMap<String, String>,
     /// How often the client asked for a lease.
     asked: u64,
-    /// Whether it comes back to leases that have expired.
+    /// Whether it returns to leases that have expired.
     comes_late: bool,
     /// By key: the owner of a lease that it gave up, and when that expires.
     given_up: BTreeMap<String, (String, Instant)>,

@@ -26,7 +26,7 @@ pub struct ClientPool {
     pub next_process: Arc<AtomicU64>,
     /// What clients changed last.
     pub recent_writes: Arc<RecentWrites>,
-    /// What clients were told about eventually consistent objects and streams.
+    /// What was acknowledged to clients for eventually consistent objects and streams.
     pub acknowledged: Arc<Acknowledged>,
     /// How far queues are drained after the heal.
     pub drain_progress: Arc<Mutex<DrainProgress>>,

@@ -1,4 +1,4 @@
-//! The objects that somebody has just changed. A client that reads one of them soon sees most of
+//! The objects that a client has just changed. A client that reads one of them soon sees most of
 //! what a faulty system can get wrong.
 
 use std::sync::Mutex;
@@ -30,8 +30,8 @@ impl RecentWrites {
         changes.push(Change { client, key: key.to_string(), is_read: false });
     }
 
-    /// Returns the object for a client to read: the last one that another client changed and nobody
-    /// has read, or else the last one that another client changed.
+    /// Returns the object for a client to read: the last one that another client changed and no
+    /// client has read, or else the last one that another client changed.
     pub(super) fn next(&self, client: usize) -> Option<String> {
         let mut changes = self.0.lock().expect("no client panics");
         let of_others = |change: &Change| change.client != client;
@@ -42,8 +42,8 @@ impl RecentWrites {
         Some(change.key.clone())
     }
 
-    /// Notes that a client that was sent to an object could not read it, so that somebody tries
-    /// again.
+    /// Notes that a client that was sent to an object could not read it, so that the read is
+    /// retried.
     pub(super) fn failed(&self, key: &str) {
         let mut changes = self.0.lock().expect("no client panics");
         if let Some(change) = changes.iter_mut().find(|change| change.key == key) {

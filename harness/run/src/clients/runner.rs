@@ -58,7 +58,7 @@ pub struct ClientProcess {
     pipelines: bool,
     /// Missing if the final reads wait for nothing.
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
-    /// The object to which the next operation was sent, because somebody else has changed it.
+    /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
     random: Random,
     /// Process number in the history. A new one is drawn after every *info*.
@@ -301,8 +301,8 @@ impl ClientProcess {
         operation
     }
 
-    /// Retries an operation until it is answered, each time on another node. All attempts
-    /// carry the same number, so they take effect once, and together they are one operation.
+    /// Retries an operation until it gets a response, each time on another node. All attempts carry
+    /// the same number, so they take effect once, and together they are one operation.
     pub(super) async fn perform_with_retries(
         &mut self,
         operation: &Operation,
@@ -337,7 +337,7 @@ impl ClientProcess {
     }
 
     /// Chooses the next node: the leader that was named, or else the next one if the store did not
-    /// answer.
+    /// respond.
     fn follow(&mut self, outcome: &Outcome) {
         self.is_served = outcome.ending == Ending::Answered;
         let since = self.unserved_since.unwrap_or_else(Instant::now);

@@ -16,7 +16,7 @@ use lossyfs::DiskControl;
 use tokio::sync::oneshot;
 use vdso::{Clock, Measured, ProcessClocks, Shift};
 
-/// How often to look for what the tracer is not told of.
+/// How often to look for what the tracer is not notified of.
 const LOOK: Duration = Duration::from_millis(200);
 /// How often to list the processes of a node, which may fork until they are traced.
 const PASSES: u32 = 3;

@@ -159,7 +159,7 @@ impl Cluster {
         self.ensure_down(name)?;
         // A disk that may lose its power is mounted where only nodes see it. From now on it is an
         // ordinary one: a node repairs its data beside the damaged folder, which it moves aside,
-        // and nobody can move a mount point.
+        // and a mount point cannot be moved.
         if let Platform::Machine(spawner) = &self.platform {
             self.disks.keep_for_good(spawner, name)?;
         }

@@ -60,8 +60,8 @@ impl Cluster {
         })
     }
 
-    /// Starts each node as soon as those that it waits for are ready. Returns the nodes that nobody
-    /// has waited for.
+    /// Starts each node as soon as those that it waits for are ready. Returns the nodes that were
+    /// not waited for.
     async fn spawn_in_order(&mut self) -> anyhow::Result<Vec<(String, Process)>> {
         let mut waiting = self.order.clone();
         // One node may get ready only after the start of a node that waits for another. So all are

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use regex::Regex;
 
-/// All counts that somebody waits for.
+/// All counts that are being awaited.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogWatches(Arc<Mutex<Vec<Weak<LogWatch>>>>);
 

@@ -29,8 +29,8 @@ pub(crate) struct PowerLost {
 impl Cluster {
     /// Cuts the power of nodes at one moment, and takes back what they had not synced.
     ///
-    /// No node notices anything: from the moment on, its disk answers only after it was killed. Nor
-    /// do its peers, because it sends nothing until it starts again.
+    /// No node notices anything: from the moment on, its disk responds only after it was killed.
+    /// Nor do its peers, because it sends nothing until it starts again.
     pub(crate) async fn lose_power(
         &mut self,
         names: &[String],

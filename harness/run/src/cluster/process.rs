@@ -131,7 +131,7 @@ pub(crate) struct Process {
     configuration: Vec<PathBuf>,
     fate: Arc<Fate>,
     control: Control,
-    /// Whether the system has said that the node is ready.
+    /// Whether the system has reported that the node is ready.
     is_ready: bool,
     /// Whether the cluster is still being formed, so that the node has to get ready.
     pub(super) is_first_start: bool,
@@ -256,7 +256,8 @@ impl Process {
 
     /// Waits until the system says that the node is ready.
     pub(super) async fn ready(&mut self, system: &dyn System) -> Result<(), StartError> {
-        // A node may need others to be ready, and those may be down or cut off when it comes back.
+        // A node may need others to be ready, and those may be down or partitioned when it
+        // restarts.
         let grace = system.restart_limit().filter(|_| !self.is_first_start);
         let limit = grace.unwrap_or_else(|| system.ready_limit_of(&self.node));
         let may_be_late = grace.is_some();
@@ -316,7 +317,7 @@ impl Process {
         self.ended().await
     }
 
-    /// Sends a signal that is meant to end the process. Its end is then expected.
+    /// Sends a signal that is intended to end the process. Its end is then expected.
     pub(super) fn end_by(&self, signal: Signal) {
         self.fate.is_ended_by_us.store(true, Ordering::SeqCst);
         self.fate.expected.store(true, Ordering::SeqCst);

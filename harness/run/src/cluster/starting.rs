@@ -1,4 +1,4 @@
-//! Nodes that were started again and are not ready yet: their processes run, but serve nobody.
+//! Nodes that were started again and are not ready yet: their processes run, but serve no requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};

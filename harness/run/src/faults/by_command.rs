@@ -41,7 +41,7 @@ pub(super) struct CommandPlan {
     action: String,
     /// The name of the hook.
     hook: String,
-    /// The nodes on which its command runs, each with those from which it is cut off.
+    /// The nodes on which its command runs, each with those from which it is partitioned.
     nodes: Vec<(String, Vec<String>)>,
     /// Whether each of the nodes has to fall silent.
     silences: bool,
@@ -68,7 +68,7 @@ pub(super) fn resolve(
 }
 
 /// Resolves a partition. A command that knows the other nodes runs on each node that is to receive
-/// nothing from them; any other cuts its node off from everybody.
+/// nothing from them; any other isolates its node completely.
 fn cut(
     partition: &Partition,
     commands: &FaultCommands,
@@ -204,7 +204,7 @@ struct AffectedNode {
     begun: Begun,
     watch: Watch,
     clients: Option<Service>,
-    /// When it came back before the fault was to end, on the clock of the run.
+    /// When it recovered before the fault was to end, on the clock of the run.
     returned: Option<Duration>,
     end: Option<HookRun>,
     /// How long it took to serve again. None if it did not.
@@ -252,7 +252,7 @@ impl CommandFault {
         showed >= least || clients.is_some_and(is_silent)
     }
 
-    /// When the last node came back, if all did so before the fault was to end.
+    /// When the last node recovered, if all did so before the fault was to end.
     fn over(&self) -> Option<Duration> {
         let returns: Option<Vec<_>> = self.affected.iter().map(|it| it.returned).collect();
         returns?.into_iter().max()
@@ -267,7 +267,7 @@ impl CommandFault {
                  been seen: unless it refuses by design, let clients reach it"
             ));
         }
-        // Without `end`, somebody else is expected to bring the node back.
+        // Without `end`, the node is expected to be restored externally.
         (affected.returned.is_some() && affected.end.is_some()).then(|| {
             format!(
                 "{node} was back before the end of the {hook}: keep its supervisor from restarting \
@@ -345,7 +345,7 @@ impl AffectedNode {
     }
 
     /// When the fault stopped showing, unless clients have waited in vain ever since: a probe may
-    /// be answered by a proxy, or by the kernel for a paused process.
+    /// get a response from a proxy, or from the kernel for a paused process.
     fn early_return(&self, recorder: &Recorder) -> Option<Duration> {
         let gone = self.watch.looks().gone?;
         let clients = recorder.service(&self.node, gone);

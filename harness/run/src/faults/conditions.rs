@@ -32,7 +32,7 @@ impl FaultInjector {
         let mut nodes = damage.untouched(layout);
         let (voters, left) =
             (layout.voters().len(), nodes.iter().filter(|it| layout.votes(it)).count());
-        // Nobody knows what a node that neither votes nor serves does for the others.
+        // It is unknown what a node that neither votes nor serves does for the others.
         let is_missed = |node: &String| !layout.serves(node) && !nodes.contains(node);
         if self.active.iter().any(|active| matches!(active.planned.fault.harm(), Harm::Unknown))
             || self.system.system.has_leaders() && left * 2 <= voters
@@ -48,7 +48,7 @@ impl FaultInjector {
         nodes
     }
 
-    /// Returns when a fault last ended, or a node came back.
+    /// Returns when a fault last ended, or a node recovered.
     pub(crate) fn unchanged_since(&mut self) -> Duration {
         self.note_conditions();
         let last_fault = self.system.recorder.last_fault().unwrap_or_default();
@@ -110,7 +110,7 @@ impl FaultInjector {
     }
 
     /// Records the conditions (`docs/nemesis-lines.md`) if they have changed. The check `progress`
-    /// judges by them.
+    /// uses them.
     pub(super) fn note_conditions(&mut self) {
         self.running.send_replace(self.system.cluster.running());
         let earlier = self.writes_without_nodes.take();
@@ -154,7 +154,7 @@ impl FaultInjector {
         match self.members().filter(|_| !self.members_may_change()) {
             Some(Members { voters, outgoing, .. }) if outgoing.is_empty() => json!([voters]),
             Some(Members { voters, outgoing, .. }) => json!([voters, outgoing]),
-            // A custom system does not tell its members, and they never change.
+            // A custom system does not report its members, and they never change.
             None if !self.system.system.follows_node_contract() => {
                 json!([self.system.layout.voters()])
             }

@@ -54,7 +54,7 @@ impl Inject for Connections {
 
 #[async_trait]
 impl Injected for ConnectionFault {
-    /// Ends the fault and tells what it did.
+    /// Ends the fault and reports what it did.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let Some(switch) = system.network.switch() else {
             return effect(0, "broken connection", FaultLine::default());

@@ -1,7 +1,7 @@
-//! Nodes that end although nobody ended them.
+//! Nodes that end although nothing ended them.
 //!
-//! A fault of the disk may end a node on purpose, at once or later. While the fault is in force, it
-//! tells of that and starts the node again when it ends. Nodes that end later are started here.
+//! A fault of the disk may end a node on purpose, at once or later. While the fault is active, it
+//! reports that and starts the node again when it ends. Nodes that end later are started here.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -54,7 +54,7 @@ impl FaultInjector {
         None
     }
 
-    /// Whether the last node has died, and nobody will start one again.
+    /// Whether the last node has died, and none will be restarted.
     pub(crate) fn is_dead(&self) -> bool {
         let may_return =
             !self.ended_late.is_empty() || !self.restarts.is_empty() || self.has_operator();
@@ -85,12 +85,12 @@ impl FaultInjector {
         }
     }
 
-    /// Records the death of a node, unless a fault in force explains it: that tells of it when it
+    /// Records the death of a node, unless an active fault explains it: that reports it when it
     /// ends.
     pub(super) fn note_death(&mut self, exit: &Exit) {
         let exit = &Exit { is_supervised: self.system.cluster.is_supervised(exit), ..exit.clone() };
         let restarts = self.system.cluster.restarts_after(exit);
-        // A node comes back as a whole, so a sidecar that has to come back takes it down.
+        // A node restarts as a whole, so a sidecar that has to restart takes it down.
         let of_node = self.system.cluster.as_exit_of_node(exit);
         let is_explained = self.is_explained(of_node.as_ref().unwrap_or(exit));
         let of_node =
@@ -127,7 +127,7 @@ impl FaultInjector {
         self.note_conditions();
     }
 
-    /// Whether a fault in force explains an exit. The fault remembers that.
+    /// Whether an active fault explains an exit. The fault remembers that.
     fn is_explained(&mut self, exit: &Exit) -> bool {
         let follows_contract = self.system.system.follows_node_contract();
         let mut suspects: Vec<_> =

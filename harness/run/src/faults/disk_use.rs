@@ -54,7 +54,7 @@ impl DiskUse {
         }
     }
 
-    /// Stops observing. After the heal, nobody knows any more which nodes are still starting.
+    /// Stops observing. After the heal, it is no longer known which nodes are still starting.
     pub(super) fn finish(&mut self, system: &TestedSystem) {
         self.observe(system);
         self.acknowledged = self.writes.take().map_or(0, |count| count.get());

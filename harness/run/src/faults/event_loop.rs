@@ -79,7 +79,7 @@ impl FaultInjector {
             let observer = self.system.observer.clone();
             let follows = self.follows_roles();
             let followed = self.followed;
-            // A node that takes long to come back may hold the injector up beyond the end. A fault
+            // A node that takes long to restart may hold the injector up beyond the end. A fault
             // that began then would be healed at once.
             let is_over = Instant::now() >= end;
 

@@ -11,7 +11,7 @@ use super::events::{Events, LOOK};
 use crate::cluster::LogWatch;
 
 /// The occurrences of an event, one after the other. Events are counted between two waits as well,
-/// so none is missed while the faults of a rule are in force.
+/// so none is missed while the faults of a rule are active.
 pub(super) struct EventStream {
     events: Events,
     trigger: Trigger,
@@ -163,10 +163,10 @@ impl EventStream {
             return Arrival { was_pending: true, skipped, _held: None };
         }
         loop {
-            // Who leads may change while we wait; then other links are meant.
+            // Who leads may change while we wait; then other links are selected.
             let links = self.events.links(&event.from, &event.to, self.seed);
             if links.is_empty() {
-                // Nobody has the role now.
+                // No node has the role now.
                 self.watch = None;
                 tokio::time::sleep(LOOK).await;
                 continue;

@@ -20,13 +20,13 @@ use super::system::TestedSystem;
 use crate::cluster::{LogWatches, StartingNodes};
 use crate::observer::{Board, Observer};
 
-/// How often it is looked whether something has come that nobody tells of.
+/// The polling interval for events that have no notification.
 pub(super) const LOOK: Duration = Duration::from_millis(1);
 /// The same for the start of a node, which takes long.
 const START_PAUSE: Duration = Duration::from_millis(10);
 /// The pause between two probes of a node that is not ready.
 const PROBE_PAUSE: Duration = Duration::from_millis(50);
-/// How long a fault waits for whom it strikes.
+/// How long a fault waits for its target.
 pub(super) const TARGET_LIMIT: Duration = Duration::from_secs(5);
 /// How much later than in the run that is repeated a moment may come; then its time alone must do.
 const AGAIN_SLACK: Duration = Duration::from_secs(5);
@@ -93,8 +93,8 @@ impl Events {
         }
     }
 
-    /// Notes that a fault was put in force, before which there had been so many leaders, counted as
-    /// by [`Self::leaders`].
+    /// Notes that a fault was activated, before which there had been so many leaders, counted as by
+    /// [`Self::leaders`].
     pub(super) fn fault_began(&self, leaders: u64) {
         self.leaders.get_or_init(|| leaders);
     }
@@ -129,7 +129,7 @@ impl Events {
         }
     }
 
-    /// Finds the leader and the candidates that some faults strike. Waits a while for them, and for
+    /// Finds the leader and the candidates that some faults affect. Waits a while for them, and for
     /// nodes that still start.
     pub(super) async fn find_roles(&self, faults: &[PlannedFault]) -> Roles {
         while faults.iter().any(|planned| self.must_wait_for_starts(planned)) {
@@ -210,7 +210,7 @@ impl Events {
         true
     }
 
-    /// Whether a fault would strike more nodes if all that start were ready.
+    /// Whether a fault would affect more nodes if all that start were ready.
     fn must_wait_for_starts(&self, planned: &PlannedFault) -> bool {
         let mut starting = self.starting.names();
         // A node at a breakpoint waits for this fault.
@@ -246,7 +246,7 @@ impl Events {
         self.nodes(target, seed).into_iter().next()
     }
 
-    /// Resolves targets by what nodes last said.
+    /// Resolves targets by what nodes last reported.
     fn view<T>(&self, seed: u64, resolve: impl FnOnce(&ClusterView<'_>) -> T) -> T {
         let (leader, candidates) = (self.observer.leader(), self.observer.candidates());
         let (running, names) = (self.layout.nodes.clone(), self.names.clone());
@@ -256,7 +256,7 @@ impl Events {
     }
 
     pub(super) async fn behind(&self, behind: &Behind, seed: u64) {
-        // A node that is cut off does not answer: what it said last holds.
+        // A node that is partitioned does not respond: its last report holds.
         let mut last: BTreeMap<String, u64> = BTreeMap::new();
         loop {
             let board = self.observer.board();

@@ -16,7 +16,7 @@ use crate::clients::Steering;
 
 /// How long replicas may differ before the run ends. They get their full time after that.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(10);
-/// How long a node may take to tell its digest.
+/// How long a node may take to report its digest.
 const DIGEST_LIMIT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -64,7 +64,7 @@ impl FullRecovery {
         true
     }
 
-    /// Returns the distinct digests. A node that tells none is left to the last comparison.
+    /// Returns the distinct digests. A node that reports none is left to the last comparison.
     async fn digests(&self) -> BTreeSet<String> {
         let mut digests = BTreeSet::new();
         for node in &self.replicas {

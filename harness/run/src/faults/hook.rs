@@ -1,4 +1,4 @@
-//! Carries out actions of the system file. Evidence: what the nodes answered.
+//! Carries out actions of the system file. Evidence: the nodes' responses.
 
 use async_trait::async_trait;
 use checker::nemesis::{FaultLine, NodeLine};
@@ -25,7 +25,7 @@ pub(super) fn failed_hook(what: &str, node: &str, error: &str) -> NodeLine {
     NodeLine::new(node).what(what).error(error)
 }
 
-/// What nodes answered to a hook, by node.
+/// The responses to a hook, by node.
 struct HookAnswers {
     name: String,
     answers: Vec<(String, String)>,
@@ -59,7 +59,7 @@ impl Request for Hook {
 
 #[async_trait]
 impl Injected for HookAnswers {
-    /// Says what was answered. There is nothing to undo.
+    /// Reports the responses. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
         let words = |(node, answer): &(String, String)| format!("{node} responded with {answer}");
         let answers = self.answers.iter().map(words).collect::<Vec<_>>().join("; ");

@@ -33,13 +33,13 @@ use super::supervisor::PendingRestarts;
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
-/// How long a node that a fault affects may take to end of it, and the pause between two looks.
-/// Our own node always ends of a broken disk, once it has told its clients.
+/// How long a node that a fault affects may take to end of it, and the pause between two looks. Our
+/// own node always ends of a broken disk, once it has notified its clients.
 const ENDING_GRACE: Duration = Duration::from_millis(300);
 const CERTAIN_ENDING_GRACE: Duration = Duration::from_secs(3);
 const ENDING_LOOK: Duration = Duration::from_millis(20);
 
-/// How long a node may take to say how it has answered reads.
+/// How long a node may take to say how it has served reads.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
 
 /// Injects faults and heals them, in the order in which their time comes.
@@ -68,7 +68,7 @@ pub(crate) struct FaultInjector {
     pub(super) conditions_since: Duration,
     /// Set until the last heal, if no write may come right after that.
     pub(super) last_heal: Option<LastHeal>,
-    /// Tells when the cluster needs an operator, if the system has one.
+    /// Detects when the cluster needs an operator, if the system has one.
     pub(super) outages: Option<OutageMonitor>,
     pub(super) disk_use: DiskUse,
     /// The writes that were acknowledged since the last node stopped, while none runs.
@@ -102,7 +102,7 @@ pub(super) struct ActiveFault {
 /// A fault that is being injected.
 pub(super) struct Starting {
     due: DueFault,
-    /// Told when the fault is active, or will never be.
+    /// Notified when the fault is active, or will never be.
     done: oneshot::Sender<Begun>,
     start: Option<FaultStart>,
     /// By how much it begins after its time.
@@ -233,7 +233,7 @@ impl FaultInjector {
         }
     }
 
-    /// Records how many reads nodes answered from a lease or as followers.
+    /// Records how many reads nodes served from a lease or as followers.
     pub(crate) async fn note_reads(&mut self) {
         for node in self.system.cluster.running() {
             let status = self.system.system.monitor(&node).status(STATUS_LIMIT).await;
@@ -383,7 +383,7 @@ impl FaultInjector {
             running.retain(|node| self.system.layout.votes(node));
         }
         if self.system.system.fault_commands().is_some() {
-            // Only the faults themselves tell what has become of nodes that run elsewhere.
+            // Only the faults themselves show what has become of nodes that run elsewhere.
             let down = self.damage().down;
             running.retain(|node| !down.contains(node));
         }

@@ -195,7 +195,7 @@ impl Injected for NetworkFault {
         Ok(Some(action))
     }
 
-    /// Ends the fault and tells what it did.
+    /// Ends the fault and reports what it did.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe, .. } = *self;
         let network = &system.network;
@@ -236,7 +236,7 @@ impl Injected for NetworkFault {
 
         let evidence = evidence(&links, &rebound, rejects.then_some(&cut), &accepted);
         let effective = match protocol {
-            // A program that needs no messages has to keep its promises in a partition, too.
+            // A program that needs no messages has to uphold its guarantees in a partition, too.
             Touched::Silence => mode.is_some(),
             _ => {
                 let has_interfered = total.counters.touched() || !rebound.is_empty() || rejects;

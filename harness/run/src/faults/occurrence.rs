@@ -156,7 +156,7 @@ impl OccurrenceTask {
         let new = |trigger| EventStream::new(self.events.clone(), trigger, seed);
         let mut stream = occurrence.on.map(new);
         for (number, steps) in occurrence.rounds.into_iter().enumerate() {
-            // Only the first round has to come: a rule strikes up to so many times.
+            // Only the first round has to come: a rule fires up to so many times.
             let required = number == 0;
             let start = match &mut stream {
                 Some(stream) => self.next_event(stream, &steps, required).await,
@@ -381,8 +381,8 @@ impl OccurrenceTask {
         start: &Start,
         at: Instant,
     ) -> Option<Vec<oneshot::Receiver<Begun>>> {
-        // All faults of a step strike at the same moment, so they mean the same leader. It is
-        // awaited here and not by the injector, which has other faults to end meanwhile.
+        // All faults of a step are injected at the same moment, so they target the same leader. It
+        // is awaited here and not by the injector, which has other faults to end meanwhile.
         let roles = self.events.find_roles(&step.faults).await;
 
         let mut activations = Vec::new();
@@ -478,6 +478,6 @@ fn rule_of(occurrence: &Occurrence) -> usize {
 /// Decides whom the targets in the conditions of a step mean.
 fn seed(step: &Step) -> u64 {
     let seed = step.faults.first().map_or(0, |fault| fault.seed);
-    // The name of a random stream stays, so that seeds mean what they meant.
+    // The name of a random stream stays, so that seeds keep their meaning.
     stream(seed, "cue").next_u64()
 }

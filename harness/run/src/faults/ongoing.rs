@@ -43,7 +43,7 @@ impl FaultInjector {
             roles.names.clone_from(names);
             match injected.follow(&self.system, planned, &roles) {
                 Ok(Some(moved)) => *action = moved,
-                // The fault stays where it is until somebody else has the role.
+                // The fault stays where it is until another node has the role.
                 Ok(None) | Err(_) => continue,
             }
             *damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));

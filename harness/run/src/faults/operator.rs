@@ -149,7 +149,7 @@ impl Session {
         let deadline = Instant::now() + INSIST_LIMIT;
         loop {
             let leader = self.leader().await?.node;
-            // A leader that was just killed does not answer, and has a successor soon.
+            // A leader that was just killed does not respond, and has a successor soon.
             match self.operator.members(&leader, ANSWER_LIMIT).await {
                 Some(members) => return Ok(members),
                 None => ensure!(Instant::now() < deadline, "{leader} does not respond"),

@@ -1,10 +1,10 @@
-//! Tells whether a network fault touched the protocol of the system, and not only the keep-alives
-//! of its transport.
+//! Determines whether a network fault touched the protocol of the system, and not only the
+//! keep-alives of its transport.
 //!
 //! The switch sees which packets carry data. QUIC hides that from the packet relay. Where the
-//! message relay observes the run, it has counted the messages. Elsewhere the roles tell: a leader
-//! sends heartbeats on all its links, and the links between two followers carry votes only, when
-//! there is an election.
+//! message relay observes the run, it has counted the messages. Elsewhere the roles decide: a
+//! leader sends heartbeats on all its links, and the links between two followers carry votes only,
+//! when there is an election.
 
 use std::collections::BTreeMap;
 

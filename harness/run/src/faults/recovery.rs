@@ -1,8 +1,8 @@
 //! Recovery by an operator, who follows `recover` of the system file.
 //!
 //! An operator can lose data that the system has kept, and the system would be blamed. So ours acts
-//! only while no fault is active, bootstraps only if every node has told its position, and kills no
-//! node that may hold acknowledged writes. Otherwise it gives up, and the run cannot pass.
+//! only while no fault is active, bootstraps only if every node has reported its position, and
+//! kills no node that may hold acknowledged writes. Otherwise it gives up, and the run cannot pass.
 //!
 //! The fault injector does this itself, so no fault begins meanwhile.
 

@@ -1,4 +1,4 @@
-//! The roles of the nodes at the moment when a fault strikes.
+//! The roles of the nodes at the moment when a fault is injected.
 
 use faultline_spec::plan::ClusterView;
 use faultline_spec::workload::Layout;

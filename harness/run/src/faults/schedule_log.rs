@@ -45,7 +45,7 @@ impl ScheduleLog {
         Some(FaultStart { leaders: events.leaders(), moment: events.progress() })
     }
 
-    /// Writes that a fault was put in force.
+    /// Writes that a fault was activated.
     pub(super) fn began(&mut self, due: &DueFault, start: FaultStart, action: &str) {
         let FaultStart { leaders, moment } = start;
         if let Some(events) = &self.events {

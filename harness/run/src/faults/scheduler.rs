@@ -21,9 +21,9 @@ use super::roles::Roles;
 /// What the fault injector is to do.
 #[derive(Debug)]
 pub(super) enum Command {
-    /// Put a fault in force; `done` gets the result, or is dropped if the faults end before.
+    /// Activate a fault; `done` gets the result, or is dropped if the faults end before.
     Begin { fault: Box<DueFault>, done: oneshot::Sender<Begun> },
-    /// End it, if it is in force.
+    /// End it, if it is active.
     End { id: String, ending: Ending },
     /// Withhold scheduled faults until the token is cancelled. The sender is dropped when that
     /// holds.
@@ -45,11 +45,11 @@ pub(super) struct DueFault {
     pub(super) is_optional: bool,
     /// When it was due.
     pub(super) at: Instant,
-    /// Who led and who stood for election then, where the fault strikes one of them.
+    /// Who led and who stood for election then, where the fault affects one of them.
     pub(super) roles: Roles,
     /// Which occurrence it belongs to, and which of its steps.
     pub(super) step: (usize, usize),
-    /// Whether it stays in force to the end of the run.
+    /// Whether it stays active to the end of the run.
     pub(super) forever: bool,
     /// The condition that it waited for, if any.
     pub(super) waits_for: Option<Condition>,
@@ -81,7 +81,7 @@ impl Ending {
 #[derive(Clone, Debug)]
 pub(super) struct Unmet {
     pub(super) condition: Condition,
-    /// The faults that it would put in force.
+    /// The faults that it would activate.
     pub(super) faults: Vec<PlannedFault>,
 }
 
@@ -105,12 +105,12 @@ pub(super) struct Scheduler {
     timed: Vec<PlannedFault>,
 }
 
-/// What the task of an occurrence tells, by the number of the occurrence.
+/// What the task of an occurrence reports, by the number of the occurrence.
 #[derive(Debug)]
 pub(super) enum Report {
     Waits(usize, Unmet),
     GoesOn(usize),
-    /// Events of a rule that came while its own faults were in force and that it did not strike on.
+    /// Events of a rule that came while its own faults were active and that it did not fire on.
     Skipped(usize, u64),
     /// The fault with this id was passed to the injector, or recorded as not applied.
     Handled(String),
@@ -166,7 +166,7 @@ impl Scheduler {
         Self { tasks, reports, chained, timed }
     }
 
-    /// Ends the tasks. `is_needed` tells whether the run must not end before a timed fault.
+    /// Ends the tasks. `is_needed` indicates whether the run must not end before a timed fault.
     pub(super) fn stop(mut self, is_needed: impl Fn(&PlannedFault) -> bool) -> Remainder {
         self.tasks.abort_all();
         let (mut waiting, mut skipped) = (BTreeMap::new(), BTreeMap::new());

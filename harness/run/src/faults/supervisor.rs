@@ -74,7 +74,7 @@ impl FaultInjector {
         if !self.is_down_since(&exit) {
             return;
         }
-        // A fault that has taken the node down decides when it comes back.
+        // A fault that has taken the node down decides when it restarts.
         let mut damage = self.active.iter().map(|it| &it.damage).chain(self.under_way.values());
         if damage.any(|damage| damage.down.contains(&exit.node)) {
             return self.restarts.add(exit);

@@ -238,8 +238,8 @@ fn names(checks: &[Check]) -> Vec<String> {
     checks.iter().map(|check| check.name().to_string()).collect()
 }
 
-/// Returns the share of mistakes of each kind that the run must notice, in percent. Where the seed
-/// draws the objects, they need not notice what only others can show.
+/// Returns the share of mutants of each kind that the run must detect, in percent. Where the seed
+/// draws the objects, they need not detect what only others can show.
 fn least_noticed(workload: &Workload) -> BTreeMap<String, f64> {
     let (mutations, is_drawn) = (workload.mutations(), workload.draws_objects());
     let expected = workload.expect.notices.iter();
@@ -261,7 +261,7 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
 
 /// Returns how soon an operation must succeed while a majority is healthy. The default is 20
 /// election timeouts, and at least 5 s. Without a limit of the workload, a system whose election
-/// timeout nobody knows has none.
+/// timeout is unknown has none.
 fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimit> {
     let Progress::On { within, premise, .. } = workload.expect.progress else { return None };
     let within = match within {

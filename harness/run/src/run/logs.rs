@@ -7,14 +7,14 @@ use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{LogEnds, Status, System};
 use serde_json::{Value, json};
 
-/// How long a node may take to answer, and the pause between two questions.
+/// How long a node may take to respond, and the pause between two questions.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Asks the nodes until every member has committed the whole log, at most for `limit`. Records the
-/// last answers. Nobody waits for nodes that faults in force touch: only the others are
-/// `untouched`. Only our own node tells how far its log goes. `is_judged` says whether a member
-/// that is behind by then is wrong: other programs may need longer.
+/// last answers. Does not wait for nodes that active faults touch: only the others are `untouched`.
+/// Only our own node reports how far its log goes. `is_judged` says whether a member that is behind
+/// by then is wrong: other programs may need longer.
 pub(super) async fn record_log_positions(
     system: &dyn System,
     nodes: &[String],
@@ -68,7 +68,7 @@ impl Logs {
         statuses.filter(|(_, status)| status.leads).max_by_key(|(_, status)| status.term)
     }
 
-    /// The logs of the members, as far as the leader tells who they are.
+    /// The logs of the members, as far as the leader reports who they are.
     fn of_members(&self) -> impl Iterator<Item = (&String, Option<LogEnds>)> {
         let members = self.leader().and_then(|(_, leader)| leader.members.as_ref());
         let is_member = move |node: &str| members.is_none_or(|members| members.contains(node));

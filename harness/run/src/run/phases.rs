@@ -51,7 +51,7 @@ pub(super) struct Driving {
 
 impl TestBed {
     /// Waits for the first leader, and returns whether the run can go on. Without a leader there is
-    /// nothing to drive, and the recording shows that the run proved nothing.
+    /// nothing to drive, and the history shows that the run proved nothing.
     pub(super) async fn settle(
         &mut self,
         workload: &Workload,
@@ -273,7 +273,7 @@ impl TestBed {
         // First the nodes must be back.
         self.await_operator(workload, interrupt).await;
         if let Some(suite) = self.suite.clone() {
-            // Nothing else tells when the nodes are back, and a command may not retry.
+            // Nothing else indicates when the nodes are back, and a command may not retry.
             self.await_readiness(workload, interrupt).await;
             suite.avoid(Vec::new());
         }
@@ -448,7 +448,7 @@ impl TestBed {
         }
 
         if workload.clients.rate == 0.0 {
-            return; // Nobody asks for anything.
+            return; // Nothing is requested.
         }
         let is_stopped = |bed: &Self| interrupt.is_cancelled() || bed.injector.is_dead();
         while !self.serves_again(workload) && !is_over() && !is_stopped(self) {

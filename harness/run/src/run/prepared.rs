@@ -43,7 +43,7 @@ pub(super) struct Preparation<'a> {
 }
 
 impl Preparation<'_> {
-    /// Fills the data directories of the run, if its system is prepared and nobody interrupts.
+    /// Fills the data directories of the run, if its system is prepared and there is no interrupt.
     pub(super) async fn provide(&self) -> anyhow::Result<()> {
         let system = &self.workload.system;
         let Some(file) = SystemFile::of(system).filter(|file| file.prepares(system)) else {

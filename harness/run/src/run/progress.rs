@@ -29,7 +29,7 @@ pub(crate) struct Snapshot {
     pub info: u64,
     /// The leader and its term.
     pub leader: Option<String>,
-    /// The faults in force, in words.
+    /// The active faults, in words.
     pub faults: Vec<String>,
 }
 

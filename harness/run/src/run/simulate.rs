@@ -16,11 +16,11 @@ pub struct Simulated {
     pub finished: Finished,
     /// The time that passed in the simulation.
     pub virtual_time: Duration,
-    /// The processor time that the recording took.
+    /// The processor time that history the run took.
     pub recording: Duration,
 }
 
-/// Simulates a workload and judges the recording. Writes no report.
+/// Simulates a workload and judges the history. Writes no report.
 pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Result<Simulated> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();

@@ -206,7 +206,7 @@ async fn start_nodes(cluster: &mut Cluster, stop: &CancellationToken) -> anyhow:
 /// How often a start that takes long is explained.
 const START_PAUSE: Duration = Duration::from_secs(5);
 
-/// Shows what nodes answer that are not ready yet, until the task is aborted.
+/// Shows the responses of nodes that are not ready yet, until the task is aborted.
 fn show_start(system: Arc<dyn System>) -> AbortOnDropHandle<()> {
     AbortOnDropHandle::new(tokio::spawn(async move {
         let mut last = None;
@@ -333,8 +333,8 @@ fn links(
     })
 }
 
-/// Joins nodes by a switch that reads what they say to each other. A relay between them lets faults
-/// strike single messages, if the workload has such faults.
+/// Joins nodes by a switch that reads what they send to each other. A relay between them lets
+/// faults affect single messages, if the workload has such faults.
 fn readable_switch(
     protocol: Protocol,
     workload: &Workload,

@@ -27,7 +27,7 @@ impl SimulatedCalls {
         Self { world, names, open: BTreeMap::new() }
     }
 
-    /// Makes one exchange with a node. Returns None if it does not answer in time.
+    /// Makes one exchange with a node. Returns None if it does not respond in time.
     async fn exchange(
         &self,
         number: usize,

@@ -2,8 +2,8 @@
 //! clock that jumps from one event to the next.
 //!
 //! The rest of the harness is the same as in a real run. Clients, faults and phases are tasks that
-//! sleep, and tokio's paused clock wakes them in order. A run depends on workload and
-//! seed only, so it gives the same recording each time.
+//! sleep, and tokio's paused clock wakes them in order. A run depends on workload and seed only, so
+//! it gives the same history each time.
 //!
 //! [`cluster`] is the system under test. [`world`] holds its state: a [`host`] for each node with
 //! its [`disk`] and its [`clock`], and the [`network`]. [`calls`] connects clients with it, and

@@ -19,7 +19,7 @@ use tokio::sync::{oneshot, watch};
 use super::host::{Host, HostInput, HostStart};
 use super::network::{Arrival, Frame, SimulatedNetwork};
 
-/// What a client hears of a call: which process answered, and its answer. Without one, the process
+/// What a client hears of a call: which process responded, and its answer. Without one, the process
 /// has opened a connection, or does not know the one that was used.
 pub(super) type Heard = (u32, Option<Box<Response>>);
 
@@ -188,7 +188,7 @@ impl Links for SharedWorld {
         world.network.mesh().end(fault, now)
     }
 
-    /// What a cut drops is not answered either: QUIC ignores refusals.
+    /// What a cut drops gets no response either: QUIC ignores refusals.
     fn refuse(&self, _links: &[LinkName]) -> anyhow::Result<()> {
         Ok(())
     }

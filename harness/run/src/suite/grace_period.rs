@@ -12,7 +12,7 @@ use checker::properties::commands::Execution;
 
 #[derive(Default)]
 pub(super) struct GracePeriod {
-    /// The last time at which a fault was active, or a node had not come back from one.
+    /// The last time at which a fault was active, or a node had not recovered from one.
     disturbed: Option<u64>,
     /// By command and node: the times of the first success since then, or else of an earlier one.
     successes: BTreeMap<String, BTreeMap<Option<String>, Range<u64>>>,

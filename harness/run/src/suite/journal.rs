@@ -28,7 +28,7 @@ pub(super) struct Journal {
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
     pub(super) requesters: Requesters,
-    /// The commands that have matched `ok_output`, so that it is meant for them.
+    /// The commands that have matched `ok_output`, so that it applies to them.
     matching: BTreeSet<String>,
     recorder: Arc<Recorder>,
     log: LogWriter,

@@ -143,7 +143,7 @@ impl Responses {
         self.tap.close();
     }
 
-    /// Names a kind of request whose status has not come back since the heal.
+    /// Names a kind of request whose status has not recurred since the heal.
     pub(super) fn veto(&self) -> Option<String> {
         changes(self.required_kinds())
     }

@@ -125,7 +125,7 @@ pub(crate) trait Kind {
     /// Returns the operations that inspect an object after the heal.
     fn final_steps(&self, work: &Work, key: &str, clients: usize) -> Vec<FinalStep>;
 
-    /// Returns an example of each operation. Those that a system file must be able to tell apart
+    /// Returns an example of each operation. Those that a system file must be able to distinguish
     /// have several.
     fn examples(&self, key: &str) -> Vec<Operation>;
 

@@ -40,7 +40,7 @@ pub enum Action {
     Enqueue(i64),
     /// Removes the first element of a queue.
     Dequeue,
-    /// Appends a value to a stream, which answers with its offset.
+    /// Appends a value to a stream, which responds with its offset.
     Send(i64),
     /// Returns entries of a stream from this offset on. It is filled in when the operation is
     /// executed, so that a client goes on where its last poll ended.
@@ -72,7 +72,7 @@ pub enum Action {
     FillAccounts { accounts: u32, balance: u32 },
     /// Requests a unique identifier.
     Generate,
-    /// Sends a text that must come back.
+    /// Sends a text that must be returned.
     Echo(String),
     /// Acquires, renews or releases a lease.
     Lease(Lease),
@@ -226,7 +226,7 @@ impl From<SessionAction> for Operation {
 /// An operation after all faults have been healed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FinalStep {
-    /// The operation, retried until it is answered.
+    /// The operation, retried until it gets a response.
     pub operation: Operation,
     /// How often to repeat it, until it returns nothing.
     pub times: usize,

@@ -30,7 +30,7 @@ impl Kind for Register {
 
     fn generate(&self, generator: &mut Generator) -> Operation {
         // The first keys are used often and the last rarely. Clients contend for the first, and a
-        // wrong value of the last stays until somebody reads it.
+        // wrong value of the last stays until a client reads it.
         let keys = 1 + generator.random.below(generator.planned_keys());
         let key = key_name(generator.random.below(keys));
         let action = match generator.f() {

@@ -261,7 +261,7 @@ impl Work {
         self.active_keys.unwrap_or(4).min(self.keys)
     }
 
-    /// Returns the consistency model that transactions promise.
+    /// Returns the consistency model that transactions guarantee.
     pub fn consistency(&self) -> Consistency {
         self.consistency.unwrap_or_default()
     }

@@ -115,7 +115,7 @@ fn two_records_make_one_operation() {
 }
 
 #[test]
-fn mistakes_in_a_map_are_named() {
+fn errors_in_a_map_are_named() {
     for (rule, expected) in [
         ("key: kye", "no record has such a field"),
         ("kye: v", "did you mean `key`"),

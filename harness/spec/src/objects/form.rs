@@ -249,7 +249,7 @@ impl Compiler<'_> {
     }
 
     /// Says which field of the state or argument an expression uses that is never there. Only some
-    /// uses of it would be errors: `state.x is none` would never hold, and convict a sound system.
+    /// uses of it would be errors: `state.x is none` would never hold, and cause a false positive.
     fn misspelt_field(&self, operation: &str, expression: &Expression) -> Option<String> {
         let argument = self.form.operations.get(operation).and_then(|form| form.argument.as_ref());
         if let Some(fields) = argument.and_then(Value::as_object) {
@@ -272,7 +272,7 @@ impl Compiler<'_> {
     }
 }
 
-/// Whether a list may be meant as alternatives, as in `result`: it stands where the state is no
+/// Whether a list may be intended as alternatives, as in `result`: it stands where the state is no
 /// list, or one item is "unchanged" or the initial null. `own` is the expression of that place.
 fn lists_alternatives(next: &Value, initial: &Value, own: &str) -> bool {
     let Some(items) = next.as_array().filter(|items| items.len() > 1) else { return false };

@@ -1,8 +1,8 @@
 //! Objects that the user describes in a file (`docs/objects.md`): the state, the operations, what
 //! each may return, and how it changes the state.
 //!
-//! Clients draw their operations from the file, and the checker judges what they saw by it. All
-//! expressions are compiled when the file is read, and a limit ends those that do too much.
+//! Clients draw their operations from the file, and the checker validates what they saw against it.
+//! All expressions are compiled when the file is read, and a limit ends those that do too much.
 
 mod argument;
 mod bindings;

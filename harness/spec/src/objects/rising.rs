@@ -1,6 +1,6 @@
-//! Lower bounds for tokens and revisions: after `accept: result > state.token`, a token that nobody
-//! saw is still not below the one before it. Without that, one unknown result would excuse any
-//! later token that is too small.
+//! Lower bounds for tokens and revisions: after `accept: result > state.token`, a token that no
+//! client saw is still not below the one before it. Without that, one unknown result would excuse
+//! any later token that is too small.
 //!
 //! Only a few forms of expressions are recognised. Any other form loses the bound, which can turn
 //! *invalid* into *unknown* and nothing else.

@@ -53,7 +53,7 @@ fn money_is_not_spent_twice() {
 }
 
 #[test]
-fn mistakes_are_told_with_their_place() {
+fn errors_are_reported_with_their_location() {
     let wrong = |text: &str| {
         let wrong = ObjectFile::parse(Path::new("a.yaml"), text).unwrap_err().to_string();
         wrong.lines().next().unwrap().to_string()
@@ -184,7 +184,7 @@ fn file_may_ask_for_sequential_consistency_only() {
 }
 
 #[test]
-fn sequential_object_is_not_convicted_before_its_history_is_complete() {
+fn sequential_object_does_not_fail_before_its_history_is_complete() {
     let text = "state: 0\nconsistency: sequential\noperations: { read: { result: state } }\n";
     let object = Some(Arc::new(object(text)).for_checker());
     let options = JudgeOptions { object, ..JudgeOptions::default() };
@@ -255,7 +255,7 @@ struct Open {
     ended: Option<Option<Value>>,
 }
 
-/// Records a few clients of a sound object, some of whose answers are wrong.
+/// Records a few clients of a correct object, some of whose answers are wrong.
 fn recorded(object: &ObjectFile, random: &mut Random) -> History {
     let (mut recorder, mut state) = (Recorder::new(), object.initial());
     let names: Vec<_> = object.operations().collect();
@@ -367,7 +367,7 @@ fn judged_tokens(seen: &[i64]) -> Verdict {
 }
 
 #[test]
-fn unknown_result_that_becomes_the_state_convicts_nobody() {
+fn unknown_result_that_becomes_the_state_is_no_violation() {
     assert_eq!(judged_tokens(&[7]), Verdict::Valid, "the token may be 7");
     assert_eq!(judged_tokens(&[0]), Verdict::Valid, "perhaps nobody got one");
     assert_eq!(judged_tokens(&[7, 8]), Verdict::Invalid, "no token explains both");
@@ -417,7 +417,7 @@ fn file_by_which_nothing_can_be_wrong_is_refused() {
 }
 
 #[test]
-fn recording_that_is_missing_is_told_once() {
+fn missing_history_is_reported_once() {
     let error = judge(Path::new("missing.jsonl"), &JudgeOptions::default()).unwrap_err();
     assert_eq!(format!("{error:#}").matches("os error 2").count(), 1);
 }

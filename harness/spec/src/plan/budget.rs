@@ -22,7 +22,7 @@ pub struct Damage {
 }
 
 impl Damage {
-    /// Returns the damage that a fault does while it is in force.
+    /// Returns the damage that a fault does while it is active.
     pub fn of(fault: &Fault, view: &ClusterView<'_>) -> Self {
         match fault.harm() {
             Harm::Nothing | Harm::Unknown => Self::default(),
@@ -152,7 +152,7 @@ mod tests {
             (3, damage(&["n1"], &[]), 2),
             (3, damage(&["n1", "n2"], &[]), 1),
             (5, damage(&["n1"], &[("n2", "n3"), ("n2", "n4"), ("n2", "n5")]), 3),
-            // A one-way cut is enough: a node that cannot answer does not count.
+            // A one-way cut is enough: a node that cannot respond does not count.
             (3, damage(&[], &[("n1", "n2")]), 2),
             (3, damage(&["n3"], &[("n1", "n2")]), 1),
             (1, damage(&["n1"], &[]), 0),

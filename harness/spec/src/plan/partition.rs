@@ -28,7 +28,7 @@ enum Between {
     /// A ring in which each node reaches only its nearest neighbours. Every node sees a different
     /// majority.
     Ring(Vec<String>),
-    /// Each node and the nodes from which it is cut off.
+    /// Each node and the nodes from which it is partitioned.
     Grudge(BTreeMap<String, Vec<String>>),
 }
 
@@ -52,8 +52,8 @@ pub fn partition(partition: &Partition, view: &ClusterView<'_>) -> Result<LinkCu
     Ok(LinkCut { links, between, manner: manner(partition) })
 }
 
-/// Returns the nodes that serve clients without a vote. A partition treats them as clients: cut off
-/// from an isolated voter, they would hide its stale reads.
+/// Returns the nodes that serve clients without a vote. A partition treats them as clients:
+/// partitioned from an isolated voter, they would hide its stale reads.
 fn proxies(view: &ClusterView<'_>) -> Vec<String> {
     let roles = view.roles.iter().filter(|role| role.serves && !role.votes);
     roles.flat_map(|role| role.nodes.clone()).collect()
@@ -93,7 +93,7 @@ fn between(cut: &Cut, view: &ClusterView<'_>) -> Result<Between, TargetError> {
 }
 
 /// Resolves both sides of each grudge. A role may resolve to the same node on both sides, but no
-/// node is cut off from itself.
+/// node is partitioned from itself.
 fn grudges(
     grudge: &[(Target, Target)],
     view: &ClusterView<'_>,
@@ -127,12 +127,12 @@ fn by_shape(shape: Shape, mut nodes: Vec<String>, random: &mut Random) -> Betwee
     let mut rest = nodes.split_off(size);
     let bridge = if shape == Shape::Bridge { rest.pop() } else { None };
     let groups = [nodes, rest].map(|group| sorted(&group)).into_iter();
-    // The bridge is the last group, and is cut off from no node.
+    // The bridge is the last group, and is partitioned from no node.
     Between::Groups(shape.words(), groups.chain(bridge.map(|node| vec![node])).collect())
 }
 
 impl Between {
-    /// Returns the affected nodes, each with the nodes from which it is cut off.
+    /// Returns the affected nodes, each with the nodes from which it is partitioned.
     fn grudges(&self, view: &ClusterView<'_>) -> Vec<(String, Vec<String>)> {
         match self {
             Self::Isolated(node) => vec![(node.clone(), peers(node, view))],

@@ -101,7 +101,7 @@ fn step(
         None => Condition::Progress(first.moment.clone()),
     };
     let until = ends.get(&first.id).cloned();
-    // The following step began either after this one had ended, or while it was in force.
+    // The following step began either after this one had ended, or while it was active.
     let ended =
         |following: &FaultBegan| until.as_ref().is_some_and(|end| end.at <= following.moment.at);
     let next = following.filter(|following| !ended(following)).map(|_| Duration::ZERO);

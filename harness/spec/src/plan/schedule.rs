@@ -53,7 +53,7 @@ pub struct Step {
     pub heal: Option<Target>,
     /// The faults that begin with this step. A step without faults only waits.
     pub faults: Vec<PlannedFault>,
-    /// How long the faults are in force.
+    /// How long the faults are active.
     pub lasts: Lasts,
     /// The condition that ends them earlier.
     pub until: Option<Condition>,

@@ -1,6 +1,6 @@
 //! Adapts a swarm workload to a system without a leader.
 //!
-//! A swarm workload is written for any system. Where all nodes are equal, a fault that is meant for
+//! A swarm workload is written for any system. Where all nodes are equal, a fault that is aimed at
 //! the leader or a follower hits any node, so that no rule is lost. Other workloads test a certain
 //! scenario, and are refused instead.
 

@@ -152,7 +152,7 @@ impl FaultRule {
         end
     }
 
-    /// Whether the rule strikes as often as its event comes (`times: always`).
+    /// Whether the rule fires as often as its event comes (`times: always`).
     pub fn is_unlimited(&self) -> bool {
         matches!(self.when, When::On(_, TIMES_MAX))
     }

@@ -193,8 +193,8 @@ impl Workload {
         })
     }
 
-    /// Returns the checks of nodes that the system tells too little for. A workload that lists its
-    /// checks wants no others.
+    /// Returns the checks of nodes that the system reports too little for. A workload that lists
+    /// its checks wants no others.
     pub fn blind_checks(&self) -> Vec<Check> {
         let judged = self.checks();
         let nodes = Check::of_nodes().into_iter().chain(Check::optional());
@@ -281,7 +281,7 @@ impl Workload {
         self.faults.iter().any(FaultRule::is_reactive)
     }
 
-    /// Whether a fault strikes single messages between nodes.
+    /// Whether a fault affects single messages between nodes.
     pub fn strikes_messages(&self) -> bool {
         let mut faults = self.faults.iter().flat_map(FaultRule::faults);
         faults.any(|fault| matches!(fault, Fault::Messages(_))) || self.prepares_for("messages")

@@ -226,7 +226,7 @@ impl SystemSection {
         self.facts.as_ref().is_some_and(|file| file.existing_nodes().is_some())
     }
 
-    /// Returns the protocol between nodes that somebody else wrote, if the run can read it.
+    /// Returns the protocol between third-party nodes, if the run can read it.
     pub fn protocol(&self) -> Option<Protocol> {
         if self.is_existing_cluster() {
             return None;

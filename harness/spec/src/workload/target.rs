@@ -149,7 +149,7 @@ impl Target {
         }
     }
 
-    /// Returns why a fault cannot strike the target in a cluster of these nodes.
+    /// Returns why a fault cannot affect the target in a cluster of these nodes.
     pub fn objections(&self, layout: &Layout) -> Vec<String> {
         if let Self::OfRole(part, role) = self {
             return objection_to_part(*part, role, layout).into_iter().collect();

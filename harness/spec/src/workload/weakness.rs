@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn workloads_that_hardly_look_are_told_why() {
+    fn weak_workloads_get_an_explanation() {
         let weakness = |workload: super::Workload| workload.weakness().unwrap_or_default();
         assert_eq!(weakness(workload("mix: { read: 1, write: 1 }")), "");
         assert_eq!(weakness(of_kind("queue", "keys: 2")), "");

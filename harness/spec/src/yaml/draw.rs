@@ -181,8 +181,8 @@ impl<'a> Range<'a> {
         (0 < least && least <= most && unit == same).then_some(Self { least, most, unit })
     }
 
-    /// Draws a number. Each order of magnitude is equally likely, because mistakes depend on
-    /// whether one time is much longer than another.
+    /// Draws a number. Each order of magnitude is equally likely, because bugs depend on whether
+    /// one time is much longer than another.
     fn draw(&self, random: &mut Random) -> Value {
         let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
         let (least, most) = (self.least as f64, self.most as f64);

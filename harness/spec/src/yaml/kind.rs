@@ -1,4 +1,4 @@
-//! Tells the kinds of YAML files apart, by their keys.
+//! Distinguishes the kinds of YAML files, by their keys.
 
 use clap::ValueEnum;
 
@@ -26,8 +26,8 @@ impl FileKind {
         }
     }
 
-    /// Returns what a file was meant to be, even if its keys are misspelt. None if it is some other
-    /// YAML file. One that is no YAML may be meant as a workload.
+    /// Returns the intended kind of a file, even if its keys are misspelt. None if it is some other
+    /// YAML file. One that is no YAML may be intended as a workload.
     pub fn of(text: &str) -> Option<Self> {
         let Ok(map) = Node::map(text) else { return Some(Self::Workload) };
         let keys: Vec<&str> = map.keys().collect();
@@ -50,7 +50,7 @@ impl FileKind {
     }
 }
 
-/// Whether a key may be meant as a known one.
+/// Whether a key may be a misspelling of a known one.
 fn is_misspelt(key: &str, known: &str) -> bool {
     let mistakes = strsim::damerau_levenshtein(&key.to_lowercase(), known);
     // Short words resemble too many others.
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_what_its_keys_are_meant_to_be() {
+    fn file_kind_is_detected_despite_misspelt_keys() {
         for (text, kind) in [
             ("workload: {}", Some(FileKind::Workload)),
             ("Workload: {}", Some(FileKind::Workload)),

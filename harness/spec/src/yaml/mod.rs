@@ -55,7 +55,7 @@ pub fn schema_of<T: JsonSchema>() -> Value {
     schema
 }
 
-/// Removes `null` from a schema. A key without a value is a mistake, though serde takes it for a
+/// Removes `null` from a schema. A key without a value is an error, though serde takes it for a
 /// missing key. An optional time that is missing is not `0s`, as its type would write it.
 fn forbid_null(schema: &mut Value) {
     match schema {

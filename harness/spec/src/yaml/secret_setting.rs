@@ -31,7 +31,7 @@ impl Setting {
         let is_secret = looks_secret(keys, typed) || has_declared(typed);
         let mut value = match Self::parse(text) {
             Ok(_) => serde_yaml::from_str(typed).unwrap_or_default(),
-            // A password such as `@abc` is not valid YAML. A mapping with a mistake is an error.
+            // A password such as `@abc` is not valid YAML. A mapping that is malformed is an error.
             Err(_) if is_secret && !typed.trim().is_empty() && !typed.starts_with('{') => {
                 typed.into()
             }

@@ -33,7 +33,7 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Formats a duration so that it parses to the same value: `40ms`, `2s`, `1m`. Fractions of a
-/// millisecond are cut off.
+/// millisecond are truncated.
 pub fn duration_words(duration: Duration) -> String {
     let total = duration.as_millis() as u64;
     let unit =

@@ -107,7 +107,7 @@ system:
         )
     }
 
-    /// Lets clients see mistakes of objects that are read.
+    /// Lets clients see bugs in objects that are read.
     fn reads(&self) -> String {
         let is_read = ["register", "counter", "set", "set-full"].contains(&self.kind.as_str());
         let near = match self.system.as_str() {

@@ -6,7 +6,7 @@ use faultline_spec::shipped;
 use faultline_spec::yaml::{self, FileKind};
 
 /// Replaces folders and patterns by the files of these kinds in them, sorted by name. A file with
-/// mistakes is one of them, so that it is reported and not left out. The name of a shipped workload
+/// errors is one of them, so that it is reported and not left out. The name of a shipped workload
 /// means that one, and a pattern may mean several where there is no folder `workloads`.
 pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, String> {
     let mut found = Vec::new();
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn folder_leaves_out_no_file_that_was_meant_as_a_workload() {
+    fn directory_omits_no_file_intended_as_a_workload() {
         let place = tempfile::tempdir().unwrap();
         for (name, text) in [
             ("a b é.yml", b"workload: {}".as_slice()),

@@ -26,7 +26,7 @@ const ROTATED_KEYS_MAX: f64 = 100_000.0;
 /// How long a fault lasts, unless the command line says, in seconds.
 const NEMESIS_SECONDS_MAX: f64 = 10.0;
 
-/// What `faultline maelstrom` is told.
+/// The arguments of `faultline maelstrom`.
 #[derive(Clone, Debug)]
 pub struct MaelstromDraft {
     pub workload: MaelstromWorkload,
@@ -229,7 +229,7 @@ impl MaelstromDraft {
     }
 
     fn expect(&self) -> String {
-        // In Maelstrom every echo must come back. It has no fault but partitions.
+        // In Maelstrom every echo must be returned. It has no fault but partitions.
         let needs_all = self.workload == MaelstromWorkload::Echo
             && self.nemesis.iter().all(|nemesis| *nemesis == Nemesis::Partition);
         let share = self.availability.or_else(|| needs_all.then_some(1.0));
@@ -253,7 +253,7 @@ impl Nemesis {
         matches!(self, Self::Partition | Self::Hold)
     }
 
-    /// Returns the faults, one of which strikes at a time.
+    /// Returns the faults, one of which is injected at a time.
     fn faults(self, nodes: u32) -> Vec<&'static str> {
         let ring = (nodes >= 5).then_some("partition: { shape: majorities-ring }");
         match self {

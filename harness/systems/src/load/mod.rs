@@ -215,7 +215,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     }
     workload.system.maelstrom = workload.system.maelstrom_program(folder).map(Arc::new);
     if let Some(file) = &workload.workload.object {
-        // The file in a recording is the one that the run had.
+        // The file in a run directory is the one that the run had.
         let copy = path.with_file_name(objects::COPY);
         let file = if *is_recorded { copy } else { folder.join(file) };
         let object = ObjectFile::load_for_clients(&file)?;

@@ -159,7 +159,8 @@ impl Bodies {
         }
     }
 
-    /// Classifies an error. Only of a register does code 20, "key does not exist", tell the state.
+    /// Classifies an error. Only of a register does code 20, "key does not exist", reveal the
+    /// state.
     fn error(self, operation: &Operation, answer: &Value) -> Outcome {
         if answer["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
             let text = shortened(answer["text"].as_str().unwrap_or_default(), 200);
@@ -200,14 +201,14 @@ impl Bodies {
         Api::of(self.kind)
     }
 
-    /// Whether nodes are told their neighbours.
+    /// Whether nodes are sent their neighbours.
     pub(super) fn broadcasts(self) -> bool {
         self.api() == Api::Set && self.set_workload == SetWorkload::Broadcast
     }
 }
 
 /// Creates the outcome of a malformed response: the operation may have taken effect. An echo has no
-/// effect but its response, so the checker gets what came back instead.
+/// effect but its response, so the checker gets the actual response instead.
 fn malformed(operation: &Operation, why: &str) -> Outcome {
     match operation.action {
         Action::Echo(_) => Outcome::ok(json!({ "malformed": why })),

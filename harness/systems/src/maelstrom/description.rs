@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::message::Message;
 
-/// How many types of messages are told apart. Their names are kept for good.
+/// How many types of messages are distinguished. Their names are kept permanently.
 const KINDS_MAX: usize = 1_000;
 /// The longest name of a type, in bytes.
 const KIND_BYTES_MAX: usize = 100;

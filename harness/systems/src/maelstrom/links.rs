@@ -129,7 +129,7 @@ impl MaelstromLinks {
         state.ready.insert(node.into());
     }
 
-    /// Disconnects a node that has ended. Nobody waits for its answers any longer.
+    /// Disconnects a node that has ended. Its responses are no longer awaited.
     pub(super) fn disconnect(&self, node: &str) {
         let mut state = self.lock();
         state.inboxes.disconnect(node);
@@ -281,7 +281,7 @@ impl State {
         true
     }
 
-    /// Records a message that no fault can strike.
+    /// Records a message that no fault can affect.
     fn record(&mut self, messages: &MessageLinks, message: &Message) {
         let link = (message.from.clone(), message.to.clone());
         messages.note(None, &link, &self.kinds.describe(message), None);
@@ -290,7 +290,7 @@ impl State {
     fn receive(&mut self, message: &Message, now: Duration) {
         let Message { from, to, body, .. } = message;
         if is_service(to) {
-            // Two services would answer each other for ever.
+            // Two services would respond to each other for ever.
             if !is_service(from) {
                 let answer = self.services.answer(to, from, body);
                 self.send(Message::new(to, from, answer), now);

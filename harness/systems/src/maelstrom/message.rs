@@ -74,7 +74,7 @@ impl Message {
         format!("{{\"id\":{id},{}", &self.line[1..])
     }
 
-    /// Returns the number of the request that this message answers.
+    /// Returns the number of the request that this message responds to.
     pub(super) fn reply_to(&self) -> Option<u64> {
         self.body.get("in_reply_to")?.as_u64()
     }

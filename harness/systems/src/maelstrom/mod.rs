@@ -40,12 +40,12 @@ use super::system_file::find_program;
 use super::{Client, Launch, Monitor, NodeStart, Operator, Program, Setup, Status, Stop, System};
 use crate::SetupError;
 
-/// How long a node may take to answer `init`. Virtual machines start slowly.
+/// How long a node may take to respond to `init`. Virtual machines start slowly.
 const INIT_LIMIT: Duration = Duration::from_secs(30);
 /// After this time without `init_ok`, nodes that have written to their peers get their messages:
 /// each may wait for the other, with a timeout as short as a second.
 const DEADLOCK_AFTER: Duration = Duration::from_millis(250);
-/// How long a node may take to answer `topology`.
+/// How long a node may take to respond to `topology`.
 const TOPOLOGY_LIMIT: Duration = Duration::from_secs(10);
 /// The variable with the directory that survives a restart.
 const DATA_VARIABLE: &str = "MAELSTROM_DATA_DIR";
@@ -99,7 +99,7 @@ impl Maelstrom {
         })
     }
 
-    /// Tells a node its neighbours, if the workload has any.
+    /// Sends a node its neighbours, if the workload has any.
     async fn tell_neighbours(&self, node: &str) -> Result<(), String> {
         if !self.bodies.broadcasts() {
             return Ok(());
@@ -237,7 +237,7 @@ impl System for Maelstrom {
     }
 }
 
-/// The monitor of programs that tell no status.
+/// The monitor of programs that report no status.
 struct NothingToTell;
 
 #[async_trait]

@@ -1,4 +1,4 @@
-//! The network between nodes, clients and services. Pure: the harness tells it the time.
+//! The network between nodes, clients and services. Pure: the harness passes in the time.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -33,9 +33,9 @@ struct Output {
 /// A node that has started, and is not ready yet.
 #[derive(Debug)]
 pub(super) struct Start {
-    /// The request that it must answer to be ready.
+    /// The request that it must respond to before it is ready.
     pub(super) init: Sent,
-    /// Tells what it wrote that is no message.
+    /// Reports what it wrote that is no message.
     pub(super) nonsense: oneshot::Receiver<String>,
 }
 
@@ -53,13 +53,13 @@ impl Outputs {
         drop(before);
     }
 
-    /// Returns what tells whether a node is ready. Can be called once for each start.
+    /// Returns what indicates whether a node is ready. Can be called once for each start.
     pub(super) fn start(&self, node: &str) -> Option<Start> {
         self.lock().get_mut(node)?.start.take()
     }
 
     /// Sends a line of a node as a message. Returns false if it is none. A line without an end was
-    /// cut off when the node was killed.
+    /// truncated when the node was killed.
     pub(super) fn wrote(&self, node: &str, line: &[u8]) -> bool {
         let text = String::from_utf8_lossy(line);
         let is_whole = line.ends_with(b"\n");

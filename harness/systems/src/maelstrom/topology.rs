@@ -1,4 +1,4 @@
-//! The neighbours that nodes are told of in the workload `broadcast`.
+//! The neighbours that nodes are given in the workload `broadcast`.
 
 use std::collections::BTreeMap;
 

@@ -33,7 +33,7 @@ pub(super) struct Settings {
     pub(super) limits: LowerLimits,
     /// The initial members, if not all nodes are.
     members: Option<Vec<String>>,
-    /// How a leader confirms its leadership before it answers a read, if the workload says so.
+    /// How a leader confirms its leadership before it serves a read, if the workload says so.
     reads: Option<Reads>,
     /// Whether nodes repair their data directory if it is damaged. Only where a fault damages it:
     /// anywhere else, damage is the fault of the node.

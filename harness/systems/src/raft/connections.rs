@@ -17,7 +17,7 @@ use crate::Outcome;
 /// The connections of one client, at most one to each node.
 pub struct Connections {
     calls: Box<dyn Calls>,
-    /// Whether followers are asked to answer reads.
+    /// Whether followers are asked to serve reads.
     follower_reads: bool,
 }
 
@@ -31,7 +31,7 @@ impl Connections {
         Self { calls, follower_reads: false }
     }
 
-    /// Asks every node to answer reads, leader or not.
+    /// Asks every node to serve reads, leader or not.
     pub fn with_follower_reads(self, follower_reads: bool) -> Self {
         Self { follower_reads, ..self }
     }

@@ -1,5 +1,5 @@
-//! Where nodes listen. A node chooses its port at its first start, tells it in its ready line, and
-//! keeps it from then on.
+//! Where nodes listen. A node chooses its port at its first start, reports it in its ready line,
+//! and keeps it from then on.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
@@ -85,7 +85,7 @@ impl Listening {
 }
 
 /// Reserves a UDP port. The socket is connected to itself, so the kernel refuses datagrams from
-/// others as if nobody had the port.
+/// others as if the port were unbound.
 fn hold_port(address: SocketAddr) -> std::io::Result<UdpSocket> {
     let socket = UdpSocket::bind(address)?;
     socket.connect(address)?;

@@ -1,7 +1,7 @@
 //! Translates operations into requests of the reference node, and classifies the answers.
 //!
-//! An operation is recorded as *fail* only if it certainly had no effect: the node said so, or the
-//! request was never sent. Every other error is *info*, because nobody knows.
+//! An operation is recorded as *fail* only if it certainly had no effect: the node reported that,
+//! or the request was never sent. Every other error is *info*, because the outcome is unknown.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ impl StoreRequest {
             (Self::Query(query), _) => Request::Query(query),
             (Self::Command(command), None) => Request::Propose(Proposal::Plain(command)),
             (Self::Command(command), Some(SessionPosition { session, sequence })) => {
-                // A client has one operation in flight, so all earlier ones are answered.
+                // A client has one operation in flight, so all earlier ones have their responses.
                 let answered = sequence;
                 Request::Propose(Proposal::Once { session, sequence, answered, command })
             }
@@ -143,7 +143,7 @@ pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
     match response {
         Response::Outcome(Ok(answer)) => match result(operation, &answer) {
             Some(value) => Outcome::ok(value),
-            // The answer does not fit the request, so nobody knows what the node did.
+            // The answer does not fit the request, so it is unknown what the node did.
             None => unanswered(EventType::Info, format!("unexpected response {answer:?}")),
         },
         Response::Outcome(Err(refusal)) => refused(operation, refusal),

@@ -72,8 +72,8 @@ impl Blueprint<'_> {
         Ok((root, container))
     }
 
-    /// Returns the binds of the data directory. A single volume is all of it; several lie in it
-    /// under their own paths.
+    /// Returns the binds of the data directory. A single volume is all of it; several are placed in
+    /// it under their own paths.
     pub(super) fn volumes(&self) -> anyhow::Result<Vec<Bind>> {
         let declared = match &self.spec.data {
             Some(paths) => paths.as_slice(),

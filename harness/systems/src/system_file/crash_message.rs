@@ -6,7 +6,7 @@ use regex::Regex;
 
 /// How many words of a line distinguish it.
 const WORDS_MAX: usize = 8;
-/// After so many lines, a traceback counts as cut off.
+/// After so many lines, a traceback counts as truncated.
 const TRACEBACK_LINES_MAX: usize = 500;
 
 /// The first line of a message. Neither `fatal` nor `crash` is among the words: healthy databases

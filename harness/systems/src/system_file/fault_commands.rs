@@ -17,7 +17,7 @@ use super::request::Request;
 use super::requester::Requester;
 use super::{ANSWER_LIMIT, READY_PAUSE, response};
 
-/// How long a command may take to tell whether a fault shows.
+/// How long a command may take to report whether a fault shows.
 const COMMAND_ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 /// A command that a hook ran, and what became of it.
@@ -69,7 +69,7 @@ impl FaultCommands {
         self.file.hooks.get(name)?.commands()
     }
 
-    /// Begins a fault on a node. `others` are the nodes from which it is cut off, if any.
+    /// Begins a fault on a node. `others` are the nodes from which it is partitioned, if any.
     ///
     /// The ledger knows how to end the fault before the command runs, which may have an effect even
     /// if it fails. So [`Self::end`] has to follow in any case.

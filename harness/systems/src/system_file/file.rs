@@ -266,7 +266,7 @@ impl SystemFile {
         Some(file.downcast_ref().expect("only system files describe systems"))
     }
 
-    /// Returns the TCP ports at which nodes listen, as far as the file tells.
+    /// Returns the TCP ports at which nodes listen, as far as the file shows.
     pub fn ports(&self) -> Vec<u16> {
         let ports = self.node_specs().into_iter().flat_map(|(_, node)| &node.ports);
         ports.copied().collect::<BTreeSet<_>>().into_iter().collect()
@@ -397,7 +397,7 @@ impl SystemFile {
         self.has_digest(node) && self.digest.as_ref().is_some_and(|it| it.rules.index.is_some())
     }
 
-    /// Whether nodes tell digests of their states.
+    /// Whether nodes report digests of their states.
     pub fn tells_digests(&self) -> bool {
         self.digest.is_some()
     }

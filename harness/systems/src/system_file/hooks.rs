@@ -29,7 +29,7 @@ pub struct CommandHook {
     pub(super) end: Option<Vec<Template>>,
     /// How one sees that a node serves again, unless by `ready` of the file.
     pub(super) ready: Option<Asked<HookRules>>,
-    /// How one sees that the fault is in force.
+    /// How one sees that the fault is active.
     pub(super) effect: Option<Asked<HookRules>>,
     /// How long each command may take, and after it the node until it is ready.
     pub(super) within: Duration,
@@ -94,7 +94,7 @@ impl Hook {
         }
     }
 
-    /// Fills in the templates, to find mistakes.
+    /// Fills in the templates, to find errors.
     pub(super) fn try_out(&self, scope: &Scope) -> Result<(), String> {
         match self {
             Self::Request(asked) => try_request(&asked.request, scope),
@@ -114,12 +114,12 @@ impl Hook {
 }
 
 impl CommandHook {
-    /// Whether a request of its own proves that the fault is in force.
+    /// Whether a request of its own proves that the fault is active.
     pub fn has_effect(&self) -> bool {
         self.effect.is_some()
     }
 
-    /// Whether the fault cuts a node off from some others only, which the command names.
+    /// Whether the fault partitions a node from some others only, which the command names.
     pub fn names_others(&self) -> bool {
         self.begin.iter().any(|template| template.uses("others"))
     }

@@ -107,7 +107,7 @@ impl Installation<'_> {
             self.write(&self.spec.initial_files, &site)?;
         }
         if let Some(user) = site.base.user {
-            // The folder around them stays ours, so that nobody else can replace them.
+            // The folder around them stays ours, so that no other user can replace them.
             folders.iter().try_for_each(|folder| user.take_over(folder)).context(
                 "cannot give the node's files to its `user` (run `faultline` as an unprivileged \
                  user instead, in Docker with --user nobody)",
@@ -214,7 +214,7 @@ impl Installation<'_> {
         })
     }
 
-    /// Returns the user of the host to run as. Only root can become somebody else.
+    /// Returns the user of the host to run as. Only root can become another user.
     fn host_user(&self) -> anyhow::Result<Option<User>> {
         // An ordinary user is good enough: such systems only refuse root.
         let Some(name) = self.spec.user.as_ref().filter(|_| rustix::process::geteuid().is_root())

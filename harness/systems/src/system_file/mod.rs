@@ -74,9 +74,9 @@ use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, S
 use crate::SetupError;
 use crate::launch::{Program, RestartPolicy};
 
-/// How long a node may take to answer a request of the harness.
+/// How long a node may take to respond to a request of the harness.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
-/// How long a command may take to tell whether a node is ready. On a busy host, programs need
+/// How long a command may take to report whether a node is ready. On a busy host, programs need
 /// seconds to start.
 const READY_COMMAND_LIMIT: Duration = Duration::from_secs(10);
 /// How long to wait for a restarted node. Other faults wait meanwhile.

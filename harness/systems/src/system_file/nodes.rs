@@ -353,7 +353,7 @@ fn with_incarnation(scope: &Scope, incarnation: u64) -> Scope {
     scope.clone().with("node", node)
 }
 
-/// Adds `node.data` and `node.files`, which lie in the folder of the node.
+/// Adds `node.data` and `node.files`, which are in the folder of the node.
 fn with_folders(scope: &Scope, folder: &Path) -> Scope {
     let mut node = scope.value("node").unwrap_or_default();
     node["data"] = json!(data_folder(folder));

@@ -1,4 +1,4 @@
-//! What nodes print: lines that say who leads, that a node is ready, or that convict it.
+//! What nodes print: lines that say who leads, that a node is ready, or that show a violation.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,7 +12,7 @@ use super::file::{Leadership, SystemFile};
 use super::log_matches::LogMatches;
 use super::request::{Pattern, Request};
 
-/// How many lines of a node about its leadership are considered. A sound one prints few.
+/// How many lines of a node about its leadership are considered. A correct one prints few.
 const LEADERS_MAX: u64 = 1_000;
 
 /// Reads the output of all nodes.
@@ -21,9 +21,9 @@ pub(super) struct Output {
     file: Arc<SystemFile>,
     recorder: Arc<Recorder>,
     nodes: watch::Sender<BTreeMap<String, NodeOutput>>,
-    /// The leadership that was told last, by term. It outlives its node.
+    /// The leadership that was reported last, by term. It outlives its node.
     newest: Arc<Mutex<Option<Led>>>,
-    /// The node that told of a leadership last, whatever its term.
+    /// The node that reported a leadership last, whatever its term.
     last_leader: watch::Sender<Option<String>>,
 }
 
@@ -35,12 +35,12 @@ struct NodeOutput {
     started: Option<Duration>,
     is_ready: bool,
     led: Option<Led>,
-    /// How often it has said so.
+    /// How often it has reported that.
     leads: u64,
     matches: LogMatches,
 }
 
-/// A line by which a node said that it leads.
+/// A line by which a node reported that it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Led {
     pub(super) term: Option<u64>,
@@ -118,8 +118,8 @@ impl Output {
         let _ = self.nodes.subscribe().wait_for(is_ready).await;
     }
 
-    /// Returns when a node last said that it leads, unless it has ended since, or another node has
-    /// said so of a later time. Logs seldom tell that a leader was deposed.
+    /// Returns when a node last reported that it leads, unless it has ended since, or another node
+    /// has reported that for a later time. Logs seldom report that a leader was deposed.
     pub(super) fn led(&self, node: &str) -> Option<Led> {
         let newest = *self.newest();
         self.nodes.borrow().get(node)?.led.filter(|led| Some(*led) >= newest)

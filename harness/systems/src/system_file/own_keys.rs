@@ -124,7 +124,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers every operation with its own value, and notes its keys.
+    /// Responds to every operation with its own value, and notes its keys.
     struct Echo(Arc<Mutex<Vec<Operation>>>);
 
     #[async_trait]

@@ -1,4 +1,4 @@
-//! What a system file tells people of the system: its programs, their versions, its promises, and
+//! What a system file documents about the system: its programs, their versions, its guarantees, and
 //! the requests of its clients.
 
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ impl SystemFile {
         Some(said.join("; ")).filter(|said| !said.is_empty())
     }
 
-    /// Returns what the system promises of a check, with the place in its documentation.
+    /// Returns what the system guarantees for a check, with the place in its documentation.
     pub fn promise(&self, system: &SystemSection, check: &str) -> Option<String> {
         let (_, promise) = self.promises.iter().find(|(known, _)| known.name() == check)?;
         let promise = promise.render(&self.scope(system, &system.first_voter())).ok()?;
@@ -86,7 +86,8 @@ impl SystemFile {
         values.iter().map(|(name, value)| format!("{name}: {value}\n")).collect()
     }
 
-    /// Returns each request of a client as the system gets it: `GET k0`. An adapter does not tell.
+    /// Returns each request of a client as the system gets it: `GET k0`. An adapter does not expose
+    /// them.
     pub fn requests(
         &self,
         system: &SystemSection,

@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn command_that_starts_slowly_can_tell_that_a_node_is_ready() {
+    async fn command_that_starts_slowly_can_report_that_a_node_is_ready() {
         let (launcher, _directory) = Launcher::without_guard();
         let request = serde_yaml::from_str("command: [sleep, '1.2']").unwrap();
         let answer = send(&mut Requester::new(launcher), &request, &Scope::default()).await;

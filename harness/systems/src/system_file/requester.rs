@@ -1,4 +1,4 @@
-//! Sends requests to a system, and tells apart those that were never sent from those without an
+//! Sends requests to a system, and distinguishes those that were never sent from those without an
 //! answer.
 
 use std::time::Duration;
@@ -41,7 +41,7 @@ impl Requester {
     /// Sends a request. Returns the scope with the names of the answer (`status`, `body`, …).
     ///
     /// A request is never sent twice. After the time limit its connection or program is gone, so a
-    /// late answer meets nobody.
+    /// late answer is never received.
     pub(crate) async fn ask(
         &mut self,
         request: &Request,

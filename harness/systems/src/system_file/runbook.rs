@@ -1,5 +1,5 @@
-//! The section `recover` of a system file: what an operator does if the cluster does not come back
-//! by itself.
+//! The section `recover` of a system file: what an operator does if the cluster does not recover by
+//! itself.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ struct PositionRules {
 }
 
 impl RecoverRules {
-    /// Fills in the templates, to find mistakes.
+    /// Fills in the templates, to find errors.
     pub(super) fn try_out(&self, scope: &Scope) -> Result<(), String> {
         let conditions = || [&self.healthy].into_iter().chain(&self.bootstrap);
         for request in conditions().map(|asked| &asked.request).chain([&self.position.request]) {

@@ -141,7 +141,7 @@ impl Step {
         nodes
     }
 
-    /// Fills in the templates, to find mistakes.
+    /// Fills in the templates, to find errors.
     fn try_out(&self, scope: &Scope) -> Result<(), String> {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
@@ -227,7 +227,7 @@ impl SystemFile {
         self.setup.iter().flat_map(|step| step.keep.sources()).any(|it| it.starts_with(text))
     }
 
-    /// Finds the mistakes of the steps. Each sees only what earlier ones keep.
+    /// Finds the errors in the steps. Each sees only what earlier ones keep.
     pub(super) fn try_steps(&self, scope: &Scope) -> Vec<Result<(), String>> {
         let try_step = |(index, step): (usize, &Step)| {
             let earlier = || self.setup[..index].iter().flat_map(|step| step.keep.names());

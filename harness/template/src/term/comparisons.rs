@@ -1,5 +1,5 @@
 //! Finds the fields that an expression of a map compares with constants, so that the checker can
-//! tell which of their values no rule covers.
+//! determine which of their values no rule covers.
 
 use checker_base::history::mapping::{Comparison, Term};
 use serde_json::Value;

@@ -34,7 +34,7 @@ const INTERRUPT_MAX: Duration = Duration::from_millis(20);
 
 /// Something to do on the tracer's thread.
 pub(crate) type Job = Box<dyn FnOnce(&mut Tracer) + Send>;
-/// Is told what cannot follow the clocks.
+/// A callback for anything that cannot follow the clocks.
 type Unsupported = dyn Fn(&str) + Send;
 
 pub(crate) struct Tracer {

@@ -132,7 +132,7 @@ pub(super) fn has_ring(process: u32) -> bool {
     maps.lines().any(|it| it.ends_with("[io_uring]") && it.contains(SUBMISSIONS))
 }
 
-/// Whether a process has asked to be told when the wall clock is set.
+/// Whether a process has asked to be notified when the wall clock is set.
 pub(super) fn awaits_jump(process: u32) -> bool {
     let mut flags = timerfds(process).filter_map(|id| flags(&id.describe().ok()?));
     flags.any(|flags| flags & CANCEL_ON_SET != 0)

@@ -11,7 +11,7 @@ pub(super) struct NotHttp;
 #[derive(Debug)]
 pub(super) struct Message {
     part: Part,
-    /// What follows the head, as far as the head has said.
+    /// What follows the head, as far as the head has declared.
     body: Option<Part>,
     line: Vec<u8>,
 }

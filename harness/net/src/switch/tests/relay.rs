@@ -1,4 +1,4 @@
-//! The relay that strikes single messages, with sockets of nodes on both sides of it.
+//! The relay that affects single messages, with sockets of nodes on both sides of it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -144,7 +144,7 @@ fn message_of_a_stream_is_lost_without_those_that_follow() {
         pair.begin("lost", ("n2", "n1"), &first_one);
         n2.write_all(&[&head[..], &chunk(&append), &chunk(&next)].concat()).unwrap();
 
-        // The second arrives with all that the first had said for it.
+        // The second arrives with all that the first had sent for it.
         let whole = [8, 3, 0x10, 1, 0x18, 2, 0x20, 2, 0x28, 2, 0x30, 1, 0x3a, 4];
         let whole = [&whole[..], &second, &[0x40, 0]].concat();
         let whole = [&[2][..], &number(whole.len()), &whole].concat();

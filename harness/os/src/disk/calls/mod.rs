@@ -2,7 +2,7 @@
 //!
 //! The FUSE disk fails writes and syncs, and disturbs all that comes without a system call
 //! (`on_disk.rs`). For the rest, and on a host without FUSE, the kernel holds the system calls that
-//! the faults concern, and a thread of the harness answers each one (`harness/seccomp/`):
+//! the faults concern, and a thread of the harness responds to each one (`harness/seccomp/`):
 //!
 //! ```text
 //! harness ── starts ──> faultline intercept ── becomes ──> the program
@@ -208,7 +208,7 @@ impl FileCalls {
         lock(&self.watch)
     }
 
-    /// Puts a fault in force.
+    /// Activates a fault.
     pub fn begin(&self, id: &str, fault: &Disk, seed: u64) {
         // Syncs were not followed since the last fault that loses writes.
         if !self.rules().may_lose() {
@@ -217,7 +217,7 @@ impl FileCalls {
         self.rules().begin(id, fault, seed);
     }
 
-    /// Ends a fault. Returns what it did, or None if it was not in force.
+    /// Ends a fault. Returns what it did, or None if it was not active.
     pub fn end(&self, id: &str) -> Option<Counts> {
         self.rules().end(id)
     }
@@ -227,7 +227,7 @@ impl FileCalls {
         self.rules().suspend();
     }
 
-    /// Puts the faults in force again, for the process that is about to start.
+    /// Reactivates the faults, for the process that is about to start.
     pub fn resume(&self, incarnation: u64) {
         *lock(&self.family) = Family::default();
 
@@ -239,12 +239,12 @@ impl FileCalls {
         *lock(&self.family) = family;
     }
 
-    /// Whether any fault is in force.
+    /// Whether any fault is active.
     pub fn has_fault(&self) -> bool {
         self.rules().any(|_| true)
     }
 
-    /// Whether a fault in force has disturbed the node since its latest start.
+    /// Whether an active fault has disturbed the node since its latest start.
     pub fn has_disturbed_start(&self) -> bool {
         self.rules().has_disturbed_start()
     }

@@ -32,7 +32,7 @@ pub(super) struct Outside {
     /// Whether it has not started since. Its processes run for a moment after these are noted.
     awaits_start: bool,
     /// Those that it then opened to read and append, as many do with logs, each with the time of
-    /// the power loss. The time of their last access tells whether they were read.
+    /// the power loss. The time of their last access indicates whether they were read.
     appended: BTreeMap<PathBuf, (File, SystemTime)>,
     found: SparedFiles,
 }

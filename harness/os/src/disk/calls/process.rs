@@ -171,7 +171,7 @@ pub(super) fn is_waited_for(held: &Notification) -> bool {
     held.number != seccomp::MSYNC || held.arguments[2] & MS_SYNC != 0
 }
 
-/// Whether a thread has been told to stop, and will as soon as its call returns.
+/// Whether a thread has been signalled to stop, and will as soon as its call returns.
 pub(super) fn is_to_stop(thread: u32) -> bool {
     const STOP: u64 = 1 << (19 - 1);
     let pending = |field| status(thread, field).and_then(|set| u64::from_str_radix(&set, 16).ok());

@@ -11,7 +11,7 @@ const FILES_TOLD_MAX: usize = 20;
 /// What stands for the file where an operation concerns all.
 const ALL_FILES: &str = "**";
 
-/// The faults in force on one node.
+/// The active faults on one node.
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     active: Vec<Rule>,
@@ -49,8 +49,8 @@ pub struct Counts {
     pub incarnations: BTreeSet<u64>,
     /// How many it disturbed in each file, for the first [`FILES_TOLD_MAX`].
     pub files: BTreeMap<String, u64>,
-    /// How often the program asked for asynchronous operations since it first started. It was told
-    /// that the kernel has none.
+    /// How often the program asked for asynchronous operations since it first started. The response
+    /// was that the kernel has none.
     #[serde(skip_serializing_if = "is_zero")]
     pub asynchronous_refused: u64,
     /// How many failed syncs lost the unsynced writes, and how many should have but could not.
@@ -83,7 +83,7 @@ impl Rules {
         self.active.iter_mut().for_each(|rule| rule.is_suspended = true);
     }
 
-    /// Puts them in force again, for a new process of the node.
+    /// Reactivates them, for a new process of the node.
     pub(super) fn resume(&mut self, incarnation: u64) {
         self.incarnation = Some(incarnation);
         for rule in &mut self.active {
@@ -91,12 +91,12 @@ impl Rules {
         }
     }
 
-    /// Whether any fault in force is such a one.
+    /// Whether any active fault is such a one.
     pub(super) fn any(&self, is_meant: impl Fn(&Disk) -> bool) -> bool {
         self.in_force().any(|rule| is_meant(&rule.fault))
     }
 
-    /// Whether a fault in force has disturbed the node since its latest start.
+    /// Whether an active fault has disturbed the node since its latest start.
     pub(super) fn has_disturbed_start(&self) -> bool {
         self.in_force().any(|rule| rule.counts.disturbed_since_start > 0)
     }
@@ -125,22 +125,22 @@ impl Rules {
         rule.map(|rule| rule.counts.clone()).unwrap_or_default()
     }
 
-    /// Whether a fault is in force.
+    /// Whether a fault is active.
     pub(super) fn is_active(&self, id: &str) -> bool {
         self.in_force().any(|rule| rule.id == id)
     }
 
-    /// Whether a fault in force concerns this file.
+    /// Whether an active fault concerns this file.
     pub(super) fn covers(&self, id: &str, file: &str) -> bool {
         self.in_force().any(|rule| rule.id == id && rule.matches(file))
     }
 
-    /// Whether any fault in force concerns this operation.
+    /// Whether any active fault concerns this operation.
     pub(super) fn concerns(&self, operation: FileOperation) -> bool {
         self.in_force().any(|rule| rule.fault.on == operation)
     }
 
-    /// Whether any fault in force loses writes.
+    /// Whether any active fault loses writes.
     pub(super) fn may_lose(&self) -> bool {
         self.in_force().any(|rule| rule.fault.lose)
     }

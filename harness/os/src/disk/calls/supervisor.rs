@@ -1,4 +1,4 @@
-//! The thread that answers the held calls of one process and of everything that it starts.
+//! The thread that responds to the held calls of one process and of everything that it starts.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -53,7 +53,7 @@ struct Supervisor {
     returning: Vec<Returning>,
 }
 
-/// A call that is answered later.
+/// A call that gets its response later.
 struct Waiting {
     held: Notification,
     /// The fault that delays it.
@@ -85,7 +85,7 @@ impl Supervisor {
                     self.pass_breakpoints(held, hit)?;
                 }
             } else if events.intersects(PollFlags::HUP | PollFlags::ERR) {
-                return Ok(()); // Nobody is left who could make a call.
+                return Ok(()); // No process is left that could make a call.
             }
         }
     }
@@ -202,7 +202,7 @@ impl Supervisor {
         }
     }
 
-    /// Answers delayed calls whose time has come, or whose fault has ended.
+    /// Responds to delayed calls whose time has come, or whose fault has ended.
     fn answer_due(&mut self) -> io::Result<()> {
         let now = Instant::now();
         for waiting in std::mem::take(&mut self.waiting) {
@@ -219,7 +219,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Answers a call. One that is gone needs no answer.
+    /// Responds to a call. One that is gone needs no answer.
     fn answer(&self, held: &Notification, answer: Answer) -> io::Result<()> {
         self.listener.answer(held.id, answer).map(drop)
     }

@@ -1,7 +1,7 @@
 //! Carries out `sync` and `syncfs` for nodes whose disk may lose its power.
 //!
-//! The kernel does not tell a file system in user space that all of its files are to be durable. So
-//! these calls are held, and the disk learns of them here.
+//! The kernel does not notify a file system in user space that all of its files are to be durable.
+//! So these calls are held, and the disk learns of them here.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use seccomp::{Answer, Listener, Notification};
 
 use super::process;
 
-/// Makes all files of a disk durable, and answers the call then. It may take long, and the program
+/// Makes all files of a disk durable, then responds to the call. It may take long, and the program
 /// may do other things meanwhile.
 pub(super) fn sync_disk(
     listener: &Arc<Listener>,

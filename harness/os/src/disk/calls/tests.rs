@@ -14,7 +14,7 @@ use super::{Counts, FileCalls, groups, hand_over, supervisor};
 use crate::installed::installed;
 use crate::processes::kernel;
 
-/// A program without any library: it opens, writes, syncs and renames, and tells what came of it.
+/// A program without any library: it opens, writes, syncs and renames, and prints the results.
 const PROGRAM: &str = r#"
 #include <errno.h>
 #include <fcntl.h>
@@ -105,12 +105,12 @@ impl Place {
         thread.join().unwrap()
     }
 
-    /// Runs the program under a fault, and returns what it said.
+    /// Runs the program under a fault, and returns its output.
     fn say(&self, program: &Path, fault: &str) -> String {
         self.disturb(program, fault).0
     }
 
-    /// Runs the program under a fault, and returns what it said and what the fault did.
+    /// Runs the program under a fault, and returns its output and what the fault did.
     fn disturb(&self, program: &Path, fault: &str) -> (String, Counts) {
         for name in ["old", "new"] {
             let _ = std::fs::remove_file(self.data(name));

@@ -1,7 +1,7 @@
 //! Changes the content of one file.
 //!
 //! Many logs are allocated ahead, so the zeros at the end of a file are no content: a flipped bit
-//! there would harm nobody.
+//! there would be harmless.
 
 use std::collections::BTreeSet;
 use std::fs::File;

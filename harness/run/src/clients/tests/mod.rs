@@ -84,7 +84,7 @@ fn bugs_in_polls_of_several_keys_are_found() {
     let workload = workload(MAELSTROM, "kind: stream, keys: 8, commits: true");
     expect(Verdict::Valid, &workload, &[Correct]);
     expect(Verdict::Invalid, &workload, &[FirstOffsetForAll, SharesEntries]);
-    // Templates and bridges get one key at a time.
+    // Templates and client adapters get one key at a time.
     expect(Verdict::Valid, &bed::workload("kind: nats", "kind: stream, keys: 8"), &[SharesEntries]);
 }
 

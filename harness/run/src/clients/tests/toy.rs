@@ -34,13 +34,13 @@ pub(super) enum Quirk {
     WritesWhenRefusing,
     /// A cas succeeds if it expects at least the value.
     ComparesByOrder,
-    /// Gives away a lock, a lease or a seat that somebody has.
+    /// Gives away a lock, a lease or a seat that is already held.
     GrantsTwice,
     /// Has one object for all keys.
     IgnoresKey,
     /// Each node has a state of its own.
     Unreplicated,
-    /// A node learns of the changes of others only after it has answered a read.
+    /// A node learns of the changes of others only after it has served a read.
     CatchesUpAfterRead,
     /// Adds where it should subtract.
     IgnoresSign,

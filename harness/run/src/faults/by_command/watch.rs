@@ -59,8 +59,8 @@ impl Watch {
         Self { looks, task: Some(AbortOnDropHandle::new(tokio::spawn(look))), usual }
     }
 
-    /// Ends the looks. Without `effect`, a node shows the fault that has not answered the last one
-    /// for a while.
+    /// Ends the looks. Without `effect`, a node shows the fault that has not responded to the last
+    /// one for a while.
     pub(super) fn stop(&mut self) {
         self.task = None;
         let limit = 2 * self.usual + SILENCE;

@@ -93,7 +93,7 @@ impl Damage {
         line
     }
 
-    /// Describes the damage, and tells whether there is any.
+    /// Describes the damage, and reports whether there is any.
     fn describe(&self) -> (String, bool) {
         let Ended { pid, status } = &self.ended;
         let (files, changed) = match &self.files {

@@ -21,8 +21,8 @@ use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::operator::OperatorActions;
 use crate::faults::system::TestedSystem;
 
-/// How long to repeat a request. etcd, for one, adds nobody while a node was seen to be away in the
-/// last five seconds, and an election of NATS alone takes up to nine.
+/// How long to repeat a request. etcd, for one, adds no member while a node was seen to be away in
+/// the last five seconds, and an election of NATS alone takes up to nine.
 const INSIST_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
@@ -93,7 +93,7 @@ impl Injected for ReplacedNode {
     async fn ask(&mut self, _operator: &OperatorActions) {
         self.added = Some(match self.removed().await {
             Ok(_) => self.operator.insist(MemberChange::Add).await,
-            // With an empty disk it must not come back as the member that it was.
+            // With an empty disk it must not rejoin as the member that it was.
             Err(_) => Err("it is still a member".into()),
         });
     }

@@ -46,7 +46,7 @@ impl Report {
         if let Ok(pid) = cluster.pid(node)
             && line.read().pid() != Some(pid.into())
         {
-            // Another fault struck in the moment in which the node exited, and ended first.
+            // Another fault was injected in the moment in which the node exited, and ended first.
             self.words.push(format!("{done}, back already as pid {pid}"));
             line = line.new_pid(pid);
             self.nodes.push(line);

@@ -40,7 +40,7 @@ impl Workload {
             && expect.gap_max.by_operation.is_empty()
     }
 
-    /// Whether one request may poll several streams. Templates and bridges know one key.
+    /// Whether one request may poll several streams. Templates and client adapters know one key.
     pub(crate) fn polls_several_keys(&self) -> bool {
         !self.has_first_generator() && self.system.maelstrom.is_some()
     }

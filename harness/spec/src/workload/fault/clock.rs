@@ -104,7 +104,7 @@ impl FaultSpec for ClockChange {
         vec![("node", &self.node)]
     }
 
-    /// A wrong time of day does not keep a node from answering. A clock that it measures its
+    /// A wrong time of day does not keep a node from responding. A clock that it measures its
     /// timeouts with may.
     fn harm(&self) -> Harm<'_> {
         if self.which == WhichClocks::Wall { Harm::Nothing } else { Harm::NodesDown }

@@ -66,7 +66,7 @@ pub enum CopiedAt {
 pub enum FileChange {
     /// So many bits are flipped.
     FlipBits(u32),
-    /// So many bytes are cut off.
+    /// Truncates by this many bytes.
     Truncate(u64),
     /// So many pages become zeros.
     ZeroPages(u32),
@@ -95,7 +95,7 @@ impl FileDamage {
         changes.into_iter().flatten()
     }
 
-    /// Returns what happens to the files, or None if an old copy comes back.
+    /// Returns what happens to the files, or None if an old copy is restored.
     pub fn change(&self) -> Option<FileChange> {
         self.changes().next()
     }

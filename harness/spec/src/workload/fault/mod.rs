@@ -91,7 +91,7 @@ pub enum Harm<'a> {
     Nothing,
     /// Not known to the harness. It costs no budget, and no particular node has to serve.
     Unknown,
-    /// Its targets. They may run and still not answer in time.
+    /// Its targets. They may run and still not respond in time.
     NodesDown,
     /// The quality of the links between two targets. They can still serve.
     LinksImpaired { from: &'a Target, to: &'a Target },

@@ -15,7 +15,7 @@ use crate::workload::{Target, units};
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "RawPartition")]
 pub struct Partition {
-    /// `isolate`, `shape` or `grudge`: which nodes are cut off from which.
+    /// `isolate`, `shape` or `grudge`: which nodes are partitioned from which.
     pub cut: Cut,
     /// The direction in which links are cut, if the workload gives one. Default `in` for a grudge,
     /// else `both`.
@@ -30,7 +30,7 @@ pub struct Partition {
     pub follow: bool,
 }
 
-/// Which nodes are cut off from which.
+/// Which nodes are partitioned from which.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cut {
     /// `isolate`: one node from all others.
@@ -178,7 +178,7 @@ impl Partition {
     }
 }
 
-/// Returns a target without repeated names. Who is named twice in a grudge is cut off once.
+/// Returns a target without repeated names. A node named twice in a grudge is partitioned once.
 fn distinct(target: &Target) -> Target {
     match target {
         Target::Nodes(names) => {

@@ -198,7 +198,7 @@ fn invalid_partitions_and_packet_faults_are_rejected() {
 }
 
 #[test]
-fn messages_of_other_programs_are_struck_where_their_protocol_can_be_read() {
+fn messages_of_other_programs_get_faults_where_their_protocol_can_be_read() {
     let told = |system: &str, rule: &str| {
         let text = format!(
             "system: {{ nodes: 3, {system} }}\nclients: {{ count: 3, rate: 10/s }}\n\

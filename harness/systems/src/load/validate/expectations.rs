@@ -119,7 +119,7 @@ impl Validation<'_> {
         self.require(is_possible, &path!["expect", "drains_within"], message);
     }
 
-    /// Only unknown names are wrong. A mistake that these objects cannot show is worth a warning
+    /// Only unknown names are wrong. A mutant that these objects cannot show is worth a warning
     /// (`Workload::weakness`): the seed may have drawn them.
     fn notices(&mut self) {
         let known: Vec<_> = Mutation::all().map(Mutation::name).collect();

@@ -162,7 +162,7 @@ impl Validation<'_> {
         }
     }
 
-    /// Refuses an event that the system does not tell of.
+    /// Refuses an event that the system does not report.
     pub(super) fn observable(&mut self, path: &[Segment], trigger: &Trigger) {
         let system = &self.workload.system;
         if let Some(message) = unobservable(trigger).filter(|_| system.maelstrom.is_some()) {
@@ -327,7 +327,7 @@ fn no_leader(file: &SystemFile) -> String {
     }
 }
 
-/// Returns why nobody can wait for an event of programs for Maelstrom.
+/// Returns why it is impossible to wait for an event of programs for Maelstrom.
 fn unobservable(trigger: &Trigger) -> Option<&'static str> {
     let message = "Maelstrom programs report no leader and no log: wait for `operations` or \
          `message` instead";

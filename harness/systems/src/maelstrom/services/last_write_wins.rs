@@ -1,4 +1,4 @@
-//! `lww-kv`: several replicas, each of which answers alone. They exchange what they have now and
+//! `lww-kv`: several replicas, each of which responds alone. They exchange what they have now and
 //! then, and of two writes the one with the later timestamp stays.
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ const EXCHANGES_MAX: u64 = 64;
 /// An eventually consistent store that loses concurrent writes.
 #[derive(Debug, Default)]
 pub(super) struct LastWriteWinsStore {
-    /// The number of requests so far. With each, one replica tells another what it has.
+    /// The number of requests so far. With each, one replica sends another what it has.
     requests: u64,
     /// The clock of each replica. It counts writes, so clocks differ.
     clocks: [u64; REPLICAS],
@@ -41,7 +41,7 @@ impl LastWriteWinsStore {
         let (from, to) = two(random);
         self.clocks[to] = self.clocks[to].max(self.clocks[from]);
         let key = self.keys.entry(request.key.clone()).or_default();
-        // Nobody saw the key since, so its exchanges can be made up for now.
+        // No client saw the key since, so its exchanges can be made up for now.
         for _ in 0..(self.requests - key.request).min(EXCHANGES_MAX) {
             let (from, to) = two(random);
             key.exchange(from, to);

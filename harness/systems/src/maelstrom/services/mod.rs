@@ -1,6 +1,6 @@
 //! The services that programs can use: key-value stores of three kinds, and a source of timestamps.
 //!
-//! Each is as weak as its promise allows, by chance. Pure: the seed decides what a client sees.
+//! Each is as weak as its guarantee allows, by chance. Pure: the seed decides what a client sees.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -39,7 +39,7 @@ impl Services {
         }
     }
 
-    /// Returns the body with which a service answers a request of `client`.
+    /// Returns the body with which a service responds to a request of `client`.
     pub(super) fn answer(
         &mut self,
         service: &str,

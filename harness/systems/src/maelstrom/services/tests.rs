@@ -1,4 +1,4 @@
-//! What each service promises, and what it does not.
+//! What each service guarantees, and what it does not.
 
 use serde_json::{Value, json};
 
@@ -54,7 +54,7 @@ fn stores_answer_as_maelstrom_documents() {
 }
 
 #[test]
-fn lin_kv_always_answers_with_the_latest_value() {
+fn lin_kv_always_returns_the_latest_value() {
     let mut services = Services::new(1);
     for value in 0..100 {
         write(&mut services, "lin-kv", "n1", value);
@@ -63,7 +63,7 @@ fn lin_kv_always_answers_with_the_latest_value() {
 }
 
 #[test]
-fn seq_kv_shows_others_the_past_and_nobody_an_older_one() {
+fn seq_kv_serves_stale_but_monotonic_reads() {
     let mut services = Services::new(1);
     let (mut last, mut stale) = (None, 0);
     for value in 0..200 {

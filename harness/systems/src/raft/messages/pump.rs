@@ -70,7 +70,7 @@ impl Pump {
     /// lost.
     ///
     /// A sender makes several attempts at once and keeps the first that succeeds. The relay cannot
-    /// tell which that is, so it serves them all.
+    /// determine which that is, so it serves them all.
     async fn serve(&self, incoming: Incoming, onward: &Connection) {
         let mut senders = JoinSet::new();
         senders.spawn(self.clone().forward(incoming, onward.clone()));

@@ -110,7 +110,7 @@ mod tests {
         sender: Arc<Peers>,
         receiver: Endpoint,
         connection: Option<Connection>,
-        /// How long the receiver takes to answer a handshake.
+        /// How long the receiver takes to respond to a handshake.
         handshake: Duration,
         directory: tempfile::TempDir,
         _dialer: Endpoint,

@@ -31,7 +31,7 @@ const LINE_BYTES_MAX: u64 = 1024 * 1024;
 /// The most bytes of a log with what the adapters of one client to one node print to their standard
 /// error.
 const LOG_BYTES_MAX: u64 = 1024 * 1024;
-/// How long an adapter may take to answer `init`. Virtual machines start slowly.
+/// How long an adapter may take to respond to `init`. Virtual machines start slowly.
 const START_LIMIT: Duration = Duration::from_secs(30);
 
 /// The command of a client adapter.
@@ -65,7 +65,7 @@ pub(super) struct AdapterClient {
     first_node: Option<String>,
     context: ClientContext,
     open: BTreeMap<String, Adapter>,
-    /// Adapters that have not answered `init` yet. One that starts slowly outlasts an attempt.
+    /// Adapters that have not responded to `init` yet. One that starts slowly outlasts an attempt.
     starting: BTreeMap<String, AbortOnDropHandle<Result<Adapter, String>>>,
 }
 
@@ -100,7 +100,8 @@ impl AdapterClient {
         // If this adapter fails, its successor may begin with another node.
         let first_node = self.first_node.take();
         let mut adapter = started.map_err(not_sent)?;
-        // Without an answer the adapter is dropped, which kills it: a late answer meets nobody.
+        // Without an answer the adapter is dropped, which kills it: a late answer is never
+        // received.
         timeout_at(deadline, adapter.call(operations.iter().map(request).collect(), answers))
             .await
             .map_err(|_| (Cause::Timeout, "timed out".into()))?

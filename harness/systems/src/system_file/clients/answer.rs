@@ -71,8 +71,8 @@ pub(super) fn with_operation(scope: &Scope, operation: &Operation) -> Scope {
     }
 }
 
-/// Creates the outcome of an operation that succeeded. If `returned` does not fit the operation,
-/// nobody knows what the system did, and the outcome is *info*.
+/// Creates the outcome of an operation that succeeded. If `returned` does not fit the operation, it
+/// is unknown what the system did, and the outcome is *info*.
 pub(super) fn succeeded(operation: &Operation, returned: Value) -> Outcome {
     match completion(operation, &returned) {
         Some(value) => Outcome::ok(value),

@@ -190,7 +190,7 @@ impl ClientSpec {
         matches!(self, Self::Adapter(spec) if spec.all_nodes)
     }
 
-    /// Returns the first operation of a custom object whose result is needed and not told.
+    /// Returns the first operation of a custom object whose result is needed and not provided.
     pub fn mistake(&self, object: &ObjectFile) -> Option<String> {
         let Self::Requests(requests) = self else { return None };
         let is_silent = |f: &&str| {
@@ -336,7 +336,7 @@ impl<'de> Visitor<'de> for KindsVisitor {
 /// Returns the built-in kind that a name almost is, if all requests are of its operations. Any
 /// other name is that of an object that a file describes.
 fn misspelt_kind(name: &str, spec: &ClientSpec) -> Option<String> {
-    // A built-in name is nearest to itself, and so contains what is meant.
+    // A built-in name is nearest to itself, and so contains the intended name.
     let meant = nearest(name, ObjectKind::BUILT_IN.iter().map(|kind| kind.name()))?;
     let is_meant = !name.contains(meant)
         && matches!(spec, ClientSpec::Requests(_))

@@ -72,7 +72,7 @@ impl RedisSpec {
     }
 }
 
-/// Errors that Redis answers before it does anything. A script gets them at its first write only.
+/// Errors that Redis returns before it does anything. A script gets them at its first write only.
 const REFUSALS: [&str; 14] = [
     "OOM",
     "BUSY",

@@ -161,14 +161,14 @@ pub(super) fn example_scope(operations: &Operations, scope: &Scope, example: &Op
     }
 }
 
-/// Fills in the request of an example, to find mistakes. None if it has no request.
+/// Fills in the request of an example, to find errors. None if it has no request.
 pub(super) fn try_example(
     operations: &Operations,
     scope: &Scope,
     example: &Operation,
 ) -> Option<Result<(), String>> {
     let request = &operations.get(example.f())?.request;
-    // Such a cas would always succeed, and convict a sound system.
+    // Such a cas would always succeed, and cause a false positive.
     if RevisionRead::before(example, operations).is_some_and(|read| read.expected.is_some())
         && try_request(request, &with_operation(scope, example)).is_ok()
     {
@@ -212,7 +212,7 @@ impl<'a> RevisionRead<'a> {
         let outcome = rules.outcome(&read, &answer, &client.bounds);
         match outcome.register_value(&read) {
             None => Err(not_sent(outcome.error.unwrap_or_default())),
-            // No mismatch: the system may promise less of reads than of a cas.
+            // No mismatch: the system may guarantee less of reads than of a cas.
             Some(found) if found != self.expected => {
                 Err(Outcome::refused(self.cas, "not sent: a read found another value"))
             }

@@ -24,7 +24,7 @@ use crate::{Ending, Outcome};
 
 /// Long enough for a loaded machine, and for what must succeed.
 pub(super) const LONG: Duration = Duration::from_secs(20);
-/// For what never answers.
+/// For what never responds.
 pub(super) const SHORT: Duration = Duration::from_secs(1);
 
 /// The client of a system with one node, n1, on 127.0.0.1.
@@ -283,7 +283,7 @@ async fn late_answer_is_never_taken_for_the_next_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn endless_answer_is_cut_off() {
+async fn endless_response_is_truncated() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
@@ -298,7 +298,7 @@ async fn endless_answer_is_cut_off() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tcp_request_is_answered_by_all_that_comes_before_the_end() {
+async fn tcp_response_is_everything_before_the_end() {
     let (port, requests) = server(&[Reply::Half]).await;
     let tcp = "{ tcp: { port: '{{ with.port }}', send: 'read {{ key }}' }, ok: 'true', value: output | length }";
     let outcome = Bed::new(&format!("{{ read: {tcp} }}"), port).perform(read(), LONG).await;

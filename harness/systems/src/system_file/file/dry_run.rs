@@ -1,4 +1,4 @@
-//! Fills in the templates of a system file with made-up values, to find mistakes before anything
+//! Fills in the templates of a system file with made-up values, to find errors before anything
 //! runs.
 
 use std::collections::BTreeMap;
@@ -74,10 +74,10 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     mistakes.filter(|(_, message)| !message.contains(MASK)).collect()
 }
 
-/// Returns the first mistake. For a kind of object, the settings of its clients count as well.
+/// Returns the first error. For a kind of object, the settings of its clients count as well.
 pub(super) fn first_mistake(file: &SystemFile, kind: Option<ObjectKind>) -> Option<String> {
     let mistake = mistakes(file).into_iter().next().map(|(_, message)| message);
-    // What has no value is told when a run begins.
+    // What has no value is reported when a run begins.
     let is_known = file.with.values().all(|value| !value.is_null());
     let client = kind.and_then(|kind| file.clients.get(&kind)).filter(|_| is_known);
     mistake.or_else(|| client.and_then(|client| client.check(&scope(file)).err()))

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn misspelt_names_are_told_where_they_stand() {
+    fn misspelt_names_are_reported_with_their_location() {
         let text = "with: { fault: x }
 nodes: [{ name: a, address: b }]
 ready: { tcp: { port: 1 } }

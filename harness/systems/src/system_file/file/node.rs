@@ -122,7 +122,7 @@ impl NodeSpec {
         self.tmpfs.iter().chain(self.shared.keys()).any(|path| Path::new(path) == Path::new(volume))
     }
 
-    /// Finds the mistakes of a section that runs once, and so has fewer keys.
+    /// Finds the errors in a section that runs once, and so has fewer keys.
     pub(crate) fn try_out_once(&self, scope: &Scope) -> Result<(), String> {
         let lengths = [self.initialize.len(), self.before_start.len(), self.sidecars.len()];
         if lengths != [0; 3] || !self.aliases.is_empty() {
@@ -137,7 +137,7 @@ impl NodeSpec {
         objection.map_or_else(|| self.try_out(scope), |(_, message)| Err(message))
     }
 
-    /// Fills in the templates, to find mistakes.
+    /// Fills in the templates, to find errors.
     pub(super) fn try_out(&self, scope: &Scope) -> Result<(), String> {
         if let Some(image) = &self.image {
             // It is fetched before there is a run.

@@ -13,7 +13,7 @@ impl SystemFile {
         self.prepare.as_ref().is_some_and(|condition| condition.holds(&scope))
     }
 
-    /// Finds mistakes in `prepare`, and what does not fit it.
+    /// Finds errors in `prepare`, and what does not fit it.
     pub(super) fn try_prepare(&self) -> Result<(), String> {
         let Some(condition) = &self.prepare else { return Ok(()) };
         let value = condition.evaluate(&Scope::default().with("with", &self.with))?;

@@ -73,7 +73,7 @@ impl SystemFile {
         !nodes.is_empty() && nodes.iter().all(|(_, node)| changes_user(node))
     }
 
-    /// Returns how to tell that a node is ready.
+    /// Returns how to detect that a node is ready.
     pub(in super::super) fn ready_of(&self, node: &str) -> &Asked<ReadyRules> {
         let own = self.role_of(node).and_then(|role| role.ready.as_ref());
         own.or(self.ready.as_ref()).expect("validation found `ready` for every node")

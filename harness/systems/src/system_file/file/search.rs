@@ -29,8 +29,8 @@ pub struct SearchRules {
 }
 
 impl SystemFile {
-    /// Returns the values of `system.nodes` with which the nodes form one cluster. Nodes that are
-    /// not told of each other would be independent servers.
+    /// Returns the values of `system.nodes` with which the nodes form one cluster. Nodes that do
+    /// not know of each other would be independent servers.
     pub fn cluster_sizes(&self) -> Vec<u32> {
         let lines = self.text.lines().filter(|line| !line.trim_start().starts_with('#'));
         let lines = lines.map(|line| line.split_once(" #").map_or(line, |(code, _)| code));

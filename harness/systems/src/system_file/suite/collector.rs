@@ -43,7 +43,7 @@ struct Collected {
 #[derive(Default)]
 struct Source {
     name: String,
-    /// With what its records have said so far.
+    /// With what its records have reported so far.
     execution: Option<Execution>,
     writers: BTreeMap<u64, Parser>,
 }

@@ -70,7 +70,7 @@ const ISOLATION_LEVELS: [&str; 4] =
 const MODES: &str = "set autocommit = 0, \
     sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_BACKSLASH_ESCAPES'";
 
-/// The only error of COMMIT after which the connection is kept. Not even this one promises a
+/// The only error of COMMIT after which the connection is kept. Not even this one guarantees a
 /// rollback: Galera also reports it for a transaction that its peers commit during a partition.
 const DEADLOCK: &str = "1213";
 

@@ -1,7 +1,7 @@
 //! A connection to PostgreSQL with its simple query protocol.
 //!
-//! The crate `tokio-postgres` does not tell what a COMMIT answered. After a failed transaction that
-//! is a success with the tag ROLLBACK.
+//! The crate `tokio-postgres` does not expose the response to a COMMIT. After a failed transaction
+//! that is a success with the tag ROLLBACK.
 
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
@@ -81,7 +81,7 @@ impl Connection {
         loop {
             let message = self.wire.receive(parse).await;
             let message = message.map_err(|lost| match &refused {
-                // The server said why it closes the connection.
+                // The server reported why it closes the connection.
                 Some(Failure::Refused { code, message }) => {
                     Failure::Lost(format!("{message} ({code}); {lost}"))
                 }

@@ -99,8 +99,8 @@ const TABLES: &str = "begin; select pg_advisory_xact_lock(11); \
         message bigint, free timestamptz default now()); commit";
 
 /// In a small table, a scan would make every transaction depend on every other. And only a warning
-/// tells that a commit has not reached its synchronous standby. Each transaction sets both, because
-/// a pooler refuses them at the login, and shares its sessions.
+/// indicates that a commit has not reached its synchronous standby. Each transaction sets both,
+/// because a pooler refuses them at the login, and shares its sessions.
 const SETTINGS: &str = "set local enable_seqscan = off; set local client_min_messages = warning";
 
 /// A connection to PostgreSQL.
@@ -110,7 +110,7 @@ pub(super) struct PostgresSession {
     isolation: &'static str,
     /// Whether transactions read lists, and not registers.
     has_lists: bool,
-    /// Whether a COMMIT was sent and not answered. Everything before it is rolled back.
+    /// Whether a COMMIT was sent and has no response yet. Everything before it is rolled back.
     is_committing: bool,
 }
 

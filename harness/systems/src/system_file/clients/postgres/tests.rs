@@ -147,7 +147,7 @@ async fn configure(operator: &mut Connection, setting: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn commit_that_answers_rollback_is_a_failure() {
+async fn commit_that_returns_rollback_is_a_failure() {
     let Some(server) = RealServer::postgres() else { return };
     let connection = operator(&server).await;
     let (isolation, has_lists) = ("serializable", false);

@@ -1,4 +1,4 @@
-//! Lets the adapter of NATS speak to a server that answers as real ones do in rare moments.
+//! Lets the adapter of NATS speak to a server that responds as real ones do in rare moments.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -56,7 +56,7 @@ async fn second_answer_of_nats_is_not_taken_for_that_to_the_next_request() {
     let mut current = 0;
     let mut bed = nats(move || {
         current += 1;
-        // A deposed leader answers, too, and later.
+        // A deposed leader responds, too, and later.
         vec![message(current), message(0)]
     });
     for value in 1..4 {

@@ -173,7 +173,7 @@ async fn compare_and_set(lab: &Lab, other_value: &str, exists: &str) {
     check(&client.perform(cas(Some(0)), LONG).await, Success, "");
 }
 
-/// What every system must have: a server that does not answer, and one that is gone.
+/// What every system must have: a server that does not respond, and one that is gone.
 async fn silence_and_death(mut lab: Lab, refused: &str) {
     let mut client = lab.write_first(5).await;
     assert_eq!(client.perform(read(), LONG).await.value, json!(5));

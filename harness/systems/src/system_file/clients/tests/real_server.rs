@@ -117,7 +117,7 @@ impl RealServer {
         server
     }
 
-    /// Stops the process, so that it answers nothing while its connections stay open.
+    /// Stops the process, so that it responds to nothing while its connections stay open.
     pub(super) fn pause(&self) {
         let pid = Pid::from_child(&self.child);
         kill_process(pid, Signal::STOP).unwrap();

@@ -48,7 +48,7 @@ async fn cas_is_not_sent_without_the_revision_of_that_value() {
 }
 
 #[test]
-fn only_a_read_tells_a_revision() {
+fn only_a_read_returns_a_revision() {
     let misplaced = format!("{BY_REVISION}  revision: body.index");
     let error = serde_yaml::from_str::<ClientSpec>(&misplaced).unwrap_err().to_string();
     assert!(error.contains("only the `read` of a `register`"), "{error}");

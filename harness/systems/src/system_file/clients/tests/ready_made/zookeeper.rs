@@ -32,7 +32,7 @@ async fn zookeeper_that_is_silent_or_gone_leaves_writes_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn zookeeper_without_a_majority_serves_nobody() {
+async fn zookeeper_without_a_majority_serves_no_client() {
     let Some(mut lab) = zookeeper(2) else { return };
     let mut client = lab.write_first(1).await;
     lab.servers[1].kill();

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Nomad advertises a loopback address only if it is told to.
+/// Nomad advertises a loopback address only if it is configured to.
 const ADVERTISE: &str = r#"advertise {
         http = "{{ node.address }}"
         rpc = "{{ node.address }}"

@@ -38,8 +38,9 @@ fn shell(place: &Place, wrapper: &[&str], script: &str) -> Output {
 
 fn on_small_disk(place: &Place, command: &str) -> Output {
     let flags = if rustix::process::getuid().is_root() { "-m" } else { "-rm" };
+    let (name, rest) = command.split_once(' ').unwrap();
     let script = format!(
-        r#"mkdir -p small; mount -t tmpfs -o size=16m none small; "$0" {command} --out small/out"#
+        r#"mkdir -p disk; mount -t tmpfs -o size=16m none disk; "$0" {name} --out disk/out {rest}"#
     );
     shell(place, &["unshare", flags], &script)
 }
@@ -100,13 +101,10 @@ fn disk_that_fills_up_ends_the_command() {
 
 #[test]
 fn crash_after_a_failed_preallocation_is_no_violation() {
-    let server = "echo started; until test -e $1/go; do sleep 0.05; done; fallocate -l 64m $1/log";
-    let Some(place) = place(&format!("cd $1; echo $1 >$(dirname $0)/data; {server}")) else {
-        return;
-    };
-    let system = SYSTEM.replace("echo limit", "touch $(cat {{ here }}/data)/go; echo limit");
-    place.file("system.yaml", &system);
-    let output = on_small_disk(&place, "run w.yaml --fail-fast");
+    let server = "echo started; until test -e $0.go; do sleep 0.05; done; fallocate -l 64m $1/log";
+    let Some(place) = place(server) else { return };
+    place.file("test.sh", "touch server.sh.go; until faultline status | grep down; do :; done");
+    let output = on_small_disk(&place, "with system.yaml --nodes 1 -- sh test.sh");
     expect_shortage(&place, &output, "disk space");
 }
 

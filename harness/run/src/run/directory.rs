@@ -37,7 +37,8 @@ pub(super) async fn record_run(
     keep_inputs(workload, &info, &directory)?;
     let preparation =
         Preparation { workload, options, info: &info, directory: &directory, interrupt };
-    stops.unless_aborted(Box::pin(preparation.provide())).await?;
+    // This is only interrupted, because it has to remove its own directory.
+    Box::pin(preparation.provide()).await?;
 
     let mut deadline = deadline(workload);
     if options.hold {

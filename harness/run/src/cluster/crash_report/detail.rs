@@ -45,7 +45,7 @@ pub(super) fn of_log(log: &FinalLog<'_>) -> Option<String> {
 fn glog_fatal(log: &str) -> Option<String> {
     let header = pattern!(r"^F\d{4,8} [\d:.]+ +\d+ (\S+):\d+\] (.*)").captures(log)?;
     let without_operands = pattern!(r" \([^()]* vs\. [^()]*\)").replace(&header[2], "");
-    let what = format!("{}: {}", source(&header[1]), message(&without_operands));
+    let what = format!("{}: {}", source(&header[1]), masked(&without_operands));
     let frames = glog_frames(&log[header.get(0)?.start()..]).unwrap_or_default();
     Some(frames.signature(&what))
 }
@@ -88,15 +88,16 @@ fn last_line(log: &FinalLog<'_>) -> Option<String> {
     of_errors.filter(has_words).into_iter().chain(of_log).find(is_new)
 }
 
-/// Masks numbers, dates and paths. Quoted text stays, because structured logs quote their message.
+/// Masks numbers, dates and directories. Quoted text stays, because structured logs quote their message.
 fn masked(line: &str) -> String {
     let data = pattern!(
         r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b
-              | \b[AP]M\b | [\w.+-]*[0-9/][\w.+/-]*"#
+              | \b[AP]M\b | [\w.+-]*[0-9][\w.+-]*"#
     );
     let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
+    let line = pattern!(r"[\w.+/-]*/").replace_all(&line, "…/");
     let line = data.replace_all(&line, MASK);
-    pattern!(r"…(?:[\s:,]*…)+").replace_all(&line, MASK).into_owned()
+    pattern!(r"…(?:[\s:,/]*…)+").replace_all(&line, MASK).into_owned()
 }
 
 /// Removes what would be syntax in a list of known failures.

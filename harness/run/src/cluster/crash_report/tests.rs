@@ -113,7 +113,7 @@ fn panic_without_frames_has_its_position() {
 #[test]
 fn exit_without_a_report_is_named_by_its_last_line() {
     for (line, expected) in [
-        ("2027/01/01 12:00:07 cannot open /data/a/wal: full", "… cannot open …: full"),
+        ("2027/01/01 12:00:07 cannot open /data/a/wal: full", "… cannot open …/wal: full"),
         (r#"{"ts":17.5,"msg":"no vote in term 3"}"#, "{ts:…,msg:no vote in term …}"),
         ("7:M 01 Jan 2027 12:00:07.1 # Bad file -- exiting", "…:M … Bad file exiting"),
         ("\x1b[31mError:\x1b[0m NoLeader\n\n-----", "Error: NoLeader"),

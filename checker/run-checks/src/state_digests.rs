@@ -28,7 +28,7 @@ use checker_timeline::host::{Excuse, Host};
 use checker_timeline::not_ready::NotReady;
 use serde_json::{Value, json};
 
-use self::samples::Differences;
+use self::samples::{Differences, show_compaction};
 
 /// Name of the check.
 pub const NAME: &str = "state-digests";
@@ -99,7 +99,14 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     }
     if differences.unconfirmed > 0 {
         let count = counted(differences.unconfirmed, "difference");
-        scope += &format!("; {count} seen only once, as during a compaction");
+        if show_compaction(&samples) {
+            scope += &format!("; {count} seen only once, as during a compaction");
+        } else {
+            doubts.push(format!(
+                "{count} between replicas seen only once, which is a divergence unless they \
+                 compact; with a lower `clients.rate`, more states are compared"
+            ));
+        }
     }
     if !compared.is_empty() && !alone.is_empty() {
         scope += &format!("; not compared, for lack of a common index: {}", alone.join(", "));

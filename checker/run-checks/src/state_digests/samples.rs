@@ -61,6 +61,18 @@ impl<'a> Differences<'a> {
     }
 }
 
+/// Whether the run shows that this system changes its hash at one index: several replicas did so.
+pub(super) fn show_compaction(digests: &[Digest<'_>]) -> bool {
+    let mut first_hashes = BTreeMap::new();
+    let mut changed: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+    for Digest { node, applied, digest, .. } in digests {
+        if *first_hashes.entry((applied, node)).or_insert(digest) != digest {
+            changed.entry(applied).or_default().insert(node);
+        }
+    }
+    changed.values().any(|nodes| nodes.len() > 1)
+}
+
 /// Pairs the digests of two replicas by index. Each is used once, so that it cannot confirm itself.
 fn comparisons<'a>(digests: impl Iterator<Item = &'a Digest<'a>>) -> Vec<Comparison<'a>> {
     let mut unpaired = BTreeMap::new();

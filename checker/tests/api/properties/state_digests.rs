@@ -93,3 +93,18 @@ fn digests_of_traces_and_of_the_history_are_compared() {
     assert_eq!(judge(&told, std::slice::from_ref(&n1)).verdict, Verdict::Invalid);
     assert_eq!(judge(&none, &[n1]).verdict, Verdict::Unknown);
 }
+
+#[test]
+fn single_difference_passes_only_if_the_run_shows_a_compaction() {
+    let round = |index: u64, hashes: [&str; 2]| {
+        let sample = |(hash, node)| {
+            let value = format!(r#"{{"applied":{index},"digest":"{hash}","periodic":true}}"#);
+            format!("nemesis x digest-sample {value} {node};")
+        };
+        String::from_iter(hashes.into_iter().zip(["n1", "n2"]).map(sample))
+    };
+    let difference = round(2, ["c", "d"]) + &digest("n1", "7", "e") + &digest("n2", "7", "e");
+    check_unknown(Model::StateDigests, &difference, "seen only once");
+    let compaction = round(1, ["a", "a"]) + &round(1, ["b", "b"]);
+    check_valid(Model::StateDigests, &(compaction + &difference));
+}

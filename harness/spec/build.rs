@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 fn main() {
     let manifest = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it");
-    let folder = Path::new(&manifest).join("workloads");
+    let directory = Path::new(&manifest).join("workloads");
     let mut table = String::from("&[");
-    for name in workloads(&folder, "") {
-        let path = folder.join(&name);
+    for name in workloads(&directory, "") {
+        let path = directory.join(&name);
         write!(table, "({name:?}, include_str!({path:?})), ").expect("a text takes everything");
     }
     let out = std::env::var_os("OUT_DIR").expect("cargo sets it");
@@ -16,12 +16,12 @@ fn main() {
         .expect("cargo made the folder");
 }
 
-/// Returns the YAML files below a folder, sorted. Leaves out runs, and the toys of the tutorials,
-/// which are nothing without their servers.
+/// Returns the YAML files below a directory, sorted. Leaves out runs, and the toys of the
+/// tutorials, which are nothing without their servers.
 fn workloads(root: &Path, inside: &str) -> Vec<String> {
-    let folder = root.join(inside);
-    println!("cargo:rerun-if-changed={}", folder.display());
-    let entries = std::fs::read_dir(&folder).expect("the workloads are a part of the package");
+    let directory = root.join(inside);
+    println!("cargo:rerun-if-changed={}", directory.display());
+    let entries = std::fs::read_dir(&directory).expect("the workloads are a part of the package");
     let mut paths: Vec<PathBuf> =
         entries.map(|entry| entry.expect("it can be read").path()).collect();
     paths.sort();

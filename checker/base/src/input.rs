@@ -169,8 +169,8 @@ mod tests {
 
     #[test]
     fn file_is_found_under_its_plain_name_and_its_packed_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let [plain, packed] = ["h.jsonl", "h.jsonl.gz"].map(|name| folder.path().join(name));
+        let directory = tempfile::tempdir().unwrap();
+        let [plain, packed] = ["h.jsonl", "h.jsonl.gz"].map(|name| directory.path().join(name));
         assert_eq!((located(&plain), located(&packed)), ((&*plain).into(), (&*packed).into()));
         for file in [&plain, &packed] {
             std::fs::write(file, "").unwrap();

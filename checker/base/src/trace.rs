@@ -32,10 +32,10 @@ pub struct Trace {
 /// The reason why a trace cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A file or folder cannot be read.
+    /// A file or directory cannot be read.
     #[error("cannot read {}: {source}", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// Why not.
         source: std::io::Error,
@@ -58,7 +58,7 @@ pub enum Error {
     },
 }
 
-/// Reads all traces of a folder, sorted by node and incarnation. An incomplete last line is
+/// Reads all traces of a directory, sorted by node and incarnation. An incomplete last line is
 /// ignored, because the node may have been killed while writing it.
 pub fn read_dir(dir: &Path) -> Result<Vec<Trace>, Error> {
     read_dir_with(dir, &InputLimits::default())

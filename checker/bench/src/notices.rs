@@ -40,12 +40,13 @@ const MISTAKES: [&str; 5] =
     ["lost_write", "lost_after_read", "read_100ms_old", "read_10ms_old", "missed_write"];
 
 /// Draws a point for each group: the mean share of mutants that `correct` would have noticed, and
-/// the share of the trials in `bugs` whose clients saw a violation. All are folders of campaigns.
+/// the share of the trials in `bugs` whose clients saw a violation. All are directories of
+/// campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
     let power = groups(correct)?.into_iter().map(|(group, trials)| (group, power(&trials)));
     let mut convicted = BTreeMap::<_, (usize, usize)>::new();
-    for folder in bugs {
-        for (group, trials) in groups(folder)? {
+    for directory in bugs {
+        for (group, trials) in groups(directory)? {
             let sum = convicted.entry(group).or_default();
             sum.0 += trials.iter().filter(|trial| trial.is_convicted_by_clients()).count();
             sum.1 += trials.len();
@@ -69,8 +70,8 @@ impl Trial {
 }
 
 /// Reads the trials of a campaign by their settings.
-fn groups(folder: &Path) -> Result<BTreeMap<Vec<String>, Vec<Trial>>> {
-    let path = folder.join("trials.jsonl");
+fn groups(directory: &Path) -> Result<BTreeMap<Vec<String>, Vec<Trial>>> {
+    let path = directory.join("trials.jsonl");
     let text =
         std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))?;
     let mut groups = BTreeMap::<_, Vec<Trial>>::new();

@@ -75,7 +75,8 @@ struct Run {
     #[serde(default)]
     node_binary: Value,
     #[serde(default)]
-    folder: Value,
+    #[serde(rename = "folder")]
+directory: Value,
 }
 
 fn read_file(path: &Path) -> Result<RunFile, String> {
@@ -101,7 +102,7 @@ fn read_file(path: &Path) -> Result<RunFile, String> {
 
     // Every other run has a program or a system file.
     let is_simulated =
-        run.node_binary.as_object().is_some_and(Map::is_empty) && run.folder.is_null();
+        run.node_binary.as_object().is_some_and(Map::is_empty) && run.directory.is_null();
     let plan = JudgePlan { nodes: run.nodes, ..run.judge };
     Ok(RunFile { plan, demands: run.demands, skipped: run.skipped, is_simulated })
 }

@@ -68,8 +68,8 @@ impl Judge {
         }
     }
 
-    /// Creates a judge for a run. Its history begins with the next event, and the folder of traces
-    /// need not exist yet.
+    /// Creates a judge for a run. Its history begins with the next event, and the directory of
+    /// traces need not exist yet.
     ///
     /// # Errors
     ///

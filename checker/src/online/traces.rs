@@ -19,7 +19,7 @@ use crate::properties::guard::isolated;
 /// The traces of a running cluster.
 #[derive(Debug)]
 pub(super) struct Traces {
-    folder: PathBuf,
+    directory: PathBuf,
     checks: Vec<String>,
     throttle: Throttle,
     /// The violations of the last reading that the one before did not have.
@@ -27,13 +27,13 @@ pub(super) struct Traces {
 }
 
 impl Traces {
-    /// Prepares to judge the traces in a folder, which need not exist yet. Ignores all checks but
-    /// those of Raft.
-    pub(super) fn new(folder: &Path, checks: &[String]) -> Self {
+    /// Prepares to judge the traces in a directory, which need not exist yet. Ignores all checks
+    /// but those of Raft.
+    pub(super) fn new(directory: &Path, checks: &[String]) -> Self {
         let is_of_raft = |name: &&String| raft::INVARIANTS.iter().any(|(known, _)| known == *name);
         let checks = checks.iter().filter(is_of_raft).cloned().collect();
         let (throttle, suspected) = (Throttle::default(), Vec::new());
-        Self { folder: folder.to_path_buf(), checks, throttle, suspected }
+        Self { directory: directory.to_path_buf(), checks, throttle, suspected }
     }
 
     /// Reads and judges the traces, if there are any checks and the last look is long enough ago.
@@ -43,11 +43,11 @@ impl Traces {
     ///
     /// If a trace is malformed.
     pub(super) fn look(&mut self) -> Result<Option<Report>, trace::Error> {
-        if self.checks.is_empty() || !self.throttle.is_due() || !self.folder.is_dir() {
+        if self.checks.is_empty() || !self.throttle.is_due() || !self.directory.is_dir() {
             return Ok(None);
         }
-        let Self { folder, checks, suspected, .. } = self;
-        self.throttle.look(|| Ok(confirm(&trace::read_dir(folder)?, checks, suspected)))
+        let Self { directory, checks, suspected, .. } = self;
+        self.throttle.look(|| Ok(confirm(&trace::read_dir(directory)?, checks, suspected)))
     }
 }
 

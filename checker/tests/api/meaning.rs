@@ -28,8 +28,8 @@ fn lines(operations: &str) -> String {
 
 /// Judges a history like `faultline check`. Returns the verdict, or the error.
 fn judged(text: &str, options: &JudgeOptions) -> Result<Verdict, String> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history");
     std::fs::write(&path, text).unwrap();
     let judged = judge(&path, options).map_err(|error| error.to_string())?;
     Ok(judged.judgement.checks[0].verdict)
@@ -90,8 +90,8 @@ txn [["r","x",null]] [["r","x",2]]"#,
 
 #[test]
 fn no_certificate_proves_what_an_answer_hides() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     let certify = JudgeOptions { certify: true, ..of_model(Model::Register) };
     std::fs::write(&path, lines("write 1 1\nread null 1")).unwrap();
     let mut certificate = judge(&path, &certify).unwrap().certificate.unwrap();
@@ -250,8 +250,8 @@ fn transactions_of_a_session_are_in_order_where_they_touch() {
         let consistency = consistency.parse().unwrap();
         let options = JudgeOptions { consistency, certify: true, ..JudgeOptions::default() };
         assert_eq!(judged(&text(2), &options), Ok(Verdict::Valid), "{consistency}");
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("history.csv");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("history.csv");
         std::fs::write(&path, text(1)).unwrap();
         let judged = judge(&path, &options).unwrap();
         let checks = &judged.judgement.checks;

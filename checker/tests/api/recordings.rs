@@ -24,9 +24,9 @@ const FILES: [(&str, Verdict); 13] = [
 
 #[test]
 fn every_form_is_judged_as_intended() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     for (name, expected) in FILES {
-        let judged = judge(&folder.join(name), &JudgeOptions::default());
+        let judged = judge(&directory.join(name), &JudgeOptions::default());
         let judgement = judged.unwrap_or_else(|error| panic!("{error}")).judgement;
         assert_eq!(judgement.verdict, expected, "{name}: {:#?}", judgement.checks);
     }
@@ -389,8 +389,8 @@ fn result_without_an_end_is_refused() {
 #[test]
 fn value_that_may_be_truncated_neither_fails_nor_passes() {
     let judged = |text: &str| {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("history");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("history");
         std::fs::write(&path, text).unwrap();
         judge(&path, &JudgeOptions::default()).unwrap().judgement.verdict
     };

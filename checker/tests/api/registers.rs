@@ -241,9 +241,9 @@ fn violation_names_its_key() {
 /// not part of a public clone.
 #[test]
 fn histories_of_etcd_get_their_known_verdicts() {
-    let Some(folder) = shared_data("systems") else { return };
+    let Some(directory) = shared_data("systems") else { return };
     let mut judged = 0;
-    for entry in std::fs::read_dir(folder).unwrap() {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
         if !name.starts_with("etcd-") {

@@ -3,13 +3,13 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// The file or folder `name` of the shared data: `../shared/data` beside the workspace, or
+/// The file or directory `name` of the shared data: `../shared/data` beside the workspace, or
 /// `FAULTLINE_DATA`. Without it a test is skipped, and says so; where
 /// `FAULTLINE_REQUIRE_DATA` is set it fails.
 pub(crate) fn shared_data(name: &str) -> Option<PathBuf> {
     let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let folder = std::env::var_os("FAULTLINE_DATA").map_or_else(beside, PathBuf::from);
-    let path = folder.join(name);
+    let directory = std::env::var_os("FAULTLINE_DATA").map_or_else(beside, PathBuf::from);
+    let path = directory.join(name);
     if path.exists() {
         return Some(path);
     }

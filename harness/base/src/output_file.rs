@@ -58,7 +58,7 @@ pub fn write<E: From<io::Error>>(
         content(&mut out)?;
         return Ok(out.flush()?);
     };
-    // The permissions of the file decide, not only those of its folder.
+    // The permissions of the file decide, not only those of its directory.
     let exists = match File::options().write(true).open(&target) {
         Ok(_) => true,
         Err(error) if error.kind() == io::ErrorKind::NotFound => false,
@@ -68,10 +68,10 @@ pub fn write<E: From<io::Error>>(
     let file = tempfile::Builder::new()
         .prefix(".faultline-")
         .permissions(Permissions::from_mode(NEW_FILE_MODE))
-        .tempfile_in(folder(&target));
+        .tempfile_in(directory(&target));
     let file = match file {
         Ok(file) => file,
-        // Nothing can be made in this folder, but the file itself can be written.
+        // Nothing can be made in this directory, but the file itself can be written.
         Err(_) if exists => {
             let mut out = BufWriter::new(File::create(&target)?);
             content(&mut out)?;
@@ -111,7 +111,7 @@ const NEW_FILE_MODE: u32 = 0o666;
 /// in place.
 fn replaceable(path: &Path) -> io::Result<Option<PathBuf>> {
     // `/dev/stdout` may lead to a plain file that the shell has open.
-    if ["/dev", "/proc"].iter().any(|folder| path.starts_with(folder)) {
+    if ["/dev", "/proc"].iter().any(|directory| path.starts_with(directory)) {
         return Ok(None);
     }
     match std::fs::metadata(path) {
@@ -124,9 +124,9 @@ fn replaceable(path: &Path) -> io::Result<Option<PathBuf>> {
     }
 }
 
-fn folder(path: &Path) -> &Path {
+fn directory(path: &Path) -> &Path {
     match path.parent() {
-        Some(folder) if !folder.as_os_str().is_empty() => folder,
+        Some(directory) if !directory.as_os_str().is_empty() => directory,
         _ => Path::new("."),
     }
 }

@@ -53,9 +53,10 @@ pub struct RunInfo {
     /// The digests of the images that nodes ran from, by reference.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub images: BTreeMap<String, String>,
-    /// The folder of the workload, if the run had a system file: its path begins there.
+    /// The directory of the workload, if the run had a system file: its path begins there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub folder: Option<PathBuf>,
+    #[serde(rename = "folder")]
+pub directory: Option<PathBuf>,
     /// The planted bug, if any.
     pub planted: Option<String>,
     /// The plan for the checker.
@@ -90,7 +91,7 @@ impl RunInfo {
 
     /// Whether the nodes were simulated. Only then the run had no program.
     pub fn is_simulated(&self) -> bool {
-        self.node_binary.is_empty() && self.folder.is_none()
+        self.node_binary.is_empty() && self.directory.is_none()
     }
 }
 
@@ -113,7 +114,7 @@ impl RunInfo {
             node_binaries: BTreeMap::new(),
             next_binary: None,
             images: BTreeMap::new(),
-            folder: None,
+            directory: None,
             planted: None,
             judge: serde_json::json!({}),
             demands: None,

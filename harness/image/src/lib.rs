@@ -46,28 +46,28 @@ impl Cache {
     /// Returns the image that a reference names now. Relative paths begin in `folder`.
     ///
     /// Each call asks the source again, so a run calls this once for each reference.
-    pub fn get(&self, reference: &str, folder: &Path) -> anyhow::Result<Image> {
-        self.load(reference, folder, None)
+    pub fn get(&self, reference: &str, directory: &Path) -> anyhow::Result<Image> {
+        self.load(reference, directory, None)
     }
 
     /// Returns the image with this digest, which the reference once named.
     pub fn get_exactly(
         &self,
         reference: &str,
-        folder: &Path,
+        directory: &Path,
         digest: &str,
     ) -> anyhow::Result<Image> {
         let digest = Digest::parse(digest).map_err(|reason| anyhow!(reason))?;
         match self.0.image(&digest)? {
             Some(image) => Ok(image),
-            None => self.load(reference, folder, Some(&digest)),
+            None => self.load(reference, directory, Some(&digest)),
         }
     }
 
-    fn load(&self, text: &str, folder: &Path, wanted: Option<&Digest>) -> anyhow::Result<Image> {
+    fn load(&self, text: &str, directory: &Path, wanted: Option<&Digest>) -> anyhow::Result<Image> {
         let reference = Reference::parse(text).map_err(|reason| anyhow!(reason))?;
         let loader = Loader { store: &self.0, name: text, wanted };
-        loader.load(&reference, folder).with_context(|| {
+        loader.load(&reference, directory).with_context(|| {
             let name = sanitize::line(&text);
             match wanted {
                 Some(digest) => format!("cannot load the image {digest} from {name}"),

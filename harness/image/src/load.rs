@@ -26,12 +26,12 @@ pub(crate) struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    pub(crate) fn load(&self, reference: &Reference, folder: &Path) -> Result<Image> {
+    pub(crate) fn load(&self, reference: &Reference, directory: &Path) -> Result<Image> {
         let image = match reference {
             Reference::Registry(name) => self.load_from_registry(name)?,
             Reference::Daemon(name) => self.load_from_daemon(name)?,
             Reference::Local(format, path, name) => {
-                self.load_local(*format, &folder.join(path), name.as_deref())?
+                self.load_local(*format, &directory.join(path), name.as_deref())?
             }
         };
         self.check_wanted(&image.digest)?;

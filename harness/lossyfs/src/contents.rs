@@ -160,7 +160,7 @@ impl Contents {
     }
 
     /// Whether a kept page has a block on the device. A page of zeros counts as a hole: a disk
-    /// without power is an ordinary folder, which does not say how the zeros came about.
+    /// without power is an ordinary directory, which does not say how the zeros came about.
     fn has_block(&self, page: u64) -> bool {
         let has_data = |bytes: &Vec<u8>| bytes.iter().any(|byte| *byte != 0);
         page * PAGE < self.next_data_end && self.pages.get(&page).is_some_and(has_data)

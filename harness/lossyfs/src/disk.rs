@@ -24,13 +24,13 @@ pub(crate) const SET_GROUP: u16 = 0o2000;
 /// The longest name in bytes.
 const NAME_MAX: usize = 255;
 
-/// A file, folder or link.
+/// A file, directory or link.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) attributes: FileAttr,
     /// Where a symbolic link leads.
     pub(crate) target: PathBuf,
-    /// Its latest name, and the folder of that.
+    /// Its latest name, and the directory of that.
     name: OsString,
     pub(crate) parent: Inode,
     /// How many references the kernel holds. It keeps one while the file is in use.
@@ -80,7 +80,7 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) nodes: BTreeMap<Inode, Node>,
     pub(crate) objects: S,
     next: Inode,
-    /// Files and folders without a name, which may still be open or be restored.
+    /// Files and directories without a name, which may still be open or be restored.
     nameless: BTreeSet<Inode>,
     /// Whether it has no power. It then neither reads nor writes.
     pub(crate) is_off: bool,
@@ -100,7 +100,7 @@ pub(crate) struct Disk<S = Objects> {
 }
 
 impl<S: ObjectStore> Disk<S> {
-    /// An empty disk with an outermost folder.
+    /// An empty disk with an outermost directory.
     pub(crate) fn new(rule: DirectoryEntries, root: Kind, objects: S) -> Self {
         let mut disk = Self {
             journal: Journal::new(rule),
@@ -124,11 +124,11 @@ impl<S: ObjectStore> Disk<S> {
         disk
     }
 
-    /// Adds a file, folder or link that has no name yet.
+    /// Adds a file, directory or link that has no name yet.
     pub(crate) fn node(&mut self, kind: Kind, target: PathBuf) -> Inode {
         let (inode, now) = (self.next, self.now());
         self.next += 1;
-        let is_folder = kind.kind == FileType::Directory;
+        let is_directory = kind.kind == FileType::Directory;
         let attributes = FileAttr {
             ino: INodeNo(inode),
             size: target.as_os_str().len() as u64,
@@ -139,7 +139,7 @@ impl<S: ObjectStore> Disk<S> {
             crtime: now,
             kind: kind.kind,
             perm: kind.permissions,
-            nlink: u32::from(is_folder) + u32::from(inode == ROOT),
+            nlink: u32::from(is_directory) + u32::from(inode == ROOT),
             uid: kind.user,
             gid: kind.group,
             rdev: kind.device,
@@ -150,8 +150,8 @@ impl<S: ObjectStore> Disk<S> {
             inode,
             Node { attributes, target, name: OsString::new(), parent: ROOT, references: 0 },
         );
-        if is_folder && inode != ROOT {
-            self.journal.new_folder(inode);
+        if is_directory && inode != ROOT {
+            self.journal.new_directory(inode);
         }
         inode
     }
@@ -174,43 +174,43 @@ impl<S: ObjectStore> Disk<S> {
         Vec::from_iter(nodes).into_iter().rev().map(|node| &node.name).collect()
     }
 
-    pub(crate) fn find(&self, folder: Inode, name: &OsStr) -> io::Result<Inode> {
+    pub(crate) fn find(&self, directory: Inode, name: &OsStr) -> io::Result<Inode> {
         if name.len() > NAME_MAX {
             return Err(Errno::NAMETOOLONG.into());
         }
-        self.journal.find(folder, name).ok_or_else(|| Errno::NOENT.into())
+        self.journal.find(directory, name).ok_or_else(|| Errno::NOENT.into())
     }
 
-    /// Creates a file, folder or link.
+    /// Creates a file, directory or link.
     pub(crate) fn create(
         &mut self,
-        folder: Inode,
+        directory: Inode,
         name: &OsStr,
         kind: Kind,
         target: PathBuf,
     ) -> io::Result<Inode> {
-        if self.journal.find(folder, name).is_some() {
+        if self.journal.find(directory, name).is_some() {
             return Err(Errno::EXIST.into());
         }
-        let kind = self.inherit(folder, kind)?;
+        let kind = self.inherit(directory, kind)?;
         let inode = self.node(kind, target);
         self.journal.resized(inode);
-        self.link(inode, folder, name)?;
+        self.link(inode, directory, name)?;
         Ok(inode)
     }
 
     /// Creates a file without a name (`O_TMPFILE`).
-    pub(crate) fn create_nameless(&mut self, folder: Inode, kind: Kind) -> io::Result<Inode> {
-        let kind = self.inherit(folder, kind)?;
+    pub(crate) fn create_nameless(&mut self, directory: Inode, kind: Kind) -> io::Result<Inode> {
+        let kind = self.inherit(directory, kind)?;
         let inode = self.node(kind, PathBuf::new());
         self.journal.resized(inode);
         self.nameless.insert(inode);
         Ok(inode)
     }
 
-    /// What is new in a folder with the set-group-ID bit belongs to the group of the folder.
-    fn inherit(&mut self, folder: Inode, kind: Kind) -> io::Result<Kind> {
-        let FileAttr { perm, gid, .. } = self.get(folder)?.attributes;
+    /// What is new in a directory with the set-group-ID bit belongs to the group of the directory.
+    fn inherit(&mut self, directory: Inode, kind: Kind) -> io::Result<Kind> {
+        let FileAttr { perm, gid, .. } = self.get(directory)?.attributes;
         if perm & SET_GROUP == 0 {
             return Ok(kind);
         }
@@ -219,24 +219,24 @@ impl<S: ObjectStore> Disk<S> {
     }
 
     /// Gives a file another name.
-    pub(crate) fn link(&mut self, inode: Inode, folder: Inode, name: &OsStr) -> io::Result<()> {
-        if self.journal.find(folder, name).is_some() {
+    pub(crate) fn link(&mut self, inode: Inode, directory: Inode, name: &OsStr) -> io::Result<()> {
+        if self.journal.find(directory, name).is_some() {
             return Err(Errno::EXIST.into());
         }
         self.nameless.remove(&inode);
         self.get(inode)?.attributes.nlink += 1;
-        self.set_name(folder, name, Some(inode))
+        self.set_name(directory, name, Some(inode))
     }
 
     /// Removes a name.
-    pub(crate) fn remove(&mut self, folder: Inode, name: &OsStr) -> io::Result<()> {
-        let inode = self.find(folder, name)?;
+    pub(crate) fn remove(&mut self, directory: Inode, name: &OsStr) -> io::Result<()> {
+        let inode = self.find(directory, name)?;
         self.expect_empty(inode)?;
-        self.set_name(folder, name, None)?;
+        self.set_name(directory, name, None)?;
         self.lost_name(inode)
     }
 
-    /// Renames a file or folder. What had the new name loses it.
+    /// Renames a file or directory. What had the new name loses it.
     pub(crate) fn rename(&mut self, from: Location<'_>, to: Location<'_>) -> io::Result<()> {
         let inode = self.find(from.directory, from.name)?;
         let replaced = self.journal.find(to.directory, to.name);
@@ -256,7 +256,7 @@ impl<S: ObjectStore> Disk<S> {
         Ok(())
     }
 
-    /// Swaps two files or folders. Unlike a rename, this makes ext4 write no content.
+    /// Swaps two files or directories. Unlike a rename, this makes ext4 write no content.
     pub(crate) fn exchange(&mut self, a: Location<'_>, b: Location<'_>) -> io::Result<()> {
         let first = self.find(a.directory, a.name)?;
         let second = self.find(b.directory, b.name)?;
@@ -264,20 +264,20 @@ impl<S: ObjectStore> Disk<S> {
         self.set_name(b.directory, b.name, Some(first))
     }
 
-    /// Changes what a name means. A folder has a link from each folder in it.
-    fn set_name(&mut self, folder: Inode, name: &OsStr, to: Option<Inode>) -> io::Result<()> {
-        let before = self.journal.set(folder, name, to);
+    /// Changes what a name means. A directory has a link from each directory in it.
+    fn set_name(&mut self, directory: Inode, name: &OsStr, to: Option<Inode>) -> io::Result<()> {
+        let before = self.journal.set(directory, name, to);
         let [lost, won] = [before, to].map(|it| it.and_then(|it| self.journal.names(it)).is_some());
-        let links = &mut self.get(folder)?.attributes.nlink;
+        let links = &mut self.get(directory)?.attributes.nlink;
         *links = *links + u32::from(won) - u32::from(lost);
         for inode in before.into_iter().chain(to) {
             self.get(inode)?.attributes.ctime = self.now();
         }
         if let Some(inode) = to {
             let node = self.get(inode)?;
-            (node.name, node.parent) = (name.into(), folder);
+            (node.name, node.parent) = (name.into(), directory);
         }
-        self.touch(folder)
+        self.touch(directory)
     }
 
     /// Sets or removes an extended attribute.
@@ -382,10 +382,10 @@ impl<S: ObjectStore> Disk<S> {
         self.has_synced();
     }
 
-    /// Makes the names in a folder durable.
-    pub(crate) fn synced_folder(&mut self, folder: Inode) {
+    /// Makes the names in a directory durable.
+    pub(crate) fn synced_directory(&mut self, directory: Inode) {
         self.syncs += 1;
-        self.journal.sync_folder(folder);
+        self.journal.sync_directory(directory);
         self.has_synced();
     }
 
@@ -412,7 +412,7 @@ impl<S: ObjectStore> Disk<S> {
         Ok(())
     }
 
-    /// Takes note that the kernel has dropped references to a file or folder.
+    /// Takes note that the kernel has dropped references to a file or directory.
     pub(crate) fn release(&mut self, inode: Inode, references: u64) {
         let Some(node) = self.nodes.get_mut(&inode) else { return };
         node.references = node.references.saturating_sub(references);
@@ -422,7 +422,7 @@ impl<S: ObjectStore> Disk<S> {
         }
     }
 
-    /// Forgets files and folders that are no longer reachable.
+    /// Forgets files and directories that are no longer reachable.
     fn collect(&mut self) {
         let Self { nameless, nodes, journal, objects, followed, unwritten, .. } = self;
         nameless.retain(|inode| {
@@ -441,7 +441,7 @@ impl<S: ObjectStore> Disk<S> {
         });
     }
 
-    /// Takes note that a file or folder has a name less.
+    /// Takes note that a file or directory has a name less.
     fn lost_name(&mut self, inode: Inode) -> io::Result<()> {
         let attributes = &mut self.get(inode)?.attributes;
         attributes.nlink -= if attributes.kind == FileType::Directory { 2 } else { 1 };
@@ -452,7 +452,7 @@ impl<S: ObjectStore> Disk<S> {
         Ok(())
     }
 
-    /// Fails if this is a folder with something in it.
+    /// Fails if this is a directory with something in it.
     fn expect_empty(&self, inode: Inode) -> io::Result<()> {
         match self.journal.names(inode) {
             Some(names) if !names.is_empty() => Err(Errno::NOTEMPTY.into()),

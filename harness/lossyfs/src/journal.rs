@@ -1,7 +1,7 @@
 //! PURE. What a disk remembers when its power fails.
 //!
-//! A journal knows the names of all files and folders as programs see them, and how to undo what is
-//! not durable yet:
+//! A journal knows the names of all files and directories as programs see them, and how to undo
+//! what is not durable yet:
 //!
 //! * The **content** of a file is durable as of the last sync of that file.
 //! * **Names** (creations, renames, removals) become durable by the rule of [`DirectoryEntries`].
@@ -26,10 +26,10 @@ use crate::contents::Contents;
 use crate::dirty::{DirtyFile, DirtyFiles};
 use crate::xattrs::Xattrs;
 
-/// The number of a file or folder.
+/// The number of a file or directory.
 pub(crate) type Inode = u64;
 
-/// The number of the outermost folder.
+/// The number of the outermost directory.
 pub(crate) const ROOT: Inode = 1;
 
 /// The most old pages that are kept, 256 MiB. Beyond that, all content becomes durable, as a kernel
@@ -39,15 +39,15 @@ const KEPT_PAGES_MAX: usize = 1 << 16;
 /// How long a change waits at most for a commit of ext4's journal: the mount option `commit`.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// When the names in a folder become durable.
+/// When the names in a directory become durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DirectoryEntries {
-    /// As on ext4: all names and sizes have one journal, and each sync of a folder or of a changed
-    /// file commits it. A file that replaces another one by a rename, or that is closed after it
-    /// was truncated to nothing, is durable with the next commit (`auto_da_alloc`).
+    /// As on ext4: all names and sizes have one journal, and each sync of a directory or of a
+    /// changed file commits it. A file that replaces another one by a rename, or that is closed
+    /// after it was truncated to nothing, is durable with the next commit (`auto_da_alloc`).
     #[default]
     Ext4,
-    /// As POSIX guarantees: only the sync of a folder makes the names in it durable.
+    /// As POSIX guarantees: only the sync of a directory makes the names in it durable.
     Posix,
 }
 
@@ -55,11 +55,11 @@ pub enum DirectoryEntries {
 #[derive(Clone, Debug)]
 pub(crate) struct Journal {
     rule: DirectoryEntries,
-    folders: BTreeMap<Inode, BTreeMap<OsString, Inode>>,
+    directories: BTreeMap<Inode, BTreeMap<OsString, Inode>>,
     /// The durable directory entries that have changed since, with the inodes they had. None if
     /// there was no entry.
     old_names: BTreeMap<(Inode, OsString), Option<Inode>>,
-    /// Files and folders that have changed since the last commit, with the time of the first
+    /// Files and directories that have changed since the last commit, with the time of the first
     /// change. Without a common journal, only changes of names and extended attributes count.
     uncommitted: BTreeMap<Inode, Duration>,
     /// Files that are new, or have another size or other blocks, since the last commit.
@@ -86,7 +86,7 @@ impl Journal {
     pub(crate) fn new(rule: DirectoryEntries) -> Self {
         Self {
             rule,
-            folders: BTreeMap::from([(ROOT, BTreeMap::new())]),
+            directories: BTreeMap::from([(ROOT, BTreeMap::new())]),
             old_names: BTreeMap::new(),
             uncommitted: BTreeMap::new(),
             resized: BTreeSet::new(),
@@ -103,19 +103,19 @@ impl Journal {
         self.commit();
     }
 
-    /// Returns what a name in a folder means.
-    pub(crate) fn find(&self, folder: Inode, name: &OsStr) -> Option<Inode> {
-        self.folders.get(&folder)?.get(name).copied()
+    /// Returns what a name in a directory means.
+    pub(crate) fn find(&self, directory: Inode, name: &OsStr) -> Option<Inode> {
+        self.directories.get(&directory)?.get(name).copied()
     }
 
-    /// Returns the names in a folder.
-    pub(crate) fn names(&self, folder: Inode) -> Option<&BTreeMap<OsString, Inode>> {
-        self.folders.get(&folder)
+    /// Returns the names in a directory.
+    pub(crate) fn names(&self, directory: Inode) -> Option<&BTreeMap<OsString, Inode>> {
+        self.directories.get(&directory)
     }
 
-    /// Adds a folder without a name.
-    pub(crate) fn new_folder(&mut self, inode: Inode) {
-        self.folders.insert(inode, BTreeMap::new());
+    /// Adds a directory without a name.
+    pub(crate) fn new_directory(&mut self, inode: Inode) {
+        self.directories.insert(inode, BTreeMap::new());
     }
 
     /// Takes note that the attributes of a file have changed.
@@ -137,15 +137,15 @@ impl Journal {
     }
 
     /// Changes what a name refers to. Returns what it referred to before.
-    pub(crate) fn set(&mut self, folder: Inode, name: &OsStr, to: Option<Inode>) -> Option<Inode> {
-        let names = self.folders.entry(folder).or_default();
+    pub(crate) fn set(&mut self, directory: Inode, name: &OsStr, to: Option<Inode>) -> Option<Inode> {
+        let names = self.directories.entry(directory).or_default();
         let before = match to {
             Some(inode) => names.insert(name.into(), inode),
             None => names.remove(name),
         };
-        self.uncommitted.entry(folder).or_insert(self.now);
+        self.uncommitted.entry(directory).or_insert(self.now);
         before.into_iter().chain(to).for_each(|inode| self.touched(inode));
-        let key = (folder, name.to_os_string());
+        let key = (directory, name.to_os_string());
         let durable = *self.old_names.entry(key.clone()).or_insert(before);
         if durable == to {
             self.old_names.remove(&key);
@@ -187,16 +187,16 @@ impl Journal {
         }
     }
 
-    /// Makes the names in a folder durable.
-    pub(crate) fn sync_folder(&mut self, folder: Inode) {
+    /// Makes the names in a directory durable.
+    pub(crate) fn sync_directory(&mut self, directory: Inode) {
         match self.rule {
             DirectoryEntries::Ext4 => self.commit(),
-            DirectoryEntries::Posix => self.write_metadata(folder),
+            DirectoryEntries::Posix => self.write_metadata(directory),
         }
     }
 
-    /// Sets the time, and makes every file and folder durable whose first change is `age` ago, with
-    /// all later changes. Returns whether there was any.
+    /// Sets the time, and makes every file and directory durable whose first change is `age` ago,
+    /// with all later changes. Returns whether there was any.
     pub(crate) fn write_back(&mut self, now: Duration, age: Duration) -> bool {
         self.now = now;
         let names_age = match self.rule {
@@ -206,14 +206,14 @@ impl Journal {
         let older = |age| move |(inode, since)| (now - since >= age).then_some(inode);
         let files: Vec<_> = self.dirty.since().filter_map(older(age)).collect();
         let uncommitted = self.uncommitted.iter().map(|(inode, since)| (*inode, *since));
-        let folders: Vec<_> = uncommitted.filter_map(older(names_age)).collect();
+        let directories: Vec<_> = uncommitted.filter_map(older(names_age)).collect();
         files.iter().for_each(|file| self.sync(*file, true));
-        for folder in &folders {
-            if self.uncommitted.contains_key(folder) {
-                self.sync_folder(*folder);
+        for directory in &directories {
+            if self.uncommitted.contains_key(directory) {
+                self.sync_directory(*directory);
             }
         }
-        !files.is_empty() || !folders.is_empty()
+        !files.is_empty() || !directories.is_empty()
     }
 
     /// Prepares that a part of a write survives a power failure. If ext4 shows data in new blocks
@@ -231,20 +231,20 @@ impl Journal {
             && (self.resized.contains(&inode) || self.dirty.needs_blocks(inode))
     }
 
-    /// Makes the extended attributes of a file or folder durable, and the names in a folder.
-    fn write_metadata(&mut self, folder: Inode) {
-        self.uncommitted.remove(&folder);
-        self.xattrs.sync(folder);
-        // No file system takes one half of a rename back. So what was moved into the folder or out
-        // of it is durable under its other names, too.
-        let here = self.old_names.iter().filter(|((place, _), _)| *place == folder);
+    /// Makes the extended attributes of a file or directory durable, and the names in a directory.
+    fn write_metadata(&mut self, directory: Inode) {
+        self.uncommitted.remove(&directory);
+        self.xattrs.sync(directory);
+        // No file system takes one half of a rename back. So what was moved into the directory or
+        // out of it is durable under its other names, too.
+        let here = self.old_names.iter().filter(|((place, _), _)| *place == directory);
         let moved: BTreeSet<Inode> =
-            here.flat_map(|((_, name), old)| [*old, self.find(folder, name)]).flatten().collect();
-        let folders = &self.folders;
+            here.flat_map(|((_, name), old)| [*old, self.find(directory, name)]).flatten().collect();
+        let directories = &self.directories;
         self.old_names.retain(|(place, name), old| {
-            let now = folders.get(place).and_then(|names| names.get(name));
+            let now = directories.get(place).and_then(|names| names.get(name));
             let is_moved = |inode: Option<&Inode>| inode.is_some_and(|it| moved.contains(it));
-            *place != folder && !is_moved(old.as_ref()) && !is_moved(now)
+            *place != directory && !is_moved(old.as_ref()) && !is_moved(now)
         });
     }
 
@@ -264,14 +264,14 @@ impl Journal {
         }
     }
 
-    /// Whether a file or folder has a name that survives a power loss.
+    /// Whether a file or directory has a name that survives a power loss.
     pub(crate) fn is_durable(&self, inode: Inode) -> bool {
         self.old_names.values().any(|old| *old == Some(inode))
     }
 
     /// Whether a file with a name survives a power failure as it is.
     pub(crate) fn is_safe(&self, inode: Inode) -> bool {
-        let is_new = |(folder, name): &(Inode, OsString)| self.find(*folder, name) == Some(inode);
+        let is_new = |(directory, name): &(Inode, OsString)| self.find(*directory, name) == Some(inode);
         !self.dirty.contains(inode)
             && (self.is_durable(inode) || !self.old_names.keys().any(is_new))
     }
@@ -281,7 +281,7 @@ impl Journal {
         self.dirty.take(inode);
         self.resized.remove(&inode);
         self.emptied.remove(&inode);
-        self.folders.remove(&inode);
+        self.directories.remove(&inode);
         self.xattrs.forget(inode);
     }
 
@@ -294,8 +294,8 @@ impl Journal {
     pub(crate) fn lose_power(&mut self) -> Undone {
         let old_names = std::mem::take(&mut self.old_names);
         let names = old_names.len() as u64;
-        for ((folder, name), old) in old_names {
-            let names = self.folders.entry(folder).or_default();
+        for ((directory, name), old) in old_names {
+            let names = self.directories.entry(directory).or_default();
             match old {
                 Some(inode) => names.insert(name, inode),
                 None => names.remove(&name),

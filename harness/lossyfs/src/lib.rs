@@ -4,10 +4,10 @@
 //! Here it is known of each write and each name whether it is durable (`journal.rs`), and the rest
 //! can be taken back.
 //!
-//! A disk is an ordinary folder while it has no power. With [`mount`] and [`LossyDisk::start`] it
-//! becomes a FUSE file system at the same place, for the processes of one mount namespace. Their
-//! writes go through to files beside the folder. So memory maps work, and a disk may be larger than
-//! the memory. The mount vanishes with its namespace.
+//! A disk is an ordinary directory while it has no power. With [`mount`] and [`LossyDisk::start`]
+//! it becomes a FUSE file system at the same place, for the processes of one mount namespace. Their
+//! writes go through to files beside the directory. So memory maps work, and a disk may be larger
+//! than the memory. The mount vanishes with its namespace.
 //!
 //! A [`MemoryDisk`] is the same without a kernel, for simulations.
 
@@ -58,9 +58,9 @@ pub use self::unsupported::Unsupported;
 const UNMOUNT_ATTEMPTS: u32 = 200;
 const UNMOUNT_PAUSE: Duration = Duration::from_millis(5);
 
-/// Mounts a file system at a folder, in the mount namespace of the calling thread. Returns the
-/// device for [`LossyDisk::start`]. Until then, whoever enters the folder waits.
-pub fn mount(folder: &Path) -> io::Result<OwnedFd> {
+/// Mounts a file system at a directory, in the mount namespace of the calling thread. Returns the
+/// device for [`LossyDisk::start`]. Until then, whoever enters the directory waits.
+pub fn mount(directory: &Path) -> io::Result<OwnedFd> {
     let device = open("/dev/fuse", OFlags::RDWR | OFlags::CLOEXEC, Mode::empty())
         .map_err(|error| io::Error::other(format!("cannot open /dev/fuse: {error}")))?;
     let (user, group) = (geteuid().as_raw(), getegid().as_raw());
@@ -70,26 +70,26 @@ pub fn mount(folder: &Path) -> io::Result<OwnedFd> {
     );
     let options = CString::new(options).expect("it has no zero bytes");
     let flags = MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOATIME;
-    rustix::mount::mount("faultline", folder, "fuse.lossyfs", flags, Some(options.as_c_str()))?;
+    rustix::mount::mount("faultline", directory, "fuse.lossyfs", flags, Some(options.as_c_str()))?;
     Ok(device)
 }
 
-/// Unmounts the file system at a folder. What programs wrote through memory maps reaches it first.
-/// If processes still use it after a second, it vanishes with the last of them.
-pub fn unmount(folder: &Path) -> io::Result<()> {
+/// Unmounts the file system at a directory. What programs wrote through memory maps reaches it
+/// first. If processes still use it after a second, it vanishes with the last of them.
+pub fn unmount(directory: &Path) -> io::Result<()> {
     for _ in 0..UNMOUNT_ATTEMPTS {
-        match rustix::mount::unmount(folder, UnmountFlags::NOFOLLOW) {
+        match rustix::mount::unmount(directory, UnmountFlags::NOFOLLOW) {
             Err(Errno::BUSY) => std::thread::sleep(UNMOUNT_PAUSE),
             other => return Ok(other?),
         }
     }
-    Ok(rustix::mount::unmount(folder, UnmountFlags::NOFOLLOW | UnmountFlags::DETACH)?)
+    Ok(rustix::mount::unmount(directory, UnmountFlags::NOFOLLOW | UnmountFlags::DETACH)?)
 }
 
 /// A disk that is mounted. Dropped, it keeps everything.
 #[derive(Debug)]
 pub struct LossyDisk {
-    folder: PathBuf,
+    directory: PathBuf,
     disk: Arc<Mutex<Disk>>,
     is_stored: bool,
     /// Tells the kernel that its cache is stale.
@@ -146,13 +146,13 @@ impl DiskControl {
 }
 
 impl LossyDisk {
-    /// Serves a file system that was mounted at a folder. What is in the folder is durable.
+    /// Serves a file system that was mounted at a directory. What is in the directory is durable.
     ///
     /// The calling thread must not be in the mount namespace in which it was mounted.
-    pub fn start(device: OwnedFd, folder: &Path, rule: DirectoryEntries) -> io::Result<Self> {
-        let disk = Arc::new(Mutex::new(Disk::load(folder, rule)?));
+    pub fn start(device: OwnedFd, directory: &Path, rule: DirectoryEntries) -> io::Result<Self> {
+        let disk = Arc::new(Mutex::new(Disk::load(directory, rule)?));
         let mut started =
-            Self { folder: folder.into(), disk: disk.clone(), is_stored: false, notifier: None };
+            Self { directory: directory.into(), disk: disk.clone(), is_stored: false, notifier: None };
         let filesystem = LossyFilesystem::new(disk);
         let session = Session::from_fd(filesystem, device, SessionACL::All, Config::default())?;
         started.notifier = Some(session.notifier());
@@ -187,8 +187,8 @@ impl LossyDisk {
         lock(&self.disk).unsupported = unsupported;
     }
 
-    /// From now on, makes a file or folder durable when it has been dirty for so long, as a kernel
-    /// does.
+    /// From now on, makes a file or directory durable when it has been dirty for so long, as a
+    /// kernel does.
     pub fn write_back_after(&mut self, age: Duration) {
         let writeback = &mut lock(&self.disk).writeback;
         *writeback = Some((age, writeback.map_or_else(Instant::now, |(_, start)| start)));
@@ -210,7 +210,7 @@ impl LossyDisk {
     }
 
     /// Takes back everything that was not durable when the power was cut, and makes the disk an
-    /// ordinary folder again. Of each file, one write may survive in part. To be called after
+    /// ordinary directory again. Of each file, one write may survive in part. To be called after
     /// [`unmount`].
     pub fn lose(mut self, torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
         drop(self.power_off());
@@ -219,7 +219,7 @@ impl LossyDisk {
         Ok(loss)
     }
 
-    /// Makes the disk an ordinary folder again, with everything that was written. To be called
+    /// Makes the disk an ordinary directory again, with everything that was written. To be called
     /// after [`unmount`].
     pub fn keep(mut self) -> io::Result<()> {
         self.store()
@@ -230,7 +230,7 @@ impl LossyDisk {
         self.is_stored = true;
         let mut disk = lock(&self.disk);
         disk.followed = None;
-        disk.store(&self.folder)
+        disk.store(&self.directory)
     }
 }
 

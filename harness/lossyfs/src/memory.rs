@@ -14,12 +14,12 @@ use crate::loss::Loss;
 use crate::objects::MemoryObjects;
 use crate::torn::{Draw, TornWrite};
 
-const FOLDER: Kind = Kind { kind: FileType::Directory, permissions: 0o700, ..FILE };
+const DIRECTORY: Kind = Kind { kind: FileType::Directory, permissions: 0o700, ..FILE };
 const FILE: Kind =
     Kind { kind: FileType::RegularFile, permissions: 0o600, user: 0, group: 0, device: 0 };
 
 /// A disk in memory, which loses its power as a [`LossyDisk`](crate::LossyDisk) does. Paths begin
-/// at its outermost folder.
+/// at its outermost directory.
 #[derive(Debug)]
 pub struct MemoryDisk {
     rule: DirectoryEntries,
@@ -35,7 +35,7 @@ impl Default for MemoryDisk {
 impl MemoryDisk {
     /// An empty disk.
     pub fn new(rule: DirectoryEntries) -> Self {
-        Self { rule, disk: Disk::new(rule, FOLDER, MemoryObjects::default()) }
+        Self { rule, disk: Disk::new(rule, DIRECTORY, MemoryObjects::default()) }
     }
 
     /// Removes everything, as if the disk were new.
@@ -71,14 +71,14 @@ impl MemoryDisk {
         self.disk.create(at.directory, at.name, FILE, PathBuf::new())
     }
 
-    /// Creates a folder and those above it.
-    pub fn create_folder(&mut self, path: &Path) -> io::Result<()> {
-        let mut folder = ROOT;
+    /// Creates a directory and those above it.
+    pub fn create_directory(&mut self, path: &Path) -> io::Result<()> {
+        let mut directory = ROOT;
         for component in path.components() {
             if let Component::Normal(name) = component {
-                folder = match self.disk.find(folder, name) {
+                directory = match self.disk.find(directory, name) {
                     Ok(inode) => inode,
-                    Err(_) => self.disk.create(folder, name, FOLDER, PathBuf::new())?,
+                    Err(_) => self.disk.create(directory, name, DIRECTORY, PathBuf::new())?,
                 };
             }
         }
@@ -110,20 +110,20 @@ impl MemoryDisk {
         self.disk.lose_content(file).map(drop)
     }
 
-    /// Makes the names in a folder durable.
-    pub fn sync_folder(&mut self, path: &Path) -> io::Result<()> {
-        let folder = self.open(path)?;
-        self.disk.synced_folder(folder);
+    /// Makes the names in a directory durable.
+    pub fn sync_directory(&mut self, path: &Path) -> io::Result<()> {
+        let directory = self.open(path)?;
+        self.disk.synced_directory(directory);
         Ok(())
     }
 
-    /// Lists the paths of everything in a folder.
+    /// Lists the paths of everything in a directory.
     pub fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>> {
         let names = self.disk.journal.names(self.open(path)?).ok_or(Errno::NOTDIR)?;
         Ok(names.keys().map(|name| path.join(name)).collect())
     }
 
-    /// Removes a file, or a folder with everything in it.
+    /// Removes a file, or a directory with everything in it.
     pub fn remove(&mut self, path: &Path) -> io::Result<()> {
         for within in self.list(path).unwrap_or_default() {
             self.remove(&within)?;
@@ -132,7 +132,7 @@ impl MemoryDisk {
         self.disk.remove(at.directory, at.name)
     }
 
-    /// Gives a file or folder another path.
+    /// Gives a file or directory another path.
     pub fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let (from, to) = (self.place(from)?, self.place(to)?);
         self.disk.rename(from, to)
@@ -146,11 +146,11 @@ impl MemoryDisk {
         Ok(loss)
     }
 
-    /// Writes a folder of this disk to one of the real disk, which must not be there yet.
-    pub fn store(&mut self, folder: &Path, to: &Path) -> io::Result<()> {
+    /// Writes a directory of this disk to one of the real disk, which must not be there yet.
+    pub fn store(&mut self, directory: &Path, to: &Path) -> io::Result<()> {
         std::fs::create_dir_all(to)?;
         for (path, content) in self.contents()? {
-            match (path.strip_prefix(folder), content) {
+            match (path.strip_prefix(directory), content) {
                 (Ok(path), Some(content)) => std::fs::write(to.join(path), content)?,
                 (Ok(path), None) => std::fs::create_dir_all(to.join(path))?,
                 (Err(_), _) => {}
@@ -159,11 +159,11 @@ impl MemoryDisk {
         Ok(())
     }
 
-    /// Replaces the files of a folder by those of one of the real disk. They are durable.
-    pub fn load(&mut self, folder: &Path, from: &Path) -> io::Result<()> {
+    /// Replaces the files of a directory by those of one of the real disk. They are durable.
+    pub fn load(&mut self, directory: &Path, from: &Path) -> io::Result<()> {
         let mut contents = self.contents()?;
-        contents.retain(|path, _| !path.starts_with(folder));
-        let mut open = vec![(from.to_path_buf(), folder.to_path_buf())];
+        contents.retain(|path, _| !path.starts_with(directory));
+        let mut open = vec![(from.to_path_buf(), directory.to_path_buf())];
         while let Some((from, path)) = open.pop() {
             for entry in std::fs::read_dir(&from)? {
                 let entry = entry?;
@@ -179,7 +179,7 @@ impl MemoryDisk {
         self.fill(contents)
     }
 
-    /// Returns the content of every file by its path. Folders have none.
+    /// Returns the content of every file by its path. Directories have none.
     fn contents(&mut self) -> io::Result<BTreeMap<PathBuf, Option<Vec<u8>>>> {
         let mut found: BTreeMap<PathBuf, Inode> = BTreeMap::new();
         self.disk.walk(|inode, path| {
@@ -187,8 +187,8 @@ impl MemoryDisk {
             Ok(())
         })?;
         let content = |(path, inode)| {
-            let is_folder = self.disk.journal.names(inode).is_some();
-            let content = if is_folder { None } else { Some(self.disk.objects.content(inode)) };
+            let is_directory = self.disk.journal.names(inode).is_some();
+            let content = if is_directory { None } else { Some(self.disk.objects.content(inode)) };
             (path, content)
         };
         Ok(found.into_iter().map(content).collect())
@@ -199,7 +199,7 @@ impl MemoryDisk {
         self.clear();
         for (path, content) in contents {
             match content {
-                None => self.create_folder(&path)?,
+                None => self.create_directory(&path)?,
                 Some(content) => {
                     let file = self.create(&path)?;
                     self.disk.write(file, 0, &content)?;
@@ -211,7 +211,7 @@ impl MemoryDisk {
         Ok(())
     }
 
-    /// Returns the folder and the name that a path leads to.
+    /// Returns the directory and the name that a path leads to.
     fn place<'a>(&self, path: &'a Path) -> io::Result<Location<'a>> {
         let name = path.file_name().ok_or(Errno::INVAL)?;
         let directory = self.open(path.parent().unwrap_or_else(|| Path::new("")))?;
@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn only_what_was_synced_survives() {
         let mut disk = MemoryDisk::default();
-        disk.create_folder(Path::new("data")).unwrap();
+        disk.create_directory(Path::new("data")).unwrap();
         let old = disk.create(Path::new("data/old")).unwrap();
         disk.write(old, 0, b"synced").unwrap();
         disk.sync(old, false);
@@ -314,16 +314,16 @@ mod tests {
     #[test]
     fn directory_round_trips_through_the_real_disk() {
         let (real, mut disk) = (tempfile::tempdir().unwrap(), MemoryDisk::default());
-        disk.create_folder(Path::new("data/inner")).unwrap();
+        disk.create_directory(Path::new("data/inner")).unwrap();
         for (path, text) in [("data/a", "1"), ("data/inner/b", "2"), ("beside", "3")] {
             let file = disk.create(Path::new(path)).unwrap();
             disk.write(file, 0, text.as_bytes()).unwrap();
         }
-        let folder = real.path().join("data");
-        disk.store(Path::new("data"), &folder).unwrap();
-        std::fs::write(folder.join("inner/b"), "damaged").unwrap();
-        std::fs::remove_file(folder.join("a")).unwrap();
-        disk.load(Path::new("data"), &folder).unwrap();
+        let directory = real.path().join("data");
+        disk.store(Path::new("data"), &directory).unwrap();
+        std::fs::write(directory.join("inner/b"), "damaged").unwrap();
+        std::fs::remove_file(directory.join("a")).unwrap();
+        disk.load(Path::new("data"), &directory).unwrap();
         disk.lose_power(None).unwrap();
         assert_eq!(content(&mut disk, "data/a"), None);
         assert_eq!(content(&mut disk, "data/inner/b").unwrap(), b"damaged");

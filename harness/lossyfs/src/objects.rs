@@ -85,10 +85,10 @@ impl ObjectStore for MemoryObjects {
     }
 }
 
-/// A folder of contents.
+/// A directory of contents.
 #[derive(Debug)]
 pub(crate) struct Objects {
-    folder: PathBuf,
+    directory: PathBuf,
     /// Files that were used last, latest first.
     open: VecDeque<(Inode, Arc<File>)>,
     /// The ranges that have blocks by `fallocate`. They look like holes until they are written.
@@ -96,18 +96,18 @@ pub(crate) struct Objects {
 }
 
 impl Objects {
-    /// Creates the folder.
-    pub(crate) fn create(folder: PathBuf) -> io::Result<Self> {
-        std::fs::create_dir(&folder)?;
-        Ok(Self { folder, open: VecDeque::new(), reserved: BTreeMap::new() })
+    /// Creates the directory.
+    pub(crate) fn create(directory: PathBuf) -> io::Result<Self> {
+        std::fs::create_dir(&directory)?;
+        Ok(Self { directory, open: VecDeque::new(), reserved: BTreeMap::new() })
     }
 
-    pub(crate) fn folder(&self) -> &Path {
-        &self.folder
+    pub(crate) fn directory(&self) -> &Path {
+        &self.directory
     }
 
     pub(crate) fn path(&self, inode: Inode) -> PathBuf {
-        self.folder.join(inode.to_string())
+        self.directory.join(inode.to_string())
     }
 
     /// Returns the number of 512-byte blocks that a content takes.

@@ -1,4 +1,4 @@
-//! A disk without power is an ordinary folder. It is taken apart when the power comes, and put
+//! A disk without power is an ordinary directory. It is taken apart when the power comes, and put
 //! together when it goes.
 
 use std::collections::BTreeMap;
@@ -22,12 +22,12 @@ const OURS: u32 = 0o600;
 const XATTR_MAX: usize = 1 << 16;
 
 impl Disk {
-    /// Takes a folder apart, which is empty afterwards. All that was in it is durable.
-    pub(crate) fn load(folder: &Path, rule: DirectoryEntries) -> io::Result<Self> {
-        let root = kind(&folder.metadata()?)?;
-        let mut disk = Self::new(rule, root, Objects::create(objects(folder))?);
-        disk.take_xattrs(ROOT, folder)?;
-        let (mut open, mut folders) = (vec![(ROOT, folder.to_path_buf())], Vec::new());
+    /// Takes a directory apart, which is empty afterwards. All that was in it is durable.
+    pub(crate) fn load(directory: &Path, rule: DirectoryEntries) -> io::Result<Self> {
+        let root = kind(&directory.metadata()?)?;
+        let mut disk = Self::new(rule, root, Objects::create(objects(directory))?);
+        disk.take_xattrs(ROOT, directory)?;
+        let (mut open, mut directories) = (vec![(ROOT, directory.to_path_buf())], Vec::new());
         // Inodes of files with several names.
         let mut known = BTreeMap::new();
         while let Some((parent, path)) = open.pop() {
@@ -41,7 +41,7 @@ impl Disk {
                 disk.link(inode, parent, &entry.file_name())?;
                 if found.is_dir() {
                     open.push((inode, path.clone()));
-                    folders.push(path);
+                    directories.push(path);
                     continue;
                 }
                 if found.nlink() > 1 {
@@ -52,35 +52,35 @@ impl Disk {
                 }
             }
         }
-        // Inner folders come after outer ones.
-        folders.iter().rev().try_for_each(std::fs::remove_dir)?;
+        // Inner directories come after outer ones.
+        directories.iter().rev().try_for_each(std::fs::remove_dir)?;
         disk.journal.all_durable();
         (disk.writes, disk.changes) = (0, 0);
         Ok(disk)
     }
 
-    /// Puts the folder together again, with the names that files have now.
-    pub(crate) fn store(&mut self, folder: &Path) -> io::Result<()> {
-        let (mut placed, mut folders) = (BTreeMap::new(), vec![(ROOT, folder.to_path_buf())]);
+    /// Puts the directory together again, with the names that files have now.
+    pub(crate) fn store(&mut self, directory: &Path) -> io::Result<()> {
+        let (mut placed, mut directories) = (BTreeMap::new(), vec![(ROOT, directory.to_path_buf())]);
         self.walk(|inode, path| {
-            let path = folder.join(path);
+            let path = directory.join(path);
             if let Some(first) = placed.get(&inode) {
                 return std::fs::hard_link(first, path);
             }
             self.give(inode, &path)?;
             if self.journal.names(inode).is_some() {
-                folders.push((inode, path));
+                directories.push((inode, path));
             } else {
                 placed.insert(inode, path);
             }
             Ok(())
         })?;
-        // Permissions come last, because they may forbid to put anything into the folder.
-        folders.iter().rev().try_for_each(|(inode, path)| self.permit(*inode, path))?;
-        std::fs::remove_dir_all(self.objects.folder())
+        // Permissions come last, because they may forbid to put anything into the directory.
+        directories.iter().rev().try_for_each(|(inode, path)| self.permit(*inode, path))?;
+        std::fs::remove_dir_all(self.objects.directory())
     }
 
-    /// Takes a file, folder or link over. Its content is moved.
+    /// Takes a file, directory or link over. Its content is moved.
     fn take(&mut self, path: &Path, found: &Metadata) -> io::Result<Inode> {
         let kind = kind(found)?;
         let target = if found.is_symlink() { std::fs::read_link(path)? } else { PathBuf::new() };
@@ -116,7 +116,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Puts a file, folder or link at a path.
+    /// Puts a file, directory or link at a path.
     fn give(&self, inode: Inode, path: &Path) -> io::Result<()> {
         let Some(node) = self.nodes.get(&inode) else { return Ok(()) };
         let special =
@@ -160,15 +160,15 @@ impl Disk {
 }
 
 impl<S: ObjectStore> Disk<S> {
-    /// Calls a function for every name on the disk but the outermost folder: with the file, and its
-    /// path on the disk. Folders come before what is in them.
+    /// Calls a function for every name on the disk but the outermost directory: with the file, and
+    /// its path on the disk. Directories come before what is in them.
     pub(crate) fn walk(
         &self,
         mut visit: impl FnMut(Inode, &Path) -> io::Result<()>,
     ) -> io::Result<()> {
         let mut open = vec![(ROOT, PathBuf::new())];
-        while let Some((folder, path)) = open.pop() {
-            for (name, inode) in self.journal.names(folder).into_iter().flatten() {
+        while let Some((directory, path)) = open.pop() {
+            for (name, inode) in self.journal.names(directory).into_iter().flatten() {
                 let path = path.join(name);
                 visit(*inode, &path)?;
                 if self.journal.names(*inode).is_some() {
@@ -180,11 +180,11 @@ impl<S: ObjectStore> Disk<S> {
     }
 }
 
-/// Returns the folder for the contents of a disk, beside its own folder.
-fn objects(folder: &Path) -> PathBuf {
-    let mut name = folder.file_name().unwrap_or_default().to_os_string();
+/// Returns the directory for the contents of a disk, beside its own directory.
+fn objects(directory: &Path) -> PathBuf {
+    let mut name = directory.file_name().unwrap_or_default().to_os_string();
     name.push(".disk");
-    folder.with_file_name(name)
+    directory.with_file_name(name)
 }
 
 fn kind(found: &Metadata) -> io::Result<Kind> {
@@ -205,14 +205,14 @@ mod tests {
     #[test]
     fn disk_has_the_extended_attributes_of_its_directory() {
         let place = tempfile::tempdir().unwrap();
-        let (folder, name) = (place.path().join("data"), OsStr::new("user.term"));
-        std::fs::create_dir(&folder).unwrap();
-        std::fs::write(folder.join("state"), "").unwrap();
-        if lsetxattr(folder.join("state"), name, b"7", XattrFlags::empty()).is_err() {
+        let (directory, name) = (place.path().join("data"), OsStr::new("user.term"));
+        std::fs::create_dir(&directory).unwrap();
+        std::fs::write(directory.join("state"), "").unwrap();
+        if lsetxattr(directory.join("state"), name, b"7", XattrFlags::empty()).is_err() {
             eprintln!("skipped: the temporary directory has no extended attributes");
             return;
         }
-        let disk = Disk::load(&folder, DirectoryEntries::Posix).unwrap();
+        let disk = Disk::load(&directory, DirectoryEntries::Posix).unwrap();
         let inode = disk.journal.find(ROOT, OsStr::new("state")).unwrap();
         assert_eq!(disk.journal.xattrs.of(inode)[name], b"7");
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 
-/// The extended attributes of one file or folder.
+/// The extended attributes of one file or directory.
 pub(crate) type Values = BTreeMap<OsString, Vec<u8>>;
 
 /// The extended attributes on a disk, by the number of their file.

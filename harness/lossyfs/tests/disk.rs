@@ -50,13 +50,13 @@ fn isolated(test: &str, body: fn()) {
 
 /// Runs a program on a disk. Returns the disk as it is when the program has ended, or when it
 /// receives from `cut` that its power is to be cut.
-fn run(folder: &Path, program: impl FnOnce(&Path) + Send) -> LossyDisk {
-    run_prepared(folder, |_| {}, program)
+fn run(directory: &Path, program: impl FnOnce(&Path) + Send) -> LossyDisk {
+    run_prepared(directory, |_| {}, program)
 }
 
 /// Does the same with a disk that is prepared first.
 fn run_prepared(
-    folder: &Path,
+    directory: &Path,
     prepare: impl FnOnce(&mut LossyDisk),
     program: impl FnOnce(&Path) + Send,
 ) -> LossyDisk {
@@ -65,13 +65,13 @@ fn run_prepared(
     std::thread::scope(|scope| {
         let running = scope.spawn(move || {
             netns::leave_mounts().unwrap();
-            devices.send(mount(folder).unwrap()).unwrap();
+            devices.send(mount(directory).unwrap()).unwrap();
             followed.recv().unwrap();
-            program(folder);
-            unmount(folder).unwrap();
+            program(directory);
+            unmount(directory).unwrap();
         });
         let device = device.recv().unwrap();
-        let mut disk = LossyDisk::start(device, folder, DirectoryEntries::Ext4).unwrap();
+        let mut disk = LossyDisk::start(device, directory, DirectoryEntries::Ext4).unwrap();
         prepare(&mut disk);
         follow.send(()).unwrap();
         running.join().unwrap();
@@ -79,7 +79,7 @@ fn run_prepared(
     })
 }
 
-fn folder() -> tempfile::TempDir {
+fn directory() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()
 }
 
@@ -92,7 +92,7 @@ fn append(path: &Path, text: &str) -> File {
 #[test]
 fn what_was_synced_survives_a_thousand_power_failures_and_nothing_else() {
     isolated("what_was_synced_survives_a_thousand_power_failures_and_nothing_else", || {
-        let place = folder();
+        let place = directory();
         let mut synced = String::new();
         for round in 0..1_000 {
             let (line, size) = (format!("{round}\n"), synced.len());
@@ -115,7 +115,7 @@ fn what_was_synced_survives_a_thousand_power_failures_and_nothing_else() {
 #[test]
 fn power_that_fails_at_any_moment_spares_what_a_sync_has_answered() {
     isolated("power_that_fails_at_any_moment_spares_what_a_sync_has_answered", || {
-        let place = folder();
+        let place = directory();
         let log = place.path().join("log");
         for round in 0..100 {
             let (devices, device) = channel();
@@ -158,7 +158,7 @@ fn memory_maps_reach_the_disk_when_they_are_synced() {
         return;
     }
     isolated("memory_maps_reach_the_disk_when_they_are_synced", || {
-        let place = folder();
+        let place = directory();
         let page = rustix::param::page_size();
         std::fs::write(place.path().join("map"), vec![b'.'; 2 * page]).unwrap();
         let program = "import mmap, sys\n\
@@ -178,9 +178,9 @@ fn memory_maps_reach_the_disk_when_they_are_synced() {
 }
 
 #[test]
-fn a_disk_that_is_kept_is_the_folder_that_programs_made_of_it() {
+fn a_disk_that_is_kept_is_the_directory_that_programs_made_of_it() {
     isolated("a_disk_that_is_kept_is_the_folder_that_programs_made_of_it", || {
-        let (place, model) = (folder(), folder());
+        let (place, model) = (directory(), directory());
         let script = "set -e; cd \"$0\"; umask 027\n\
              mkdir -p a/b/c d; echo one > a/one; echo two > a/b/two; ln a/one a/b/same\n\
              ln -s ../one a/b/link; chmod 400 a/b/two; mkfifo d/pipe; mv a/b d/moved\n\
@@ -199,12 +199,12 @@ fn a_disk_that_is_kept_is_the_folder_that_programs_made_of_it() {
     });
 }
 
-/// Describes everything in a folder, with contents.
-fn listing(folder: &Path) -> Vec<String> {
-    let (mut found, mut open) = (Vec::new(), vec![folder.to_path_buf()]);
+/// Describes everything in a directory, with contents.
+fn listing(directory: &Path) -> Vec<String> {
+    let (mut found, mut open) = (Vec::new(), vec![directory.to_path_buf()]);
     while let Some(path) = open.pop() {
         let attributes = path.symlink_metadata().unwrap();
-        let name = path.strip_prefix(folder).unwrap().display().to_string();
+        let name = path.strip_prefix(directory).unwrap().display().to_string();
         let content = match () {
             () if attributes.is_file() => std::fs::read_to_string(&path).unwrap(),
             () if attributes.is_symlink() => format!("{:?}", path.read_link().unwrap()),
@@ -224,7 +224,7 @@ fn listing(folder: &Path) -> Vec<String> {
 #[test]
 fn synchronous_writes_need_no_sync() {
     isolated("synchronous_writes_need_no_sync", || {
-        let place = folder();
+        let place = directory();
         let disk = run(place.path(), |disk| {
             let flags = rustix::fs::OFlags::DSYNC.bits() as i32;
             let mut options = File::options();
@@ -258,19 +258,19 @@ impl Follower for Digits {
 #[test]
 fn follower_hears_when_a_write_is_durable_and_when_it_never_was() {
     isolated("follower_hears_when_a_write_is_durable_and_when_it_never_was", || {
-        let (place, (news, heard)) = (folder(), channel());
+        let (place, (news, heard)) = (directory(), channel());
         let heard = Mutex::new(heard);
         let heard_now = || heard.lock().unwrap().try_iter().collect::<Vec<_>>();
         let follow = |disk: &mut LossyDisk| disk.follow(Box::new(Digits(news)));
-        let disk = run_prepared(place.path(), follow, |folder| {
-            let log = folder.join("log");
+        let disk = run_prepared(place.path(), follow, |directory| {
+            let log = directory.join("log");
             append(&log, "a 1");
             let file = append(&log, "2 b");
             assert_eq!(heard_now(), []);
             file.sync_data().unwrap();
             assert_eq!(heard_now(), [("durable", vec![12])], "it lies across two writes");
-            append(&folder.join("removed"), "34");
-            std::fs::remove_file(folder.join("removed")).unwrap();
+            append(&directory.join("removed"), "34");
+            std::fs::remove_file(directory.join("removed")).unwrap();
             append(&log, "56");
         });
         disk.lose(None).unwrap();
@@ -285,14 +285,14 @@ fn follower_hears_when_a_write_is_durable_and_when_it_never_was() {
 #[test]
 fn only_what_is_old_survives_without_a_sync_if_a_kernel_writes_it_back() {
     isolated("only_what_is_old_survives_without_a_sync_if_a_kernel_writes_it_back", || {
-        let place = folder();
+        let place = directory();
         let write_back = |disk: &mut LossyDisk| disk.write_back_after(Duration::from_secs(1));
-        let disk = run_prepared(place.path(), write_back, |folder| {
-            std::fs::create_dir(folder.join("old")).unwrap();
-            append(&folder.join("old/file"), "kept");
-            std::fs::create_dir(folder.join("new")).unwrap();
+        let disk = run_prepared(place.path(), write_back, |directory| {
+            std::fs::create_dir(directory.join("old")).unwrap();
+            append(&directory.join("old/file"), "kept");
+            std::fs::create_dir(directory.join("new")).unwrap();
             std::thread::sleep(Duration::from_secs(2));
-            append(&folder.join("new/file"), "lost");
+            append(&directory.join("new/file"), "lost");
         });
         disk.lose(None).unwrap();
         assert_eq!(std::fs::read(place.path().join("old/file")).unwrap(), b"kept");

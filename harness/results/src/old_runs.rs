@@ -56,11 +56,11 @@ impl OldRun {
 /// The results of runs.
 pub(crate) const RESULTS: [&str; 5] = ["valid", "violation", "undecided", "failed", "running"];
 
-/// Lists the run directories in a folder, newest first. Whatever else is there is left out, links
-/// included.
-pub fn list(folder: &Path) -> anyhow::Result<Vec<OldRun>> {
+/// Lists the run directories in a directory, newest first. Whatever else is there is left out,
+/// links included.
+pub fn list(directory: &Path) -> anyhow::Result<Vec<OldRun>> {
     let entries =
-        std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?;
+        std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?;
     let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
     runs.shared_sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
     Ok(runs)
@@ -94,9 +94,9 @@ fn verdict(path: &Path) -> Option<Verdict> {
     Some(judged.verdict)
 }
 
-/// Returns the size of all files in a folder. Links are not followed.
-fn size(folder: &Path) -> u64 {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+/// Returns the size of all files in a directory. Links are not followed.
+fn size(directory: &Path) -> u64 {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let of_entry = |entry: DirEntry| match entry.metadata() {
         Ok(metadata) if metadata.is_dir() => size(&entry.path()),
         Ok(metadata) => metadata.len(),
@@ -117,15 +117,15 @@ pub struct Pruning {
 }
 
 /// Removes old runs, and returns those that were removed. A run that is alive is kept.
-pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
+pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
     // The ledger of a killed run says what it left behind. It also knows runs that are alive where
     // the file system has no locks.
-    let left = cleanup(folder)?;
+    let left = cleanup(directory)?;
     let has_faults = |run: &OldRun| left.repairs.iter().any(|repair| repair.run == run.path);
     let now = SystemTime::now();
     let is_old =
         |run: &OldRun| now.duration_since(run.started).is_ok_and(|age| age >= pruning.older_than);
-    let mut runs = list(folder)?;
+    let mut runs = list(directory)?;
     let mut removed = runs.split_off(pruning.keep.min(runs.len()));
     removed.retain(|run| {
         is_old(run) && !run.is_running() && !left.running.contains(&run.path) && !has_faults(run)
@@ -138,7 +138,7 @@ pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
         std::fs::remove_dir_all(&run.path)
             .with_context(|| format!("cannot remove {}", run.path.display()))?;
     }
-    let latest = folder.join("latest");
+    let latest = directory.join("latest");
     if latest.is_symlink() && !latest.exists() {
         let _ = std::fs::remove_file(latest);
     }
@@ -149,8 +149,8 @@ pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
 pub fn pack(directory: &Path) -> io::Result<()> {
     let mut files: Vec<_> =
         ["history.jsonl", "messages.jsonl"].map(|name| directory.join(name)).into();
-    for folder in ["trace", "logs", logs::TIMES] {
-        let entries = std::fs::read_dir(directory.join(folder)).into_iter().flatten().flatten();
+    for dir in ["trace", "logs", logs::TIMES] {
+        let entries = std::fs::read_dir(directory.join(dir)).into_iter().flatten().flatten();
         files.extend(entries.map(|entry| entry.path()));
     }
     for file in files.iter().filter(|file| file.is_file()) {
@@ -180,8 +180,8 @@ mod tests {
     use super::*;
 
     /// Writes a run directory that began at this time.
-    fn run(folder: &Path, started: &str) -> RunDirectory {
-        let run = RunDirectory::create(folder, "quick", 7).unwrap();
+    fn run(directory: &Path, started: &str) -> RunDirectory {
+        let run = RunDirectory::create(directory, "quick", 7).unwrap();
         let info = RunInfo { started: started.into(), ..RunInfo::sample("quick") };
         run.write_json("run.json", &info).unwrap();
         std::fs::write(run.file("workload.yaml"), "").unwrap();
@@ -191,21 +191,21 @@ mod tests {
     #[test]
     fn only_old_runs_of_ours_are_removed() {
         let place = tempfile::tempdir().unwrap();
-        let folder = place.path().join("runs");
+        let directory = place.path().join("runs");
         let elsewhere =
             run(&place.path().join("other"), "2001-01-01T00:00:00Z").path().to_path_buf();
-        let old = run(&folder, "2001-01-01T00:00:00Z").path().to_path_buf();
-        let alive = run(&folder, "2002-01-01T00:00:00Z");
-        let newer = run(&folder, "2003-01-01T00:00:00Z").path().to_path_buf();
-        std::os::unix::fs::symlink(&elsewhere, folder.join("quick-link")).unwrap();
+        let old = run(&directory, "2001-01-01T00:00:00Z").path().to_path_buf();
+        let alive = run(&directory, "2002-01-01T00:00:00Z");
+        let newer = run(&directory, "2003-01-01T00:00:00Z").path().to_path_buf();
+        std::os::unix::fs::symlink(&elsewhere, directory.join("quick-link")).unwrap();
         std::os::unix::fs::symlink(&elsewhere, old.join("link")).unwrap();
         // Named like none of ours, and without a description.
-        std::fs::rename(run(&folder, "2001-01-01T00:00:00Z").path(), folder.join("mine")).unwrap();
-        std::fs::create_dir(folder.join("quick-notes")).unwrap();
+        std::fs::rename(run(&directory, "2001-01-01T00:00:00Z").path(), directory.join("mine")).unwrap();
+        std::fs::create_dir(directory.join("quick-notes")).unwrap();
 
-        assert_eq!(list(&folder).unwrap().len(), 3);
+        assert_eq!(list(&directory).unwrap().len(), 3);
         let paths = |pruning: Pruning| -> Vec<PathBuf> {
-            prune(&folder, &pruning).unwrap().into_iter().map(|run| run.path).collect()
+            prune(&directory, &pruning).unwrap().into_iter().map(|run| run.path).collect()
         };
         let year = Duration::from_secs(365 * 24 * 3_600);
         assert!(paths(Pruning { older_than: 1_000 * year, ..Pruning::default() }).is_empty());
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!(paths(dry), [newer.clone(), old.clone()]);
         assert_eq!(paths(Pruning { keep: 1, ..Pruning::default() }), std::slice::from_ref(&old));
         assert!(!old.exists() && newer.exists() && alive.path().exists() && elsewhere.exists());
-        assert!(folder.join("mine").exists() && folder.join("quick-notes").exists());
+        assert!(directory.join("mine").exists() && directory.join("quick-notes").exists());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The workloads that are part of the program. So they run in any folder, by their names.
+//! The workloads that are part of the program. So they run in any directory, by their names.
 
 mod systems;
 

@@ -26,7 +26,7 @@ use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
-use super::shrink::folder_for_runs;
+use super::shrink::directory_for_runs;
 use super::signals::interrupt_in_background;
 use super::{Exit, failure, run_failed, usage};
 
@@ -154,7 +154,7 @@ impl<'a> Request<'a> {
 
     /// Writes the bundle, and passes it to `written`.
     fn write(&self, written: impl FnOnce(&Bundle, &Path, &Evidence)) -> anyhow::Result<ExitCode> {
-        let place = folder_for_runs(&std::env::temp_dir())?;
+        let place = directory_for_runs(&std::env::temp_dir())?;
         let Recording { info, workload, .. } = &self.recording;
         let name = format!("{}-{}", info.workload, info.seed);
         let system = SystemFile::of(&workload.system);
@@ -348,7 +348,7 @@ fn read_secrets(workload: &Workload) -> anyhow::Result<()> {
     let Some(file) = SystemFile::of(&workload.system) else { return Ok(()) };
     let all = file.secrets(&workload.system);
     for secret in &all {
-        if let Some((name, value)) = secret.unique_variable(&all).zip(secret.read(&file.folder)?) {
+        if let Some((name, value)) = secret.unique_variable(&all).zip(secret.read(&file.directory)?) {
             secrets::set_variable(name, &value);
         }
     }

@@ -158,7 +158,7 @@ pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
         failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
         shows_progress: arguments.output.is_verbose(),
     };
-    let archive = Archive::open(arguments.folder(), arguments.resume.is_some());
+    let archive = Archive::open(arguments.directory(), arguments.resume.is_some());
     arguments.run(&campaign, archive.map_err(usage)?, jobs).map_err(run_failed)
 }
 
@@ -169,7 +169,7 @@ impl CampaignArguments {
         mut archive: Archive,
         jobs: Option<usize>,
     ) -> anyhow::Result<ExitCode> {
-        let (folder, known) = (self.folder(), &campaign.known);
+        let (directory, known) = (self.directory(), &campaign.known);
         archive.add_plan(campaign.required(), |case| self.is_current(case, &campaign.plan))?;
         let report = |results: &Results, error: Option<anyhow::Error>| {
             let mut summary = Summary::of(results, known, Some(campaign.shard));
@@ -178,7 +178,7 @@ impl CampaignArguments {
                 summary.add_error(run_failed(&error), &error);
             }
             apply_warnings(&mut summary, self.warnings);
-            write_campaign(folder, results, known, &Compared { summary: &summary, earlier: None })?;
+            write_campaign(directory, results, known, &Compared { summary: &summary, earlier: None })?;
             anyhow::Ok(summary)
         };
         // A campaign that is killed leaves no older report in place.
@@ -191,23 +191,23 @@ impl CampaignArguments {
         GitHub::warn(summary.warnings.iter().map(|group| group.cause.clone()));
         if !self.output.json(&summary) {
             out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
-            out!("report  {}", folder.join("report.html").display());
+            out!("report  {}", directory.join("report.html").display());
         }
         if interrupt.is_cancelled() {
-            let folder = folder.display();
-            err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
+            let directory = directory.display();
+            err!("faultline: interrupted; to continue, repeat the command with --resume {directory}");
         }
         Ok(summary.exit_code)
     }
 
     /// Keeps a merge from taking the results in the directory for those of this build.
     fn note_failed_start(&self) {
-        let Some(folder) = self.resume.as_ref().filter(|folder| is_campaign(folder)) else {
+        let Some(directory) = self.resume.as_ref().filter(|directory| is_campaign(directory)) else {
             return;
         };
         let error = "its last --resume did not start, so its results may be of an earlier build";
         let noted =
-            Archive::open(folder, true).and_then(|mut it| it.set_errors(vec![error.into()]));
+            Archive::open(directory, true).and_then(|mut it| it.set_errors(vec![error.into()]));
         noted.unwrap_or_else(|error| err!("faultline: {}", sanitize::line(&format!("{error:#}"))));
     }
 
@@ -288,8 +288,8 @@ impl CampaignArguments {
         };
         let settings = workloads.iter_mut().map(adapt).collect();
         let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
-        super::doctor::refuse(files, self.folder(), &Default::default())
-            .map_err(|refused| refused.report_in(self.folder(), Some("junit.xml")))?;
+        super::doctor::refuse(files, self.directory(), &Default::default())
+            .map_err(|refused| refused.report_in(self.directory(), Some("junit.xml")))?;
         super::trust::ask_before_faults(workloads.iter().map(|(_, one)| one), self.trust)?;
         Ok(settings)
     }
@@ -311,7 +311,7 @@ impl CampaignArguments {
     }
 
     /// Returns the directory of the campaign.
-    fn folder(&self) -> &PathBuf {
+    fn directory(&self) -> &PathBuf {
         self.resume.as_ref().unwrap_or(&self.out)
     }
 }

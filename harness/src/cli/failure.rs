@@ -33,7 +33,7 @@ pub(super) fn read(
     }
     let program = binaries.map_or(Ok(None), BinaryArguments::for_runs)?;
     let original = Case::read(&workload.text, system).map_err(|error| error.to_string())?;
-    // The runs have workloads in other folders.
+    // The runs have workloads in other directories.
     let of_maelstrom = workload.system.maelstrom.as_deref().and_then(with_absolute_paths);
     let moved = of_maelstrom.and_then(|program| original.with_program(&program));
     let original = moved.unwrap_or(original);
@@ -60,7 +60,7 @@ pub(super) fn read(
 /// Returns a program for Maelstrom that runs from any directory. None if it is gone.
 fn with_absolute_paths(program: &MaelstromProgram) -> Option<MaelstromProgram> {
     let absolute = |argument: &String| {
-        let file = std::path::absolute(program.folder.join(argument)).ok();
+        let file = std::path::absolute(program.directory.join(argument)).ok();
         let file = file.filter(|file| file.is_file());
         file.map_or_else(|| argument.clone(), |file| file.display().to_string())
     };

@@ -15,7 +15,7 @@ use faultline_systems::load;
 use super::{Exit, usage};
 
 /// Where workloads are looked for.
-const FOLDER: &str = "workloads";
+const DIRECTORY: &str = "workloads";
 
 /// Arguments of a list.
 #[derive(Debug, Args)]
@@ -66,10 +66,10 @@ pub(super) fn list(arguments: &ListArguments) -> Exit {
 }
 
 fn workloads(arguments: &ListArguments) -> Exit {
-    let all = |folder: &Path| load::find(&[folder.join("**/*")], &[FileKind::Workload]);
+    let all = |directory: &Path| load::find(&[directory.join("**/*")], &[FileKind::Workload]);
     let found = match &arguments.dir {
-        None if !Path::new(FOLDER).exists() => Ok(shipped::workloads()),
-        dir => all(dir.as_deref().unwrap_or_else(|| Path::new(FOLDER))),
+        None if !Path::new(DIRECTORY).exists() => Ok(shipped::workloads()),
+        dir => all(dir.as_deref().unwrap_or_else(|| Path::new(DIRECTORY))),
     };
     let found = found.map_err(usage)?;
     let comment = |path: &PathBuf| {

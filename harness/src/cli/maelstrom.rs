@@ -215,7 +215,7 @@ impl MaelstromArguments {
     }
 }
 
-/// Returns the program as a workload in any folder names it: a file here, or a name on the PATH.
+/// Returns the program as a workload in any directory names it: a file here, or a name on the PATH.
 fn program(bin: &Path) -> anyhow::Result<String> {
     let is_name = bin.components().count() == 1 && !bin.exists();
     let path = if is_name { bin.to_path_buf() } else { std::path::absolute(bin)? };

@@ -12,13 +12,13 @@ use super::{Exit, run_failed};
 pub(super) struct ManArguments {
     /// Output directory, such as ~/.local/share/man/man1
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 pub(super) fn man(arguments: &ManArguments) -> Exit {
-    let folder = &arguments.folder;
-    std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(super::Cli::command(), folder))
-        .map_err(|error| run_failed(format!("cannot write to {}: {error}", folder.display())))?;
+    let directory = &arguments.directory;
+    std::fs::create_dir_all(directory)
+        .and_then(|()| clap_mangen::generate_to(super::Cli::command(), directory))
+        .map_err(|error| run_failed(format!("cannot write to {}: {error}", directory.display())))?;
     Ok(ExitCode::Valid)
 }

@@ -134,10 +134,10 @@ mod tests {
 
     /// Checks a file beside a workload `w.yaml`.
     fn problems(check: fn(&Path) -> Result<(), Diagnostics>, text: &str) -> String {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("w.yaml"), WORKLOAD).unwrap();
-        std::fs::write(folder.path().join("plain"), "").unwrap();
-        let path = folder.path().join("f.yaml");
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("w.yaml"), WORKLOAD).unwrap();
+        std::fs::write(directory.path().join("plain"), "").unwrap();
+        let path = directory.path().join("f.yaml");
         std::fs::write(&path, text).unwrap();
         check(&path).err().map(|error| error.to_string()).unwrap_or_default()
     }

@@ -72,12 +72,12 @@ impl Recording {
         Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, judgement })
     }
 
-    /// Returns the system file of the run, if it had one: where it was, or a copy in the folder
+    /// Returns the system file of the run, if it had one: where it was, or a copy in the directory
     /// `copies` if it has changed or is gone.
     pub(super) fn system_file(&self, copies: &Path) -> io::Result<Option<PathBuf>> {
         let Some(system) = SystemFile::of(&self.workload.system) else { return Ok(None) };
-        let folder = self.info.folder.as_deref();
-        let original = folder.and_then(|folder| self.workload.system.file_in(folder));
+        let directory = self.info.directory.as_deref();
+        let original = directory.and_then(|directory| self.workload.system.file_in(directory));
         // The file that describes the objects goes with it.
         let is_alone = self.workload.workload.custom.is_none();
         let is_same = |file: &PathBuf| {
@@ -89,44 +89,44 @@ impl Recording {
         }
     }
 
-    /// Writes the system file of the run and the files that it names into a folder. Returns those
-    /// that it omits.
-    pub(super) fn copy_system(&self, system: &SystemFile, folder: &Path) -> io::Result<Omissions> {
-        std::fs::create_dir_all(folder)?;
+    /// Writes the system file of the run and the files that it names into a directory. Returns
+    /// those that it omits.
+    pub(super) fn copy_system(&self, system: &SystemFile, directory: &Path) -> io::Result<Omissions> {
+        std::fs::create_dir_all(directory)?;
         let copies = self.dir.join(COPIES);
         // Runs of older versions have no copies.
         let has_copies = copies.exists() || self.trust != Trust::Start;
-        let from = if has_copies { &copies } else { &system.folder };
-        let omitted = system.copy_companions(&self.workload, &self.dir, from, folder)?;
+        let from = if has_copies { &copies } else { &system.directory };
+        let omitted = system.copy_companions(&self.workload, &self.dir, from, directory)?;
         if let Some(object) = &self.workload.workload.custom {
-            std::fs::write(folder.join(objects::COPY), &object.text)?;
+            std::fs::write(directory.join(objects::COPY), &object.text)?;
         }
-        // Last, because the folder may have a newer file of this name.
-        std::fs::write(folder.join("system.yaml"), &system.text)?;
+        // Last, because the directory may have a newer file of this name.
+        std::fs::write(directory.join("system.yaml"), &system.text)?;
         Ok(omitted)
     }
 
     /// Returns where an omitted file is. Only runs of older versions have a copy of it.
     pub(super) fn original(&self, system: &SystemFile, name: &Path) -> PathBuf {
         let copy = self.dir.join(COPIES).join(name);
-        if is_below(name) && copy.exists() { copy } else { system.folder.join(name) }
+        if is_below(name) && copy.exists() { copy } else { system.directory.join(name) }
     }
 
-    /// Copies the system into a folder, with links to the omitted files.
-    fn runnable_copy(&self, system: &SystemFile, folder: &Path) -> io::Result<PathBuf> {
+    /// Copies the system into a directory, with links to the omitted files.
+    fn runnable_copy(&self, system: &SystemFile, directory: &Path) -> io::Result<PathBuf> {
         let (omitted, secrets) =
-            (self.copy_system(system, folder)?, system.secrets(&self.workload.system));
+            (self.copy_system(system, directory)?, system.secrets(&self.workload.system));
         let names = omitted.keys().map(Path::new).chain(secrets.iter().filter_map(|it| it.file()));
         for name in names.filter(|name| is_below(name)) {
-            let link = folder.join(name);
+            let link = directory.join(name);
             if let Ok(original) = self.original(system, name).canonicalize()
                 && link.symlink_metadata().is_err()
             {
-                std::fs::create_dir_all(link.parent().unwrap_or(folder))?;
+                std::fs::create_dir_all(link.parent().unwrap_or(directory))?;
                 std::os::unix::fs::symlink(original, link)?;
             }
         }
-        std::fs::canonicalize(folder.join("system.yaml"))
+        std::fs::canonicalize(directory.join("system.yaml"))
     }
 
     /// Returns the judgement with violations as this version describes them, to find them in new
@@ -160,13 +160,13 @@ fn workload(
         |problems: Diagnostics| problems.to_string().lines().next().unwrap_or_default().to_string();
     let refusal = "the run names its own executables, which are not started automatically; if you \
         trust it, add --trust";
-    if info.folder.is_some() && trust == Trust::Nothing {
+    if info.directory.is_some() && trust == Trust::Nothing {
         return Err(wrong("run.json", refusal));
     }
     let copies = dir.join(COPIES);
-    let folder = match trust {
+    let directory = match trust {
         Trust::Copies => &copies,
-        Trust::Nothing | Trust::Start => info.folder.as_deref().unwrap_or(dir),
+        Trust::Nothing | Trust::Start => info.directory.as_deref().unwrap_or(dir),
     };
     let file = dir.join("workload.yaml");
     // The system file may have changed since.
@@ -176,9 +176,9 @@ fn workload(
         Trust::Copies => Some(copy),
         Trust::Start => Some(copy).filter(|copy| copy.exists()),
     };
-    let loaded = load::load_recorded(&file, folder, system.as_deref(), info);
+    let loaded = load::load_recorded(&file, directory, system.as_deref(), info);
     let mut workload = loaded.map_err(first_problem)?;
-    // A run directory that hides its folder names programs all the same.
+    // A run directory that hides its directory names programs all the same.
     if !workload.system.is_reference() && trust == Trust::Nothing {
         return Err(wrong("workload.yaml", refusal));
     }

@@ -142,7 +142,7 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         out: arguments.out.clone(),
         programs: programs.clone(),
         plant: plant.map(|bug| bug.to_string()),
-        folder: recording.info.folder.clone().unwrap_or_else(|| recording.dir.clone()),
+        directory: recording.info.directory.clone().unwrap_or_else(|| recording.dir.clone()),
         command: command(arguments, recording),
         commit: super::COMMIT,
         fail_fast: false,

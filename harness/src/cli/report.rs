@@ -58,20 +58,20 @@ pub(super) fn report(arguments: &ReportArguments) -> Exit {
 
 /// Writes all reports of a campaign again.
 fn campaign(arguments: &ReportArguments) -> Exit {
-    let ReportArguments { path: folder, out, junit, judging, known, .. } = arguments;
+    let ReportArguments { path: directory, out, junit, judging, known, .. } = arguments;
     if out.is_some() || junit.is_some() || judging.are_given() {
         let reason = "a campaign has its own verdicts and report location: omit --out, --junit, \
             --model, --options and --initial";
         return Err(usage(reason));
     }
     let known = known.read().map_err(usage)?;
-    let results = Results::read(folder).map_err(usage)?;
+    let results = Results::read(directory).map_err(usage)?;
     warn_of_unmatched(&known, &results);
     let mut summary = Summary::of(&results, &known, None);
     arguments.slow_host.apply(&mut summary);
     let compared = Compared { summary: &summary, earlier: None };
-    report::write_campaign(folder, &results, &known, &compared).map_err(run_failed)?;
-    out!("report       {}", sanitize::line(&folder.join("report.html").display()));
+    report::write_campaign(directory, &results, &known, &compared).map_err(run_failed)?;
+    out!("report       {}", sanitize::line(&directory.join("report.html").display()));
     Ok(ExitCode::Valid)
 }
 

@@ -219,11 +219,11 @@ pub(super) fn check_out(out: &Path) -> Result<(), ExitCode> {
     }
 }
 
-/// Returns the folder of a file.
-fn folder_of(file: &Path) -> PathBuf {
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let folder = folder.unwrap_or_else(|| Path::new("."));
-    std::fs::canonicalize(folder).unwrap_or_else(|_| folder.to_path_buf())
+/// Returns the directory of a file.
+fn directory_of(file: &Path) -> PathBuf {
+    let directory = file.parent().filter(|directory| !directory.as_os_str().is_empty());
+    let directory = directory.unwrap_or_else(|| Path::new("."));
+    std::fs::canonicalize(directory).unwrap_or_else(|_| directory.to_path_buf())
 }
 
 /// Loads all workloads, or prints everything that is wrong with them. If they run with one seed
@@ -493,7 +493,7 @@ impl RunOptions {
             programs: request.programs.clone(),
             plant: request.plant.map(|bug| bug.to_string()),
             sabotage: request.sabotage,
-            folder: folder_of(file),
+            directory: directory_of(file),
             command,
             commit: super::COMMIT,
             fail_fast: self.fail_fast,

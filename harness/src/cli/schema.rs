@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn committed_schemas_are_current() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/schema");
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/schema");
         for (file, name) in [
             (FileKind::Workload, "workload.json"),
             (FileKind::System, "system.json"),
@@ -59,9 +59,9 @@ mod tests {
             (FileKind::Campaign, "campaign.json"),
             (FileKind::Object, "object.json"),
         ] {
-            let (path, current) = (folder.join(name), text(file) + "\n");
+            let (path, current) = (directory.join(name), text(file) + "\n");
             if updates() {
-                std::fs::create_dir_all(&folder).unwrap();
+                std::fs::create_dir_all(&directory).unwrap();
                 std::fs::write(&path, &current).unwrap();
             }
             let committed = std::fs::read_to_string(&path).unwrap_or_default();

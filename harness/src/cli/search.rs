@@ -36,7 +36,7 @@ use super::run::fresh_seed;
 use super::signals::interrupt_in_background;
 use super::{Exit, run_failed, usage, usage_in_lines};
 
-/// The folder with the workload and the bundle of each finding.
+/// The directory with the workload and the bundle of each finding.
 const FINDINGS: &str = "findings";
 
 /// Arguments of a search.
@@ -87,7 +87,7 @@ pub(super) struct SearchArguments {
 }
 
 pub(super) fn search(arguments: &SearchArguments) -> Exit {
-    let folder = arguments.resume.as_ref().unwrap_or(&arguments.out);
+    let directory = arguments.resume.as_ref().unwrap_or(&arguments.out);
     let load = |settings: &[Setting]| {
         arguments.search(settings, BTreeMap::new())?.subject.plain_workload()
     };
@@ -97,13 +97,13 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
     let unavailable = unavailable_faults(
         &Fault::KINDS,
         SystemFile::of(&plain.system),
-        folder,
+        directory,
         &arguments.assumed,
     );
     let search = arguments.search(&settings, unavailable).map_err(wrong)?;
-    refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)
-        .map_err(|refused| refused.by("search").report_in(folder, None))?;
-    let mut archive = Archive::open(folder, arguments.resume.is_some()).map_err(usage)?;
+    refuse([(arguments.system.as_path(), &plain)], directory, &arguments.assumed)
+        .map_err(|refused| refused.by("search").report_in(directory, None))?;
+    let mut archive = Archive::open(directory, arguments.resume.is_some()).map_err(usage)?;
     search.begin(&mut archive, super::COMMIT).map_err(usage)?;
     let jobs = arguments.jobs.map(usize::from).or_else(|| default_jobs(&plain));
     arguments.run(&search, archive, jobs).map_err(run_failed)
@@ -138,7 +138,7 @@ impl SearchArguments {
     ) -> anyhow::Result<ExitCode> {
         // A search that is killed leaves no older report in place.
         let summary = &Summary::of(&archive, &search.known);
-        write_search(archive.folder(), &Compared { summary, earlier: None })?;
+        write_search(archive.directory(), &Compared { summary, earlier: None })?;
         let interrupt = interrupt_in_background()?;
         let runner = match jobs {
             Some(jobs) => Runner::new(Some(jobs), interrupt.clone()),
@@ -150,10 +150,10 @@ impl SearchArguments {
         let mut summary = summarize(&archive, &search.known)?;
         error.iter().for_each(|(code, error)| summary.add_error(*code, error));
         let code =
-            show(summary, None, archive.folder(), &search.known, self.output, self.warnings)?;
+            show(summary, None, archive.directory(), &search.known, self.output, self.warnings)?;
         if interrupt.is_cancelled() {
-            let folder = archive.folder().display();
-            err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
+            let directory = archive.directory().display();
+            err!("faultline: interrupted; to continue, repeat the command with --resume {directory}");
         }
         Ok(code)
     }
@@ -178,7 +178,7 @@ pub(super) fn summarize(archive: &Archive, known: &Known) -> anyhow::Result<Summ
 pub(super) fn show(
     mut summary: Summary,
     earlier: Option<&Nights>,
-    folder: &Path,
+    directory: &Path,
     known: &Known,
     output: OutputArguments,
     warnings: WarningArguments,
@@ -186,17 +186,17 @@ pub(super) fn show(
     let conclusion = Conclusion::new(summary.exit_code, !summary.warnings.is_empty());
     summary.exit_code = warnings.exit_code(conclusion);
     let compared = Compared { summary: &summary, earlier };
-    write_search(folder, &compared)?;
+    write_search(directory, &compared)?;
     GitHub::warn(summary.warnings.iter().map(ToString::to_string));
     for warning in known.not_among(&summary.known_lines().iter().map(String::as_str).collect()) {
         err!("faultline: {}", sanitize::line(&warning));
     }
-    explain_failed_start(folder, &summary);
+    explain_failed_start(directory, &summary);
     let screen = Screen::of(&std::io::stdout());
     if output.is_verbose() {
-        earlier.iter().for_each(|nights| out!("{}", nights_summary(nights, folder)));
-        out!("{}", search_summary(&summary, folder, &screen));
-        out!("report  {}", folder.join("report.html").display());
+        earlier.iter().for_each(|nights| out!("{}", nights_summary(nights, directory)));
+        out!("{}", search_summary(&summary, directory, &screen));
+        out!("report  {}", directory.join("report.html").display());
     } else if !output.json(&compared) {
         out!("{}", search_line(&summary, &screen));
         super::output::warn(&summary.warnings);
@@ -205,17 +205,17 @@ pub(super) fn show(
 }
 
 /// Repeats what the run of a system that did not start has printed, such as the end of a log.
-fn explain_failed_start(folder: &Path, summary: &Summary) {
+fn explain_failed_start(directory: &Path, summary: &Summary) {
     let failed = summary.unknown.first().filter(|_| summary.exit_code == ExitCode::RunFailed);
     let trial = failed.and_then(|note| note.run.as_ref()?.parent());
-    if let Some(Ok(text)) = trial.map(|trial| read_text(&folder.join(trial).join(MESSAGES), 1)) {
+    if let Some(Ok(text)) = trial.map(|trial| read_text(&directory.join(trial).join(MESSAGES), 1)) {
         err!("{}", sanitize::message(text.trim_end()));
     }
 }
 
 /// Its run may have passed, and then has no report yet.
 fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()> {
-    let run = suspicion.run.as_ref().map(|run| archive.folder().join(run));
+    let run = suspicion.run.as_ref().map(|run| archive.directory().join(run));
     let Some(run) = run.filter(|run| run.is_dir()) else { return Ok(()) };
     let (mut info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
     info.command = RunPlan { workload, seed: info.seed, variant: archive.variant() }.command();
@@ -228,20 +228,20 @@ fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()
 }
 
 fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyhow::Result<()> {
-    let folder = archive.folder();
+    let directory = archive.directory();
     let [file, bundle] =
         ["yaml", "tar.gz"].map(|end| Path::new(FINDINGS).join(format!("finding-{number}.{end}")));
-    let workload = folder.join(&file);
-    let text = finding.workload.clone() + &Reproduction::key(&fingerprints(folder, finding));
-    let written = std::fs::create_dir_all(folder.join(FINDINGS))
+    let workload = directory.join(&file);
+    let text = finding.workload.clone() + &Reproduction::key(&fingerprints(directory, finding));
+    let written = std::fs::create_dir_all(directory.join(FINDINGS))
         .and_then(|()| output_file::write_text(&workload, &text));
     written.with_context(|| format!("cannot write {}", workload.display()))?;
     finding.workload_file = Some(file);
-    let Some(run) = finding.run.as_ref().map(|run| folder.join(run)) else { return Ok(()) };
+    let Some(run) = finding.run.as_ref().map(|run| directory.join(run)) else { return Ok(()) };
     let seed = RunInfo::read(&run).map_or(1, |info| info.seed);
     finding.command = Some(RunPlan { workload, seed, variant: archive.variant() }.command());
     // The finding stands without its bundle.
-    match super::bundle::of_finding(&run, finding, &folder.join(&bundle)) {
+    match super::bundle::of_finding(&run, finding, &directory.join(&bundle)) {
         Ok(()) => finding.bundle = Some(bundle),
         Err(error) => err!(
             "faultline: no bundle of finding {number}: {}",
@@ -252,12 +252,12 @@ fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyho
 }
 
 /// Returns the fingerprints that a finding has in a run. The search has its own for outages.
-fn fingerprints(folder: &Path, finding: &Finding) -> BTreeSet<String> {
+fn fingerprints(directory: &Path, finding: &Finding) -> BTreeSet<String> {
     if !finding.is_outage {
         return finding.also.iter().chain([&finding.fingerprint]).cloned().collect();
     }
     let check = check_of(&finding.fingerprint);
-    let verdict = finding.run.as_ref().and_then(|run| read_verdict(&folder.join(run)).ok()?);
+    let verdict = finding.run.as_ref().and_then(|run| read_verdict(&directory.join(run)).ok()?);
     let violated = verdict.and_then(|verdict| verdict.check(check)?.fingerprints().pop());
     [violated.unwrap_or_else(|| check.into())].into()
 }

@@ -21,7 +21,7 @@ use super::{Exit, run_failed, usage};
 pub(super) struct ServeArguments {
     /// The directory of runs
     #[arg(value_name = "DIR", default_value = "runs")]
-    folder: PathBuf,
+    directory: PathBuf,
     /// The address and port to listen on. Port 0 takes a free one
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     listen: SocketAddr,
@@ -31,10 +31,10 @@ pub(super) struct ServeArguments {
 const TOKEN: &str = "FAULTLINE_TOKEN";
 
 pub(super) fn serve(arguments: &ServeArguments) -> Exit {
-    let ServeArguments { folder, listen } = arguments;
+    let ServeArguments { directory, listen } = arguments;
     let token = std::env::var(TOKEN).ok();
-    if !folder.is_dir() {
-        return Err(usage(format!("{} is not a directory", folder.display())));
+    if !directory.is_dir() {
+        return Err(usage(format!("{} is not a directory", directory.display())));
     }
     if token.as_ref().is_some_and(String::is_empty) {
         return Err(usage(format!("{TOKEN} is empty")));
@@ -47,9 +47,9 @@ pub(super) fn serve(arguments: &ServeArguments) -> Exit {
     let runtime = tokio::runtime::Runtime::new().map_err(run_failed)?;
     let served = runtime.block_on(async {
         let listener = TcpListener::bind(listen).await?;
-        out!("runs in {} at http://{}/", folder.display(), listener.local_addr()?);
+        out!("runs in {} at http://{}/", directory.display(), listener.local_addr()?);
         tokio::select! {
-            served = serve::run(listener, folder.clone(), Access::new(token.as_deref())) => served,
+            served = serve::run(listener, directory.clone(), Access::new(token.as_deref())) => served,
             interrupted = tokio::signal::ctrl_c() => interrupted,
         }
     });

@@ -107,7 +107,7 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     };
     std::fs::create_dir_all(&arguments.out)
         .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
-    let place = folder_for_runs(&arguments.out)?;
+    let place = directory_for_runs(&arguments.out)?;
     let is_verbose = arguments.output.is_verbose();
     let stop = interrupt_in_background()?;
     let shrinker =
@@ -130,9 +130,9 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Makes a folder for runs that are not needed later. Systems that run as another user may enter
+/// Makes a directory for runs that are not needed later. Systems that run as another user may enter
 /// it.
-pub(super) fn folder_for_runs(parent: &Path) -> anyhow::Result<TempDir> {
+pub(super) fn directory_for_runs(parent: &Path) -> anyhow::Result<TempDir> {
     let permissions = Permissions::from_mode(0o755);
     let place =
         tempfile::Builder::new().prefix(".runs-").permissions(permissions).tempdir_in(parent);

@@ -172,7 +172,7 @@ impl SimulateArguments {
             programs: Programs::none(),
             plant: self.plant.map(|bug| bug.to_string()),
             sabotage: None,
-            folder: PathBuf::new(),
+            directory: PathBuf::new(),
             command: self.command(file, seed),
             commit: super::COMMIT,
             hold: false,

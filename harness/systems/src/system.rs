@@ -24,8 +24,8 @@ pub trait System: Debug + Send + Sync {
     /// Returns how to start a node.
     async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch>;
 
-    /// Returns the folder in which a node keeps what must survive. `own` is the folder of the node
-    /// in the run directory.
+    /// Returns the directory in which a node keeps what must survive. `own` is the directory of the
+    /// node in the run directory.
     fn data(&self, own: PathBuf) -> PathBuf {
         own
     }

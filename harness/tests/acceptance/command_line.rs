@@ -58,7 +58,7 @@ fn pattern_means_the_workloads_of_the_program_only_where_there_are_no_others() {
 }
 
 #[test]
-fn folder_of_workloads_is_validated_as_people_type_and_save_them() {
+fn directory_of_workloads_is_validated_as_people_type_and_save_them() {
     let place = Place::new();
     let typed = WORKLOAD.replace("count: 3", "count: \"3\"").replace("20s", "0.5 min");
     place.file("Größe 1.yml", &typed.replace('\n', "\r\n"));

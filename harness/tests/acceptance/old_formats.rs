@@ -1,5 +1,5 @@
 //! What released versions recorded and offered works with this one. `tests/samples/` has some of
-//! everything, in a folder for each released commit.
+//! everything, in a directory for each released commit.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -63,9 +63,9 @@ fn json(path: &Path) -> Value {
 }
 
 /// Reads the results of a search, with the commands that its findings get in `search/`.
-fn results_before_merge(place: &Place, folder: &str) -> Value {
-    let results = place.read(&format!("{folder}/search.json"));
-    serde_json::from_str(&results.replace(&format!("run {folder}/"), "run search/")).unwrap()
+fn results_before_merge(place: &Place, directory: &str) -> Value {
+    let results = place.read(&format!("{directory}/search.json"));
+    serde_json::from_str(&results.replace(&format!("run {directory}/"), "run search/")).unwrap()
 }
 
 #[test]

@@ -15,8 +15,8 @@ fn with_few_faults(place: &Place, skipped: &str) {
     place.file("system.yaml", &place.read("system.yaml").replace("search: { ", &skip));
 }
 
-fn log(place: &Place, folder: &str) -> String {
-    std::fs::read_to_string(place.path().join(folder).join("search.jsonl")).unwrap_or_default()
+fn log(place: &Place, directory: &str) -> String {
+    std::fs::read_to_string(place.path().join(directory).join("search.jsonl")).unwrap_or_default()
 }
 
 /// Returns `--time` for each attempt to get somewhere. A slow host takes more attempts; their

@@ -24,7 +24,7 @@ fn report_page_works_in_a_browser() {
     assert!(used.status.success(), "{}", told.concat());
 }
 
-/// Returns the folder of the npm packages, if everything is installed.
+/// Returns the directory of the npm packages, if everything is installed.
 fn installed() -> Option<PathBuf> {
     let modules = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("target").join("browser");
     let runs = |program: &str| {

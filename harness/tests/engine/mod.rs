@@ -35,7 +35,7 @@ impl Engine {
         Some(engine)
     }
 
-    /// A command that runs in the engine's namespaces, in the folder of the test.
+    /// A command that runs in the engine's namespaces, in the directory of the test.
     pub(crate) fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(script("engine.sh"));
         command.arg("enter").arg(self.place.path()).args(words);

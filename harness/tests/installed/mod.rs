@@ -10,7 +10,7 @@ pub(crate) fn installed(part: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found = match part.ends_with(".a") {
         true => has_library(part),
-        false => std::env::split_paths(&path).any(|folder| folder.join(part).is_file()),
+        false => std::env::split_paths(&path).any(|directory| directory.join(part).is_file()),
     };
     if !found {
         skip_without(part);

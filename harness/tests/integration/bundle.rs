@@ -17,7 +17,7 @@ faults:
   - { at: 1s, for: 2s, all_of: [partition: { isolate: leader }] }
 ";
 
-/// Unpacks a bundle into a folder of its own, and returns the folder within.
+/// Unpacks a bundle into a directory of its own, and returns the directory within.
 pub(crate) fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
     let status = Command::new("tar").arg("xzf").arg(bundle).current_dir(place.path()).status();
     assert!(status.unwrap().success());
@@ -26,22 +26,22 @@ pub(crate) fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
 }
 
 /// Runs the script of a bundle where `faultline` is on the PATH, or is not.
-pub(crate) fn reproduce(folder: &Path, path: &str) -> (Option<i32>, String) {
+pub(crate) fn reproduce(directory: &Path, path: &str) -> (Option<i32>, String) {
     let mut script = Command::new("sh");
-    script.arg("reproduce.sh").current_dir(folder).env("PATH", path);
+    script.arg("reproduce.sh").current_dir(directory).env("PATH", path);
     let output = script.output().unwrap();
     (output.status.code(), text(&output))
 }
 
 pub(crate) fn path_with_faultline() -> String {
-    let folder = Path::new(env!("CARGO_BIN_EXE_faultline")).parent().unwrap();
-    format!("{}:/usr/bin:/bin", folder.display())
+    let directory = Path::new(env!("CARGO_BIN_EXE_faultline")).parent().unwrap();
+    format!("{}:/usr/bin:/bin", directory.display())
 }
 
 /// Returns all texts of a bundle, with their names.
-fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
+fn texts(directory: &Path) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).unwrap() {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         match path.is_dir() {
             true => found.extend(texts(&path)),
@@ -52,7 +52,7 @@ fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn a_bundle_repeats_the_violation_in_an_empty_folder() {
+fn a_bundle_repeats_the_violation_in_an_empty_directory() {
     let place = Place::new();
     place.simulate_violation("small.yaml", WORKLOAD);
     let output = place.output(&["bundle", "runs/latest", "--tries", "4", "--time", "5s", "--json"]);
@@ -62,17 +62,17 @@ fn a_bundle_repeats_the_violation_in_an_empty_folder() {
     assert_eq!(result["runs"], 4, "{result}");
 
     let elsewhere = Place::new();
-    let folder = unpacked(&place.path().join(result["bundle"].as_str().unwrap()), &elsewhere);
-    let report = std::fs::read_to_string(folder.join("bug-report.md")).unwrap();
+    let directory = unpacked(&place.path().join(result["bundle"].as_str().unwrap()), &elsewhere);
+    let report = std::fs::read_to_string(directory.join("bug-report.md")).unwrap();
     let rate = format!("it reproduced in {} of 4 runs", result["came_back"]);
     assert!(report.contains(&rate) && report.contains("## Expected behaviour"), "{report}");
-    let (code, said) = reproduce(&folder, &path_with_faultline());
+    let (code, said) = reproduce(&directory, &path_with_faultline());
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("Reproduced in run 1"), "{said}");
-    let (code, said) = reproduce(&folder, "/usr/bin:/bin");
+    let (code, said) = reproduce(&directory, "/usr/bin:/bin");
     assert_eq!(code, Some(4), "{said}");
     assert!(said.contains("there is no program `faultline` on the PATH"), "{said}");
-    let recording = folder.join("recording");
+    let recording = directory.join("recording");
     check(&elsewhere, &["check", recording.to_str().unwrap()], 1, &["linearizable"]);
 }
 
@@ -101,14 +101,14 @@ fn a_bundle_reveals_nothing_about_the_machine_and_lists_what_it_replaced() {
     assert!(std::fs::read(&one).unwrap() == std::fs::read(two).unwrap(), "the same bytes");
 
     let elsewhere = Place::new();
-    let folder = unpacked(&one, &elsewhere);
+    let directory = unpacked(&one, &elsewhere);
     let place = place.path().display().to_string();
-    for (name, text) in texts(&folder) {
+    for (name, text) in texts(&directory) {
         for foreign in [secret, "carol", "192.168.7.9", &place] {
             assert!(!text.contains(foreign), "{foreign} in {}", name.display());
         }
     }
-    let log = std::fs::read_to_string(folder.join("recording/logs/n1.1.log")).unwrap();
+    let log = std::fs::read_to_string(directory.join("recording/logs/n1.1.log")).unwrap();
     assert_eq!(log, "read elsewhere/n1.conf with removed from address-1, see recording\n");
 }
 
@@ -149,10 +149,10 @@ fn a_run_directory_alone_starts_no_program_and_reads_no_other_file() {
     check(&place, &["bundle", "runs/latest", "-o", "b.tar.gz"], 0, &["add --trust"]);
     assert!(!place.path().join("STARTED").exists());
     let elsewhere = Place::new();
-    let folder = unpacked(&place.path().join("b.tar.gz"), &elsewhere);
-    assert_eq!(std::fs::read_to_string(folder.join("system/system.yaml")).unwrap(), SYSTEM);
-    assert!(folder.join("system/bridge.sh").exists());
-    let workload = std::fs::read_to_string(folder.join("workload.yaml")).unwrap();
+    let directory = unpacked(&place.path().join("b.tar.gz"), &elsewhere);
+    assert_eq!(std::fs::read_to_string(directory.join("system/system.yaml")).unwrap(), SYSTEM);
+    assert!(directory.join("system/bridge.sh").exists());
+    let workload = std::fs::read_to_string(directory.join("workload.yaml")).unwrap();
     assert!(workload.contains("file: system/system.yaml"), "{workload}");
 
     std::fs::remove_file(run.join("system/bridge.sh")).unwrap();
@@ -166,7 +166,7 @@ fn a_run_directory_alone_starts_no_program_and_reads_no_other_file() {
 }
 
 #[test]
-fn the_files_of_a_run_are_found_from_any_folder_even_if_the_system_file_is_gone() {
+fn the_files_of_a_run_are_found_from_any_directory_even_if_the_system_file_is_gone() {
     let Some(place) = toy() else { return };
     let run = ["run", "toy.yaml", "--seed", "1", "--set", "clients.rate=300/s", "--quiet"];
     check(&place, &run, 1, &["toy"]);
@@ -184,8 +184,8 @@ fn the_files_of_a_run_are_found_from_any_folder_even_if_the_system_file_is_gone(
     let arguments = ["bundle", run, "--trust", "--no-shrink", "--tries", "2", "-o", "toy.tar.gz"];
     check(&elsewhere, &arguments, 0, &["reproduced   "]);
     let empty = Place::new();
-    let folder = unpacked(&elsewhere.path().join("toy.tar.gz"), &empty);
-    let (code, said) = reproduce(&folder, &path_with_faultline());
+    let directory = unpacked(&elsewhere.path().join("toy.tar.gz"), &empty);
+    let (code, said) = reproduce(&directory, &path_with_faultline());
     assert_eq!(code, Some(1), "{said}");
 }
 
@@ -196,10 +196,10 @@ fn repeats_elsewhere(place: Place) -> String {
     let arguments = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries", "2", "-o"];
     check(&place, &[&arguments[..], &[bundle.to_str().unwrap()]].concat(), 0, &["reproduced   "]);
     drop(place);
-    let folder = unpacked(&bundle, &empty);
-    let (code, said) = reproduce(&folder, &path_with_faultline());
+    let directory = unpacked(&bundle, &empty);
+    let (code, said) = reproduce(&directory, &path_with_faultline());
     assert_eq!(code, Some(1), "{said}");
-    std::fs::read_to_string(folder.join("bug-report.md")).unwrap()
+    std::fs::read_to_string(directory.join("bug-report.md")).unwrap()
 }
 
 #[test]

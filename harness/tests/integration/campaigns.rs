@@ -15,8 +15,8 @@ const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, r
 const BROKEN: &str = "expect={ gap_max: 1ms }";
 
 /// The trials of a campaign, by workload and seed.
-fn trials(place: &Place, folder: &str) -> Vec<(String, u64, String)> {
-    let log = std::fs::read_to_string(place.path().join(folder).join("trials.jsonl")).unwrap();
+fn trials(place: &Place, directory: &str) -> Vec<(String, u64, String)> {
+    let log = std::fs::read_to_string(place.path().join(directory).join("trials.jsonl")).unwrap();
     let trial = |line: &str| {
         let line: Value = serde_json::from_str(line).unwrap();
         let trial = line.get("trial")?;
@@ -33,8 +33,8 @@ fn campaign_killed_at_any_moment_goes_on_to_the_same_result() {
     let place = Place::new();
     place.file("a.yaml", WORKLOAD);
     place.file("b.yaml", WORKLOAD);
-    let arguments = |folder: &'static str| {
-        ["campaign", "a.yaml", "b.yaml", "--seeds", "1..2", "--jobs", "2", folder, "c"]
+    let arguments = |directory: &'static str| {
+        ["campaign", "a.yaml", "b.yaml", "--seeds", "1..2", "--jobs", "2", directory, "c"]
     };
     for pause_ms in [100, 900, 1_900, 2_900] {
         let mut child = place.start(&arguments("--resume"));

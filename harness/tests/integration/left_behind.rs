@@ -89,7 +89,7 @@ fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_does_not_pass() 
     place.assert_no_processes();
 }
 
-/// Everything that runs and names the folder on its command line.
+/// Everything that runs and names the directory on its command line.
 fn left(place: &Place) -> Vec<String> {
     let mark = place.path().display().to_string();
     let processes = std::fs::read_dir("/proc").unwrap().flatten();

@@ -79,8 +79,8 @@ fn javascript_programs_pass_without_their_bugs() {
 
 #[test]
 fn rust_program_passes_without_its_bug() {
-    let folder = Place::new();
-    let program = folder.path().join("g_set");
+    let directory = Place::new();
+    let program = directory.path().join("g_set");
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition", "2024", "-o"]).arg(&program).arg(shipped("rust/g_set.rs"));
     assert!(rustc.status().unwrap().success());

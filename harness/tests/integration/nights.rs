@@ -20,8 +20,8 @@ fn faultline(place: &Place, command: &str, code: i32, words: &[&str]) {
 }
 
 /// Requires that all reports in a directory have the result of an exit code other than 0.
-fn assert_reports(place: &Place, folder: &str, code: i32, word: &str) -> Value {
-    let read = |name| place.read(&format!("{folder}/{name}"));
+fn assert_reports(place: &Place, directory: &str, code: i32, word: &str) -> Value {
+    let read = |name| place.read(&format!("{directory}/{name}"));
     let json: Value = serde_json::from_str(&read("campaign.json")).unwrap();
     assert_eq!(json["exit_code"], code);
     assert!(read("summary.md").starts_with(&format!("## {word}")));

@@ -44,7 +44,7 @@ fn fault_waits_for_the_request_for_votes_of_a_consul_server() {
     assert!(end.contains(r#""touched":{"append_reply":"#), "{end}");
 }
 
-/// Returns a folder with a workload for etcd, whose members have a proxy at their peer ports.
+/// Returns a directory with a workload for etcd, whose members have a proxy at their peer ports.
 fn etcd_behind_proxies() -> Place {
     let place = Place::new();
     place.file("proxy.py", include_str!("../programs/etcd_proxy.py"));

@@ -8,7 +8,7 @@ use crate::systems::toy;
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 2 }\n\
      clients: { count: 2, rate: 50/s, timeout: 500ms }\nworkload: { kind: counter, keys: 1 }\n";
 
-/// Notes starts in the folder where the program runs. Later ones take a while.
+/// Notes starts in the directory where the program runs. Later ones take a while.
 const NOTE: &str = "import os, time\n\
      def note(what):\n    open('starts', 'a').write(what + ' ')\n\
      is_first = not os.path.exists('starts')\nnote('begun')\n\

@@ -8,7 +8,7 @@ const WORKLOAD: &str = "system: { file: system.yaml, nodes: 3 }\n\
      clients: { count: 4, rate: 100/s, timeout: 500ms }\nworkload: { kind: counter, keys: 1 }\n\
      duration: 2s\nfaults: none\n";
 
-/// A folder with the toy server and its system file, or None without Python.
+/// A directory with the toy server and its system file, or None without Python.
 pub(crate) fn toy() -> Option<Place> {
     if !installed("python3") {
         return None;

@@ -17,10 +17,10 @@ fn links_of_documents_lead_somewhere() {
 
 #[test]
 fn site_has_every_page_and_needs_nothing_else() {
-    let folder = workspace().join("docs");
-    let summary = std::fs::read_to_string(folder.join("SUMMARY.md")).unwrap();
-    let book = std::fs::read_to_string(folder.join("book.toml")).unwrap();
-    for page in files(&folder, &["md"]) {
+    let directory = workspace().join("docs");
+    let summary = std::fs::read_to_string(directory.join("SUMMARY.md")).unwrap();
+    let book = std::fs::read_to_string(directory.join("book.toml")).unwrap();
+    for page in files(&directory, &["md"]) {
         let name = page.file_name().unwrap().to_str().unwrap();
         let listed = name == "SUMMARY.md" || summary.contains(&format!("({name})"));
         let redirected = book.contains(&format!("\"/{}\" =", name.replace(".md", ".html")));
@@ -32,9 +32,9 @@ fn site_has_every_page_and_needs_nothing_else() {
 
 #[test]
 fn missing_files_and_headings_are_found() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         std::fs::write(&path, text).unwrap();
         path
     };
@@ -50,8 +50,8 @@ fn missing_files_and_headings_are_found() {
 
 #[test]
 fn links_to_forwarding_anchors_are_found() {
-    let folder = tempfile::tempdir().unwrap();
-    let page = folder.path().join("page.md");
+    let directory = tempfile::tempdir().unwrap();
+    let page = directory.path().join("page.md");
     std::fs::write(&page, "<a id=\"old\"></a>\n\n# New\n\n[a](#new) [b](#old)\n").unwrap();
     assert_eq!(broken_links(&page), [format!("  {}: #old", page.display())]);
 }

@@ -33,19 +33,19 @@ fn workspace() -> PathBuf {
 }
 
 /// All files below `folder` with one of these extensions, sorted. Skips build output, the records
-/// of runs and hidden folders.
-fn files(folder: &Path, extensions: &[&str]) -> Vec<PathBuf> {
+/// of runs and hidden directories.
+fn files(directory: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder).unwrap() {
+    let mut directories = vec![directory.to_owned()];
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(&directory).unwrap() {
             let entry = entry.unwrap();
             let (path, name) = (entry.path(), entry.file_name());
             let name = name.to_string_lossy();
             if entry.file_type().unwrap().is_dir() {
                 let is_output = name == "target" || name == "runs" && !path.join("mod.rs").exists();
                 if !name.starts_with('.') && !is_output {
-                    folders.push(path);
+                    directories.push(path);
                 }
             } else if extensions.iter().any(|e| path.extension().is_some_and(|own| own == *e)) {
                 found.push(path);

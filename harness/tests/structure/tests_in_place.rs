@@ -68,9 +68,9 @@ fn table_of_tests_is_true_and_complete() {
     );
 }
 
-/// What a folder has beside its `main.rs`, as paths from the top of the workspace.
-fn entries(folder: &str) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(workspace().join(folder)).unwrap();
+/// What a directory has beside its `main.rs`, as paths from the top of the workspace.
+fn entries(directory: &str) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(workspace().join(directory)).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name()).filter(|name| name != "main.rs");
-    names.map(|name| Path::new(folder).join(name)).collect()
+    names.map(|name| Path::new(directory).join(name)).collect()
 }

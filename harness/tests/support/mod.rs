@@ -29,7 +29,7 @@ static SHA256SUM: LazyLock<String> = LazyLock::new(|| {
     format!("{hash}  {binary}")
 });
 
-/// A folder of its own for each test, with everything that the test starts.
+/// A directory of its own for each test, with everything that the test starts.
 pub(crate) struct Place {
     dir: tempfile::TempDir,
 }
@@ -62,7 +62,7 @@ impl Place {
         std::fs::read_to_string(self.path().join(name)).unwrap()
     }
 
-    /// `faultline <arguments>` in this folder, with the programs of its `bin` on the PATH.
+    /// `faultline <arguments>` in this directory, with the programs of its `bin` on the PATH.
     pub(crate) fn faultline(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_faultline"));
         command.args(arguments).current_dir(self.path()).stdin(Stdio::null());
@@ -153,8 +153,8 @@ impl Place {
         serde_json::from_str::<serde_json::Value>(line).unwrap()["value"].take()
     }
 
-    /// The processes that were started in this folder and still are: every node names its folder on
-    /// its command line.
+    /// The processes that were started in this directory and still are: every node names its
+    /// directory on its command line.
     pub(crate) fn processes(&self) -> Vec<String> {
         let mark = self.path().display().to_string();
         let mut found = Vec::new();
@@ -170,7 +170,7 @@ impl Place {
         found
     }
 
-    /// The programs that the nodes of this folder run, as the kernel says.
+    /// The programs that the nodes of this directory run, as the kernel says.
     pub(crate) fn programs(&self) -> Vec<String> {
         let pids = self.processes();
         let pids = pids.iter().filter_map(|process| process.split(':').next());

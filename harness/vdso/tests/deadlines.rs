@@ -29,8 +29,8 @@ impl Program {
         if !installed::installed("libc.a") {
             return None;
         }
-        let folder = tempfile::tempdir().unwrap();
-        let program = folder.path().join("program");
+        let directory = tempfile::tempdir().unwrap();
+        let program = directory.path().join("program");
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/wait_until.c");
         let mut compiler = Command::new("cc");
         compiler.args(["-static", "-pthread", source, "-lrt", "-o"]).arg(&program);

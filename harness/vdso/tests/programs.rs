@@ -74,10 +74,10 @@ fn source(name: &str) -> PathBuf {
 
 /// Builds a program, and runs it where it is.
 fn built(compiler: &str, arguments: &[&str], name: &str) -> Program {
-    let folder = tempfile::tempdir().unwrap();
-    let program = folder.path().join("program");
+    let directory = tempfile::tempdir().unwrap();
+    let program = directory.path().join("program");
     let mut command = Command::new(compiler);
-    command.args(arguments).arg(&program).arg(source(name)).env("GOCACHE", folder.path());
+    command.args(arguments).arg(&program).arg(source(name)).env("GOCACHE", directory.path());
     assert!(command.status().unwrap().success());
     Program::start(&mut Command::new(&program))
 }

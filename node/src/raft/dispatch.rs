@@ -1,4 +1,4 @@
-//! Dispatches every input to its rule. The rules are in the other files of this folder.
+//! Dispatches every input to its rule. The rules are in the other files of this directory.
 
 use super::core::Raft;
 use super::effects::{Effects, Input};

@@ -1,4 +1,4 @@
-//! The planted bugs of the core. The other files of this folder follow the protocol, and here a
+//! The planted bugs of the core. The other files of this directory follow the protocol, and here a
 //! node departs from it. [`Bug`] says where each bug was seen.
 //!
 //! Most bugs are a function of their name around a whole step: the node misreads its input, or

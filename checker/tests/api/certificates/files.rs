@@ -14,8 +14,8 @@ use super::support::{events, history, order, sequential, whole};
 /// Does with a file what `faultline check --certificate` and `faultline verify` do.
 #[test]
 fn certificate_is_valid_only_for_its_history() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, file) = (folder.path().join("history.jsonl"), folder.path().join("certificate"));
+    let directory = tempfile::tempdir().unwrap();
+    let (path, file) = (directory.path().join("history.jsonl"), directory.path().join("certificate"));
     let write = |text: &str| {
         let lines = events(text).into_iter().map(|event| serde_json::to_string(&event).unwrap());
         std::fs::write(&path, lines.map(|line| line + "\n").collect::<String>()).unwrap();
@@ -97,10 +97,10 @@ fn no_certificate_proves_a_truncated_history_valid() {
             ),
         ]
     };
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for (read, verdict) in [("2", Verdict::Valid), ("1", Verdict::Invalid)] {
         for (form, text) in lines(read) {
-            let path = folder.path().join(format!("history.{form}"));
+            let path = directory.path().join(format!("history.{form}"));
             std::fs::write(&path, &text[..=text.rfind("ok").unwrap()]).unwrap();
             let certificate = certified(&path).certificate.unwrap();
             assert_eq!(certificate.verdict, verdict, "{form}");
@@ -120,8 +120,8 @@ fn no_certificate_proves_a_truncated_history_valid() {
 
 #[test]
 fn valid_part_of_an_interrupted_run_proves_no_pass() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     let verified = |interrupted: bool| {
         let lines = [
             json!({"process":"nemesis","type":"info","f":"phase","value":{"phase":"drive"}}),
@@ -147,8 +147,8 @@ fn valid_part_of_an_interrupted_run_proves_no_pass() {
 
 #[test]
 fn malformed_certificate_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, file) = (folder.path().join("history.jsonl"), folder.path().join("certificate"));
+    let directory = tempfile::tempdir().unwrap();
+    let (path, file) = (directory.path().join("history.jsonl"), directory.path().join("certificate"));
     let line = serde_json::to_string(&events("0 invoke read null\n0 ok read null")[0]).unwrap();
     std::fs::write(&path, line + "\n").unwrap();
     let Judged { judgement, certificate, .. } = certified(&path);

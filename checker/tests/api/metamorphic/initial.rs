@@ -93,8 +93,8 @@ fn initial(model: Model, state: &State) -> InitialValues {
 
 /// Judges a file, and lets the independent verifier check the proof.
 fn verdict(model: Model, operations: &[Operation], initial: &InitialValues) -> Verdict {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     let line = |event| serde_json::to_string(event).unwrap() + "\n";
     std::fs::write(&path, events(operations).iter().map(line).collect::<String>()).unwrap();
     // Some key may not have been used.

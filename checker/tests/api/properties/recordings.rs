@@ -11,11 +11,11 @@ use crate::shared_data::shared_data;
 
 #[test]
 fn histories_of_redis_get_their_known_verdicts() {
-    let Some(folder) = shared_data("systems") else { return };
+    let Some(directory) = shared_data("systems") else { return };
     for (name, verdict, lost) in
         [("default.invalid", Verdict::Invalid, 544), ("wait.valid", Verdict::Valid, 0)]
     {
-        let history = History::read(&folder.join(format!("redis-set-{name}.jsonl"))).unwrap();
+        let history = History::read(&directory.join(format!("redis-set-{name}.jsonl"))).unwrap();
         let report = properties::check(&history, Model::SetFull, &Options::default());
         assert_eq!((report.verdict, figure(&report, "lost")), (verdict, lost), "{name}");
     }

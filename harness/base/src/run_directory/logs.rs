@@ -14,7 +14,7 @@ use crate::bounded_file::{RECORDED_MIB_MAX, read_bytes};
 use crate::recorder::monotonic;
 use crate::sanitize::secrets::masked_bytes;
 
-/// The folder of the times, beside that of the logs.
+/// The directory of the times, beside that of the logs.
 pub const TIMES: &str = "log-times";
 /// Follows the last line that a log has room for.
 pub const FULL: &str = "faultline: the log is full; the rest is not kept";
@@ -144,8 +144,8 @@ impl LineTimes {
 
 /// Lists the logs of a run by name, without `.gz`. A link could lead to any file, and is left out.
 pub fn names(run: &Path) -> Vec<String> {
-    let folder = Some(run.join("logs")).filter(|folder| !folder.is_symlink());
-    let entries = folder.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let directory = Some(run.join("logs")).filter(|directory| !directory.is_symlink());
+    let entries = directory.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
     let (files, others): (Vec<_>, Vec<_>) =
         entries.partition(|it| it.file_type().is_ok_and(|it| it.is_file()));
     let [files, others] = [files, others].map(|entries| {
@@ -163,8 +163,8 @@ pub fn read(log: &Path) -> io::Result<String> {
 }
 
 fn times_of(log: &Path) -> PathBuf {
-    let folder = log.parent().unwrap_or(log).with_file_name(TIMES);
-    folder.join(log.file_name().unwrap_or_default()).with_extension("txt")
+    let directory = log.parent().unwrap_or(log).with_file_name(TIMES);
+    directory.join(log.file_name().unwrap_or_default()).with_extension("txt")
 }
 
 fn line_ends(text: &[u8]) -> usize {

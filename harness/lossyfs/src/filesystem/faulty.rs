@@ -59,9 +59,9 @@ impl LossyFilesystem {
         })
     }
 
-    pub(super) fn may_create(&self, folder: Inode, name: &OsStr) -> Result<(), Errno> {
+    pub(super) fn may_create(&self, directory: Inode, name: &OsStr) -> Result<(), Errno> {
         let Some(faults) = self.active_faults() else { return Ok(()) };
-        let file = lock(&self.disk).path(folder).join(name).to_string_lossy().into();
+        let file = lock(&self.disk).path(directory).join(name).to_string_lossy().into();
         match faults.decide(&Access { kind: AccessKind::Create, file, thread: 0 }) {
             Decision::Fail(error) => Err(errno(error)),
             _ => Ok(()),

@@ -23,7 +23,7 @@ pub(crate) struct LossyFilesystem {
     handles: Arc<Mutex<Handles>>,
 }
 
-/// The open files and folders.
+/// The open files and directories.
 #[derive(Default)]
 struct Handles {
     last: u64,
@@ -37,7 +37,7 @@ struct Handle {
     unreported: Option<Errno>,
     /// The threads whose next sync only ends their `O_SYNC` write, which faults treat as a write.
     syncing_writers: BTreeSet<u32>,
-    /// The names in a folder, as they were when the program began to read them.
+    /// The names in a directory, as they were when the program began to read them.
     listing: Option<Listing>,
 }
 
@@ -75,7 +75,7 @@ impl LossyFilesystem {
         })
     }
 
-    /// Creates a file, folder or link.
+    /// Creates a file, directory or link.
     fn make(
         &self,
         parent: INodeNo,
@@ -149,8 +149,8 @@ impl LossyFilesystem {
         self.with(|disk| Ok(rustix::fs::seek(disk.objects.file(inode)?, to)?))
     }
 
-    /// Returns the names in a folder. A program that starts over sees the current ones.
-    fn listing(&self, folder: Inode, handle: FileHandle, offset: u64) -> Result<Listing, Errno> {
+    /// Returns the names in a directory. A program that starts over sees the current ones.
+    fn listing(&self, directory: Inode, handle: FileHandle, offset: u64) -> Result<Listing, Errno> {
         let open = &mut lock(&self.handles).open;
         let kept = &mut open.get_mut(&handle.0).ok_or(Errno::EBADF)?.listing;
         if let Some(listing) = kept.as_ref()
@@ -159,11 +159,11 @@ impl LossyFilesystem {
             return Ok(listing.clone());
         }
         let listing = self.with(|disk| {
-            let parent = disk.get(folder)?.parent;
-            let names = disk.journal.names(folder).into_iter().flatten();
+            let parent = disk.get(directory)?.parent;
+            let names = disk.journal.names(directory).into_iter().flatten();
             let kind = |inode| disk.nodes.get(inode).map(|node| node.attributes.kind);
             let all = names.filter_map(|(name, inode)| Some((*inode, kind(inode)?, name.clone())));
-            let own = [(folder, "."), (parent, "..")];
+            let own = [(directory, "."), (parent, "..")];
             let own = own.map(|(inode, name)| (inode, FileType::Directory, name.into()));
             Ok(Arc::new(own.into_iter().chain(all).collect()))
         })?;

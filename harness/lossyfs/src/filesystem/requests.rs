@@ -344,7 +344,7 @@ impl Filesystem for LossyFilesystem {
         let decision = self.decide(inode.0, request.pid(), |_| AccessKind::Sync);
         self.after(decision, move |this, injected| {
             let sync = |disk: &mut Disk| {
-                disk.synced_folder(inode.0);
+                disk.synced_directory(inode.0);
                 Ok(())
             };
             done(injected.and_then(|()| this.with(sync)), reply);
@@ -464,7 +464,7 @@ impl Filesystem for LossyFilesystem {
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
-        let real = self.with(|disk| Ok(rustix::fs::statvfs(disk.objects.folder())?));
+        let real = self.with(|disk| Ok(rustix::fs::statvfs(disk.objects.directory())?));
         let is_full = self.is_full();
         let free = |count| if is_full { 0 } else { count };
         match real {

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// A folder beside the outermost one, which is there from the beginning.
+/// A directory beside the outermost one, which is there from the beginning.
 const SIDE: Inode = 2;
 
 type Name = (Inode, u8);
@@ -19,7 +19,7 @@ enum Step {
     Write(Name, usize, usize, u8),
     Resize(Name, usize),
     Sync(Name, bool),
-    SyncFolder(Inode),
+    SyncDirectory(Inode),
 }
 
 /// The simple disk: what programs see, and copies of what is durable.
@@ -84,7 +84,7 @@ struct Disks {
 impl Disks {
     fn new(rule: DirectoryEntries) -> Self {
         let mut journal = Journal::new(rule);
-        journal.new_folder(SIDE);
+        journal.new_directory(SIDE);
         Self { journal, reference: Reference::new(rule), next: 10 }
     }
 
@@ -98,13 +98,13 @@ impl Disks {
         | Step::Resize(name, _)
         | Step::Sync(name, _)) = step
         else {
-            let Step::SyncFolder(folder) = step else { unreachable!() };
-            journal.sync_folder(*folder);
+            let Step::SyncDirectory(directory) = step else { unreachable!() };
+            journal.sync_directory(*directory);
             if is_ext4 {
                 return reference.write_names();
             }
-            reference.durable_names.retain(|(place, _), _| place != folder);
-            let here = reference.names.iter().filter(|((place, _), _)| place == folder);
+            reference.durable_names.retain(|(place, _), _| place != directory);
+            let here = reference.names.iter().filter(|((place, _), _)| place == directory);
             reference.durable_names.extend(here.map(|(name, inode)| (*name, *inode)));
             return;
         };
@@ -134,7 +134,7 @@ impl Disks {
                 set(journal, *name, None);
                 reference.names.remove(name);
             }
-            // Without a common journal, a rename between folders has a test of its own.
+            // Without a common journal, a rename between directories has a test of its own.
             Step::Rename(_, to) if name != to && (is_ext4 || name.0 == to.0) => {
                 set(journal, *name, None);
                 let replaced = set(journal, *to, Some(inode));
@@ -194,19 +194,19 @@ impl Disks {
                 content[offset as usize..][..bytes.len()].copy_from_slice(bytes);
             }
         }
-        let folders = [ROOT, SIDE].into_iter();
-        let names = folders.flat_map(|folder| {
-            let names = self.journal.names(folder).unwrap().iter();
-            names.map(move |(name, inode)| ((folder, name.to_str().unwrap()), inode))
+        let directories = [ROOT, SIDE].into_iter();
+        let names = directories.flat_map(|directory| {
+            let names = self.journal.names(directory).unwrap().iter();
+            names.map(move |(name, inode)| ((directory, name.to_str().unwrap()), inode))
         });
         let content = |inode| self.reference.contents[inode].clone();
         let number = |name: &str| name.parse().unwrap();
-        names.map(|((folder, name), inode)| ((folder, number(name)), content(inode))).collect()
+        names.map(|((directory, name), inode)| ((directory, number(name)), content(inode))).collect()
     }
 }
 
-fn set(journal: &mut Journal, (folder, name): Name, to: Option<Inode>) -> Option<Inode> {
-    journal.set(folder, OsStr::new(&name.to_string()), to)
+fn set(journal: &mut Journal, (directory, name): Name, to: Option<Inode>) -> Option<Inode> {
+    journal.set(directory, OsStr::new(&name.to_string()), to)
 }
 
 fn reader(content: &[u8]) -> impl FnMut(u64, &mut [u8]) -> io::Result<()> {
@@ -230,7 +230,7 @@ fn step() -> impl Strategy<Value = Step> {
         }),
         2 => (name(), place()).prop_map(|(name, size)| Step::Resize(name, size)),
         3 => (name(), any::<bool>()).prop_map(|(name, data_only)| Step::Sync(name, data_only)),
-        1 => (ROOT..=SIDE).prop_map(Step::SyncFolder),
+        1 => (ROOT..=SIDE).prop_map(Step::SyncDirectory),
     ]
 }
 
@@ -246,7 +246,7 @@ proptest! {
         let mut disks = Disks::new(rule);
         steps.iter().for_each(|step| disks.step(step));
         if disks.reference.has_flushed {
-            disks.step(&Step::SyncFolder(ROOT));
+            disks.step(&Step::SyncDirectory(ROOT));
         }
         let expected = disks.reference.after_power_failure();
         prop_assert_eq!(disks.after_power_failure(), expected);
@@ -255,14 +255,14 @@ proptest! {
 }
 
 #[test]
-fn a_rename_between_folders_is_never_half_durable() {
+fn a_rename_between_directories_is_never_half_durable() {
     for synced in [ROOT, SIDE] {
         let mut journal = Disks::new(DirectoryEntries::Posix).journal;
         set(&mut journal, (ROOT, 1), Some(10));
-        journal.sync_folder(ROOT);
+        journal.sync_directory(ROOT);
         set(&mut journal, (ROOT, 1), None);
         set(&mut journal, (SIDE, 1), Some(10));
-        journal.sync_folder(synced);
+        journal.sync_directory(synced);
         assert_eq!(journal.lose_power().names, 0, "after a sync of folder {synced}");
         assert_eq!(journal.find(SIDE, OsStr::new("1")), Some(10));
     }
@@ -288,7 +288,7 @@ fn file_that_keeps_changing_is_written_back_when_its_first_change_is_old() {
 }
 
 #[test]
-fn folder_that_keeps_changing_is_written_back_and_on_ext4_within_five_seconds() {
+fn directory_that_keeps_changing_is_written_back_and_on_ext4_within_five_seconds() {
     for (rule, lost) in [(DirectoryEntries::Ext4, 2), (DirectoryEntries::Posix, 7)] {
         let mut journal = Journal::new(rule);
         for second in 0..37 {

@@ -12,7 +12,7 @@ use lossyfs::{DirectoryEntries, LossyDisk};
 use crate::faults::Markers;
 use crate::installed::{installed, skip_without};
 
-/// The content of every file by its path. A folder is an empty file.
+/// The content of every file by its path. A directory is an empty file.
 pub(crate) type Tree = BTreeMap<PathBuf, Vec<u8>>;
 
 /// The defaults, but that neither time nor reading commits the journal.
@@ -40,12 +40,12 @@ impl Ext4 {
             return None;
         }
         let ext4 = Self(tempfile::tempdir().unwrap());
-        let (image, folder) = (ext4.0.path().join("image"), ext4.0.path().join("mounted"));
-        std::fs::create_dir(&folder).unwrap();
+        let (image, directory) = (ext4.0.path().join("image"), ext4.0.path().join("mounted"));
+        std::fs::create_dir(&directory).unwrap();
         std::fs::File::create(&image).unwrap().set_len(16 << 20).unwrap();
         let options = ["-q", "-b", "4096", "-I", "256", "-E", "lazy_itable_init=0"];
         assert!(succeeds(Command::new("mkfs.ext4").args(options).arg(&image)));
-        if mounted(&image, &folder, || fill(&folder.join("data"))).is_none() {
+        if mounted(&image, &directory, || fill(&directory.join("data"))).is_none() {
             skip_without("loop devices");
             return None;
         }
@@ -54,32 +54,32 @@ impl Ext4 {
 
     /// A copy of the image, made while nothing runs, is what the device holds at a power failure.
     pub(crate) fn run(&self, operations: &[String]) -> Outcome {
-        let [image, running, crashed, folder] =
+        let [image, running, crashed, directory] =
             ["image", "running", "crashed", "mounted"].map(|name| self.0.path().join(name));
-        let data = folder.join("data");
+        let data = directory.join("data");
         copy(&image, &running);
         let execute = || execute(&data, Path::new("-"), operations, || copy(&running, &crashed));
-        let errors = mounted(&running, &folder, execute).unwrap();
-        Outcome { errors, kept: mounted(&crashed, &folder, || read_tree(&data)).unwrap() }
+        let errors = mounted(&running, &directory, execute).unwrap();
+        Outcome { errors, kept: mounted(&crashed, &directory, || read_tree(&data)).unwrap() }
     }
 
     /// The same with the image on a small tmpfs, where only its free blocks are holes.
     pub(crate) fn run_with_faults(&self, operations: &[String]) -> Outcome {
         let place = tempfile::tempdir().unwrap();
-        let [running, folder] = ["running", "mounted"].map(|name| place.path().join(name));
-        let (data, crashed) = (folder.join("data"), self.0.path().join("crashed"));
+        let [running, directory] = ["running", "mounted"].map(|name| place.path().join(name));
+        let (data, crashed) = (directory.join("data"), self.0.path().join("crashed"));
         let execute = || {
-            assert!(succeeds(Command::new("fstrim").arg(&folder)));
+            assert!(succeeds(Command::new("fstrim").arg(&directory)));
             execute(&data, Path::new("-"), operations, || copy(&running, &crashed))
         };
         let on_tmpfs = || {
             netns::leave_mounts().unwrap();
             let options = ["-t", "tmpfs", "-o", "size=20m,huge=never", "tmpfs"];
             assert!(succeeds(Command::new("mount").args(options).arg(place.path())));
-            std::fs::create_dir(&folder).unwrap();
+            std::fs::create_dir(&directory).unwrap();
             std::fs::write(&running, std::fs::read(self.0.path().join("image")).unwrap()).unwrap();
-            let errors = mounted(&running, &folder, execute).unwrap();
-            Outcome { errors, kept: mounted(&crashed, &folder, || read_tree(&data)).unwrap() }
+            let errors = mounted(&running, &directory, execute).unwrap();
+            Outcome { errors, kept: mounted(&crashed, &directory, || read_tree(&data)).unwrap() }
         };
         std::thread::scope(|scope| scope.spawn(on_tmpfs).join().unwrap())
     }
@@ -130,12 +130,12 @@ fn execute(data: &Path, states: &Path, operations: &[String], cut: impl FnOnce()
 }
 
 /// Calls a function while an image is mounted, in a mount namespace of its own.
-fn mounted<T: Send>(image: &Path, folder: &Path, act: impl FnOnce() -> T + Send) -> Option<T> {
+fn mounted<T: Send>(image: &Path, directory: &Path, act: impl FnOnce() -> T + Send) -> Option<T> {
     let inside = || {
         netns::leave_mounts().ok()?;
         let mut mount = Command::new("mount");
-        let result = succeeds(mount.args(["-o", MOUNT_OPTIONS]).args([image, folder])).then(act)?;
-        lossyfs::unmount(folder).unwrap();
+        let result = succeeds(mount.args(["-o", MOUNT_OPTIONS]).args([image, directory])).then(act)?;
+        lossyfs::unmount(directory).unwrap();
         Some(result)
     };
     std::thread::scope(|scope| scope.spawn(inside).join().unwrap())
@@ -153,8 +153,8 @@ fn succeeds(command: &mut Command) -> bool {
 
 fn read_tree(root: &Path) -> Tree {
     let (mut tree, mut open) = (Tree::new(), vec![root.to_path_buf()]);
-    while let Some(folder) = open.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
+    while let Some(directory) = open.pop() {
+        for entry in std::fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             let content = if path.is_dir() { Vec::new() } else { std::fs::read(&path).unwrap() };
             tree.insert(path.strip_prefix(root).unwrap().into(), content);

@@ -90,7 +90,7 @@ fn model_differs_from_ext4_where_the_manual_says_so() {
 }
 
 #[test]
-fn posix_keeps_nothing_without_a_sync_of_the_file_and_its_folder() {
+fn posix_keeps_nothing_without_a_sync_of_the_file_and_its_directory() {
     if Ext4::new().is_none() {
         return;
     }

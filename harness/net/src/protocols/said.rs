@@ -129,15 +129,15 @@ impl Said {
 
     /// Writes a trace for each node. It names the voters only if nothing was missed, and until the
     /// members change: leaders and commits would seem to lack a majority.
-    pub(super) fn write(self, folder: &Path, is_complete: bool) -> io::Result<()> {
-        std::fs::create_dir_all(folder)?;
+    pub(super) fn write(self, directory: &Path, is_complete: bool) -> io::Result<()> {
+        std::fs::create_dir_all(directory)?;
         let voters = self.voters.initial(self.protocol);
         let voters = voters.filter(|_| is_complete && !self.is_truncated).unwrap_or_default();
         for (name, mut node) in self.nodes {
             if self.protocol == Protocol::HashicorpRaft {
                 node.forget_withdrawn_votes(&name);
             }
-            let mut file = BufWriter::new(File::create(folder.join(format!("{name}.1.jsonl")))?);
+            let mut file = BufWriter::new(File::create(directory.join(format!("{name}.1.jsonl")))?);
             let started = Event::Started { voters: voters.clone() };
             let started = Line { time: 0, term: 0, event: started };
             let lines = node.in_order(self.voters.changed_in());

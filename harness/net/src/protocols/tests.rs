@@ -105,14 +105,14 @@ fn address(node: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, node)
 }
 
-/// Has five nodes of etcd read, whose traces go to `wire` in a folder. Returns their links, too.
+/// Has five nodes of etcd read, whose traces go to `wire` in a directory. Returns their links, too.
 pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     let recorder = Arc::new(Recorder::create(&place.join("history.jsonl")).unwrap());
     let nodes: HashMap<_, _> = (1..=5).map(|node| (address(node), format!("n{node}"))).collect();
     let names: Vec<_> = nodes.values().cloned().collect();
     let messages = MessageLinks::new(&names, 1, Journal::without_file(recorder.clone()));
-    let (protocol, folder) = (Protocol::EtcdRaft, place.join("wire"));
-    let reading = Reading { protocol, nodes, has_fixed_members: true, folder, recorder };
+    let (protocol, directory) = (Protocol::EtcdRaft, place.join("wire"));
+    let reading = Reading { protocol, nodes, has_fixed_members: true, directory, recorder };
     (reading, Arc::new(messages))
 }
 
@@ -124,7 +124,7 @@ fn judged_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
 fn checked(protocol: Protocol, said: Vec<Sent>) -> Vec<CheckReport> {
     let place = tempfile::tempdir().unwrap();
     let (reading, messages) = reading(place.path());
-    let (folder, reading) = (reading.folder.clone(), Reading { protocol, ..reading });
+    let (directory, reading) = (reading.directory.clone(), Reading { protocol, ..reading });
     let (segments, received) = sync_channel(said.len() * 2 + 1);
     let mut sent: HashMap<(u16, bool), u32> = HashMap::new();
     for Sent { connection, dialer, listener, answers, data } in said {
@@ -145,7 +145,7 @@ fn checked(protocol: Protocol, said: Vec<Sent>) -> Vec<CheckReport> {
     }
     segments.send(None).unwrap();
     Connections::new(reading, messages).read(&received, &AtomicBool::new(false));
-    let said = checker::trace::read_dir(&folder).unwrap();
+    let said = checker::trace::read_dir(&directory).unwrap();
     let history = History::read(&place.path().join("history.jsonl")).unwrap();
     let reports = raft::check_said(&said).chain(wire_leaders::check(&history, &[]));
     reports.filter(|report| report.verdict != Verdict::Unknown).collect()

@@ -21,8 +21,8 @@ pub struct Reading {
     pub nodes: HashMap<Ipv4Addr, String>,
     /// Whether the members stay the same.
     pub has_fixed_members: bool,
-    /// The folder for each node's wire trace.
-    pub folder: PathBuf,
+    /// The directory for each node's wire trace.
+    pub directory: PathBuf,
     pub recorder: Arc<Recorder>,
 }
 
@@ -67,7 +67,7 @@ impl Transcript {
         }
         // An operator may have changed the members in a way that no entry shows.
         let knows_changes = self.reading.has_fixed_members || self.said.has_member_changes();
-        let _ = self.said.write(&self.reading.folder, self.is_complete && knows_changes);
+        let _ = self.said.write(&self.reading.directory, self.is_complete && knows_changes);
     }
 
     /// Takes down a message from one end of a connection.

@@ -166,8 +166,8 @@ async fn connections_to_a_node_without_power_end_when_it_is_back() {
 
 #[tokio::test]
 async fn udp_between_nodes_is_recorded_as_unsupported() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let history = directory.path().join("history.jsonl");
     let recorder = Arc::new(Recorder::create(&history).unwrap());
     let streams = Ends::open().await.streams.reporting_to(&recorder);
     let socket = UdpSocket::bind((streams.address("n1", "n1"), 0)).unwrap();

@@ -366,11 +366,11 @@ fn probes_pass_over_every_link() {
 fn started_programs_see_the_network_of_their_node_and_its_names() {
     isolated("started_programs_see_the_network_of_their_node_and_its_names", || {
         let switch = Switch::open(&names(2), 1).unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let hosts = folder.path().join("hosts");
+        let directory = tempfile::tempdir().unwrap();
+        let hosts = directory.path().join("hosts");
         std::fs::write(&hosts, switch.hosts().unwrap()).unwrap();
         let before = std::fs::read_to_string("/etc/hosts").unwrap();
-        let ledger = Arc::new(Ledger::create(folder.path()).unwrap());
+        let ledger = Arc::new(Ledger::create(directory.path()).unwrap());
         let spawner = Spawner::start(ledger, false, Some(hosts)).unwrap();
         let seen = |node: Option<&str>| {
             let mut command = Command::new("sh");

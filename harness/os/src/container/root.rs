@@ -31,7 +31,7 @@ const STREAMS: [(&str, &str); 4] =
 #[derive(Clone, Debug)]
 pub struct Root {
     /// The directory that holds the writable layer and the mount point.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// The unpacked image.
     pub image: PathBuf,
     pub digest: String,
@@ -46,13 +46,13 @@ pub struct Root {
 
 impl Root {
     pub fn mount_point(&self) -> PathBuf {
-        self.folder.join("root")
+        self.directory.join("root")
     }
 
     /// Returns the mounts of the files that each start renews.
     pub fn binds(&self) -> Vec<Bind> {
         let hosts = Bind {
-            source: self.folder.join(HOSTS),
+            source: self.directory.join(HOSTS),
             target: "/etc/hosts".into(),
             is_writable: true,
         };
@@ -63,7 +63,7 @@ impl Root {
     ///
     /// The thread must be in a mount namespace of the run and in the network namespace of the node.
     pub fn mount(&self) -> anyhow::Result<()> {
-        let _ = unmount(self.folder.join(TMPFS), UnmountFlags::DETACH); // A first start has none.
+        let _ = unmount(self.directory.join(TMPFS), UnmountFlags::DETACH); // A first start has none.
         self.mount_root()?;
         self.mount_tmpfs().context("cannot mount `tmpfs`")?;
         self.renew_hosts().context("cannot write /etc/hosts")?;
@@ -74,7 +74,7 @@ impl Root {
 
     fn tmpfs_binds(&self) -> impl Iterator<Item = Bind> {
         self.tmpfs.iter().enumerate().map(|(index, target)| Bind {
-            source: self.folder.join(TMPFS).join(index.to_string()),
+            source: self.directory.join(TMPFS).join(index.to_string()),
             target: target.clone(),
             is_writable: true,
         })
@@ -83,7 +83,7 @@ impl Root {
     fn mount_tmpfs(&self) -> io::Result<()> {
         if !self.tmpfs.is_empty() {
             let flags = MountFlags::NOSUID | MountFlags::NODEV;
-            mount("tmpfs", directory(&self.folder, TMPFS)?, "tmpfs", flags, None)?;
+            mount("tmpfs", directory(&self.directory, TMPFS)?, "tmpfs", flags, None)?;
         }
         self.tmpfs_binds().try_for_each(|Bind { source, target, .. }| {
             let covered = on_host(&self.image, target)?.metadata();
@@ -97,9 +97,9 @@ impl Root {
 
     /// Replaces the file in one step, because a client's command may be reading it.
     fn renew_hosts(&self) -> io::Result<()> {
-        let next = self.folder.join("hosts.new");
+        let next = self.directory.join("hosts.new");
         fs::copy(&self.hosts, &next)?;
-        fs::rename(next, self.folder.join(HOSTS))
+        fs::rename(next, self.directory.join(HOSTS))
     }
 
     fn link(&self, path: &Path, destination: &Path) -> io::Result<()> {
@@ -116,15 +116,15 @@ impl Root {
     }
 
     fn mount_root(&self) -> anyhow::Result<()> {
-        let (root, marker) = (self.mount_point(), self.folder.join("image"));
+        let (root, marker) = (self.mount_point(), self.directory.join("image"));
         if fs::read_to_string(&marker).is_ok_and(|digest| digest != self.digest) {
             let _ = unmount(&root, UnmountFlags::DETACH); // A copied layer is not mounted.
             self.discard_layer().context("cannot remove the old writable layer")?;
         }
         for part in [LAYER, "work", "root"] {
-            fs::create_dir_all(self.folder.join(part))?;
+            fs::create_dir_all(self.directory.join(part))?;
         }
-        if root.metadata()?.dev() != self.folder.metadata()?.dev() {
+        if root.metadata()?.dev() != self.directory.metadata()?.dev() {
             // After a power failure, the node has another network namespace.
             let _ = unmount(directory(&root, "/sys")?, UnmountFlags::DETACH);
             return Ok(mount_sysfs(&root)?);
@@ -145,20 +145,20 @@ impl Root {
     /// Moves the directory away before it is removed, because a client's command may be entering
     /// the root, and creating mount points in it.
     fn discard_layer(&self) -> io::Result<()> {
-        let removed_on_drop = tempfile::tempdir_in(self.folder.parent().unwrap_or(&self.folder))?;
-        fs::rename(&self.folder, removed_on_drop.path().join(LAYER))
+        let removed_on_drop = tempfile::tempdir_in(self.directory.parent().unwrap_or(&self.directory))?;
+        fs::rename(&self.directory, removed_on_drop.path().join(LAYER))
     }
 
     fn mount_layers(&self) -> io::Result<()> {
         let [lower, upper, work] =
-            [&self.image, &self.folder.join(LAYER), &self.folder.join("work")]
+            [&self.image, &self.directory.join(LAYER), &self.directory.join("work")]
                 .map(|path| escaped(path));
         let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr");
         let (options, flags) = (CString::new(options)?, MountFlags::NODEV | MountFlags::NOSUID);
         // The digest is the name of the mount, which `runs_image` looks for.
         mount(&self.digest, self.mount_point(), "overlay", flags, Some(options.as_c_str()))?;
         // The kernel makes it without permissions, so its owner could not remove the run.
-        fs::set_permissions(self.folder.join("work/work"), Permissions::from_mode(0o700))
+        fs::set_permissions(self.directory.join("work/work"), Permissions::from_mode(0o700))
     }
 }
 

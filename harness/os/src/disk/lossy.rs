@@ -42,7 +42,7 @@ pub struct LossyDisks {
 
 #[derive(Debug)]
 struct Mounted {
-    folder: PathBuf,
+    directory: PathBuf,
     disk: LossyDisk,
 }
 
@@ -70,16 +70,17 @@ impl LossyDisks {
         self.unsupported.insert(node.into(), unsupported);
     }
 
-    /// Mounts the disk of a node over the folder with its data, unless that is done or not needed.
-    pub fn mount(&mut self, spawner: &Spawner, node: &str, folder: &Path) -> anyhow::Result<()> {
+    /// Mounts the disk of a node over the directory with its data, unless that is done or not
+    /// needed.
+    pub fn mount(&mut self, spawner: &Spawner, node: &str, directory: &Path) -> anyhow::Result<()> {
         let is_needed = self.fragile.contains(node);
         if !is_needed && !self.optional.contains(node) || self.mounted.contains_key(node) {
             return Ok(());
         }
         let unmountable = || format!("cannot mount the disk of node {node}");
-        std::fs::create_dir_all(folder).with_context(unmountable)?;
-        let folder = folder.canonicalize().with_context(unmountable)?;
-        let (place, is_first) = (folder.clone(), !self.has_namespace);
+        std::fs::create_dir_all(directory).with_context(unmountable)?;
+        let directory = directory.canonicalize().with_context(unmountable)?;
+        let (place, is_first) = (directory.clone(), !self.has_namespace);
         let device = spawner.call(move || {
             if is_first {
                 netns::leave_mounts()?;
@@ -92,7 +93,7 @@ impl LossyDisks {
         }
         let device = device.with_context(unmountable)?;
         self.has_namespace = true;
-        let mut disk = LossyDisk::start(device, &folder, self.entries).with_context(unmountable)?;
+        let mut disk = LossyDisk::start(device, &directory, self.entries).with_context(unmountable)?;
         disk.report_to(self.unsupported.get(node).cloned().unwrap_or_default());
         if let Some(age) = self.writeback {
             disk.write_back_after(age);
@@ -100,7 +101,7 @@ impl LossyDisks {
         if let Some(recorder) = &self.recorder {
             disk.follow(Box::new(DurableWrites::new(node, recorder.clone())));
         }
-        self.mounted.insert(node.into(), Mounted { folder, disk });
+        self.mounted.insert(node.into(), Mounted { directory, disk });
         Ok(())
     }
 
@@ -139,8 +140,8 @@ impl LossyDisks {
 
     /// Returns the root of the disk of a node.
     pub fn open(&self, spawner: &Spawner, node: &str) -> Option<File> {
-        let folder = self.mounted.get(node)?.folder.clone();
-        spawner.call(move || File::open(folder)).ok()
+        let directory = self.mounted.get(node)?.directory.clone();
+        spawner.call(move || File::open(directory)).ok()
     }
 
     /// Cuts the power of nodes. Their requests wait until the result is dropped.
@@ -166,7 +167,8 @@ impl LossyDisks {
         disk.lose(torn).with_context(|| format!("cannot restore the disk of node {node}"))
     }
 
-    /// Makes the disk of a node that is down an ordinary folder, with everything that was written.
+    /// Makes the disk of a node that is down an ordinary directory, with everything that was
+    /// written.
     pub fn keep(&mut self, spawner: &Spawner, node: &str) -> anyhow::Result<()> {
         let Some(disk) = self.unmount(spawner, node)? else { return Ok(()) };
         disk.keep().with_context(|| format!("cannot store the disk of node {node}"))
@@ -188,9 +190,9 @@ impl LossyDisks {
     }
 
     fn unmount(&mut self, spawner: &Spawner, node: &str) -> anyhow::Result<Option<LossyDisk>> {
-        let Some(Mounted { folder, disk }) = self.mounted.remove(node) else { return Ok(None) };
-        let why = format!("cannot unmount {}", folder.display());
-        spawner.call(move || lossyfs::unmount(&folder)).context(why)?;
+        let Some(Mounted { directory, disk }) = self.mounted.remove(node) else { return Ok(None) };
+        let why = format!("cannot unmount {}", directory.display());
+        spawner.call(move || lossyfs::unmount(&directory)).context(why)?;
         *self.earlier_changes.entry(node.into()).or_default() += disk.changes();
         Ok(Some(disk))
     }

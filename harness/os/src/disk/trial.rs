@@ -19,36 +19,36 @@ use crate::processes::OURSELVES;
 /// Mounts a disk, writes two files, syncs one of them, and cuts the power.
 pub fn try_lossy_disk() -> anyhow::Result<()> {
     let place = tempfile::tempdir().context("cannot create a directory")?;
-    let folder = place.path().join("disk");
-    std::fs::create_dir(&folder)?;
+    let directory = place.path().join("disk");
+    std::fs::create_dir(&directory)?;
     let (devices, device) = channel();
     let program = std::thread::spawn({
-        let folder = folder.clone();
-        move || write(&folder, &devices)
+        let directory = directory.clone();
+        move || write(&directory, &devices)
     });
     let disk = match device.recv() {
-        Ok(device) => Some(LossyDisk::start(device, &folder, DirectoryEntries::Ext4)?),
+        Ok(device) => Some(LossyDisk::start(device, &directory, DirectoryEntries::Ext4)?),
         Err(_) => None,
     };
     program.join().expect("it does not panic").context("cannot use the FUSE file system")?;
     disk.context("there is no disk")?.lose(None)?;
-    let synced = std::fs::read(folder.join("synced")).unwrap_or_default();
+    let synced = std::fs::read(directory.join("synced")).unwrap_or_default();
     ensure!(synced == b"synced", "a simulated power loss dropped synced data");
-    ensure!(!folder.join("other").exists(), "a simulated power loss kept unsynced data");
+    ensure!(!directory.join("other").exists(), "a simulated power loss kept unsynced data");
     Ok(())
 }
 
 /// Plays the program that uses the disk.
-fn write(folder: &Path, devices: &Sender<std::os::fd::OwnedFd>) -> io::Result<()> {
+fn write(directory: &Path, devices: &Sender<std::os::fd::OwnedFd>) -> io::Result<()> {
     netns::leave_mounts()?;
-    let device = lossyfs::mount(folder)?;
+    let device = lossyfs::mount(directory)?;
     devices.send(device).expect("somebody waits for it");
-    let mut synced = File::create(folder.join("synced"))?;
+    let mut synced = File::create(directory.join("synced"))?;
     synced.write_all(b"synced")?;
     synced.sync_all()?;
     drop(synced);
-    std::fs::write(folder.join("other"), "not synced")?;
-    lossyfs::unmount(folder)
+    std::fs::write(directory.join("other"), "not synced")?;
+    lossyfs::unmount(directory)
 }
 
 /// Checks that an operation of a program can be made to fail, and works again afterwards.

@@ -29,7 +29,8 @@ pub struct FreeCommand {
     pub program: PathBuf,
     pub arguments: Vec<String>,
     /// Where it runs.
-    pub folder: PathBuf,
+    #[serde(rename = "folder")]
+pub directory: PathBuf,
     /// How long it may take.
     pub limit: Duration,
 }
@@ -45,7 +46,7 @@ pub struct Ran {
 }
 
 impl FreeCommand {
-    /// Returns the command without the folder of its program.
+    /// Returns the command without the directory of its program.
     pub fn short(&self) -> String {
         let program = self.program.file_name().unwrap_or_default().into();
         Self { program, ..self.clone() }.to_string()
@@ -56,7 +57,7 @@ impl FreeCommand {
         // What the command leaves running may keep its output open, so this is no pipe.
         let mut output = tempfile::tempfile()?;
         let mut command = Command::new(&self.program);
-        command.args(&self.arguments).current_dir(&self.folder).stdin(Stdio::null());
+        command.args(&self.arguments).current_dir(&self.directory).stdin(Stdio::null());
         command.stdout(output.try_clone()?).stderr(output.try_clone()?);
         open_files::restore_limit_at_start(&mut command);
         // Ctrl-C is for the harness, which still has to end its faults.
@@ -118,7 +119,7 @@ mod tests {
 
     fn shell(script: &str, limit: Duration) -> FreeCommand {
         let arguments = vec!["-c".into(), script.into()];
-        FreeCommand { program: "/bin/sh".into(), arguments, folder: "/".into(), limit }
+        FreeCommand { program: "/bin/sh".into(), arguments, directory: "/".into(), limit }
     }
 
     #[test]

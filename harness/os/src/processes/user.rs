@@ -27,12 +27,12 @@ impl User {
         parse(&users, name).ok_or_else(|| anyhow!("there is no user `{name}` on this machine"))
     }
 
-    /// Returns the outermost folder above a path that the user may not enter.
+    /// Returns the outermost directory above a path that the user may not enter.
     pub fn barred_from(self, path: &Path) -> Option<PathBuf> {
         let mut above: Vec<_> = path.ancestors().skip(1).collect();
         above.reverse();
-        let may_enter = |folder: &&Path| {
-            let Ok(found) = folder.metadata() else { return true };
+        let may_enter = |directory: &&Path| {
+            let Ok(found) = directory.metadata() else { return true };
             let bit = match () {
                 () if found.uid() == self.id => 0o100,
                 () if found.gid() == self.group => 0o010,
@@ -40,15 +40,15 @@ impl User {
             };
             found.mode() & bit != 0
         };
-        above.into_iter().find(|folder| !may_enter(folder)).map(Path::to_path_buf)
+        above.into_iter().find(|directory| !may_enter(directory)).map(Path::to_path_buf)
     }
 
-    /// Gives a folder with all that is in it to the user.
-    pub fn take_over(self, folder: &Path) -> anyhow::Result<()> {
-        let mut open = vec![folder.to_path_buf()];
+    /// Gives a directory with all that is in it to the user.
+    pub fn take_over(self, directory: &Path) -> anyhow::Result<()> {
+        let mut open = vec![directory.to_path_buf()];
         while let Some(path) = open.pop() {
             let own = (Uid::from_raw(self.id), Gid::from_raw(self.group));
-            // The node writes in this folder, so a link in it must not lead anywhere else.
+            // The node writes in this directory, so a link in it must not lead anywhere else.
             chownat(CWD, &path, Some(own.0), Some(own.1), AtFlags::SYMLINK_NOFOLLOW)
                 .with_context(|| format!("cannot change the owner of {}", path.display()))?;
             if path.symlink_metadata()?.is_dir() {
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folder_that_a_user_may_not_enter_is_found() {
+    fn directory_that_a_user_may_not_enter_is_found() {
         let place = tempfile::tempdir().unwrap();
         let inner = place.path().join("open/inner");
         std::fs::create_dir_all(&inner).unwrap();

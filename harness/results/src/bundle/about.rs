@@ -16,7 +16,7 @@ pub struct About {
     pub(super) settings: String,
     /// Examples of the requests of clients, by the word for the operation.
     pub(super) requests: Vec<(&'static str, String)>,
-    /// Whether a program in the folder of the system file sends them.
+    /// Whether a program in the directory of the system file sends them.
     pub(super) has_adapter: bool,
     /// The versions of all programs.
     pub(super) versions: Vec<(String, String)>,

@@ -1,4 +1,4 @@
-//! Packs a folder. The same files give the same bytes.
+//! Packs a directory. The same files give the same bytes.
 
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -8,11 +8,11 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use tar::{Builder, EntryType, Header};
 
-/// Packs all files of a folder under the name `root`. `time` is that of the files, in seconds since
-/// 1970.
-pub(super) fn pack(folder: &Path, root: &str, time: u64, out: impl Write) -> io::Result<()> {
+/// Packs all files of a directory under the name `root`. `time` is that of the files, in seconds
+/// since 1970.
+pub(super) fn pack(directory: &Path, root: &str, time: u64, out: impl Write) -> io::Result<()> {
     let mut archive = Builder::new(GzEncoder::new(out, Compression::default()));
-    for file in files(folder)? {
+    for file in files(directory)? {
         let is_directory = file.is_dir();
         let bytes = if is_directory { Vec::new() } else { std::fs::read(&file)? };
         let mode = file.metadata()?.permissions().mode();
@@ -21,19 +21,19 @@ pub(super) fn pack(folder: &Path, root: &str, time: u64, out: impl Write) -> io:
         header.set_size(bytes.len() as u64);
         header.set_mode(if mode & 0o100 == 0 { 0o644 } else { 0o755 });
         header.set_mtime(time);
-        let name = Path::new(root).join(file.strip_prefix(folder).unwrap_or(&file));
+        let name = Path::new(root).join(file.strip_prefix(directory).unwrap_or(&file));
         archive.append_data(&mut header, name, bytes.as_slice())?;
     }
     archive.into_inner()?.finish()?.flush()
 }
 
-/// Returns all files and empty directories below a folder, in order.
-pub(super) fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut found, mut open) = (Vec::new(), vec![folder.to_path_buf()]);
-    while let Some(folder) = open.pop() {
-        let mut entries = std::fs::read_dir(&folder)?.peekable();
+/// Returns all files and empty directories below a directory, in order.
+pub(super) fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let (mut found, mut open) = (Vec::new(), vec![directory.to_path_buf()]);
+    while let Some(directory) = open.pop() {
+        let mut entries = std::fs::read_dir(&directory)?.peekable();
         if entries.peek().is_none() {
-            found.push(folder);
+            found.push(directory);
         }
         for entry in entries {
             let entry = entry?;

@@ -8,11 +8,11 @@ const SECRET_NAMES: [&str; 9] =
     ["AUTH", "COOKIE", "CREDENTIAL", "KEY", "PASS", "PRIVATE", "SECRET", "SESSION", "TOKEN"];
 /// Shorter values are too likely to be a word by chance.
 const SECRET_LENGTH_MIN: usize = 6;
-/// Folders at the root that every Linux system has, with the same programs in them.
-const COMMON_FOLDERS: [&str; 9] =
+/// Directories at the root that every Linux system has, with the same programs in them.
+const COMMON_DIRECTORIES: [&str; 9] =
     ["bin", "dev", "etc", "lib", "lib64", "proc", "sbin", "sys", "usr"];
-/// Folders that other machines may have. A run directory can come from one.
-const OTHER_FOLDERS: [&str; 14] = [
+/// Directories that other machines may have. A run directory can come from one.
+const OTHER_DIRECTORIES: [&str; 14] = [
     "Users",
     "build",
     "builds",
@@ -34,8 +34,8 @@ const OTHER_FOLDERS: [&str; 14] = [
 pub(super) struct Machine {
     /// Environment variables that hold secrets: name and value.
     pub(super) secrets: Vec<(String, String)>,
-    /// Folders at the root whose content only this machine has.
-    pub(super) folders: BTreeSet<String>,
+    /// Directories at the root whose content only this machine has.
+    pub(super) directories: BTreeSet<String>,
     /// The names of the machine.
     pub(super) hosts: Vec<String>,
     /// The names of the user.
@@ -56,14 +56,14 @@ impl Machine {
                 && SECRET_NAMES.iter().any(|part| name.contains(part))
         };
         let entries = std::fs::read_dir("/").into_iter().flatten().flatten();
-        let folders = entries.filter(|entry| entry.path().is_dir());
-        let folders = folders.map(|entry| entry.file_name().to_string_lossy().into_owned());
-        let folders = folders.filter(|name| !COMMON_FOLDERS.contains(&name.as_str()));
+        let directories = entries.filter(|entry| entry.path().is_dir());
+        let directories = directories.map(|entry| entry.file_name().to_string_lossy().into_owned());
+        let directories = directories.filter(|name| !COMMON_DIRECTORIES.contains(&name.as_str()));
         let node = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let short = node.split('.').next().unwrap_or_default().to_string();
         Self {
             secrets: variables.filter(is_secret).collect(),
-            folders: folders.chain(OTHER_FOLDERS.map(String::from)).collect(),
+            directories: directories.chain(OTHER_DIRECTORIES.map(String::from)).collect(),
             hosts: vec![node, short],
             users: users(),
         }

@@ -6,7 +6,7 @@
 mod about;
 mod archive;
 mod bug_report;
-mod folder;
+mod directory;
 mod machine;
 mod needs;
 mod passwords;
@@ -31,7 +31,7 @@ use faultline_systems::system_file::Omissions;
 use faultline_systems::system_file::file::{COPIES, SystemFile};
 
 pub use self::about::About;
-use self::folder::Folder;
+use self::directory::Directory;
 use self::machine::Machine;
 use self::needs::{NeededFile, Needs};
 use self::passwords::Passwords;
@@ -48,7 +48,7 @@ const HOSTS_MIB_MAX: u64 = 1;
 const WORKLOAD: &str = "workload.yaml";
 /// The system file in a bundle.
 pub const SYSTEM: &str = "system/system.yaml";
-/// The folder of the run in a bundle.
+/// The directory of the run in a bundle.
 const RECORDING: &str = "recording";
 /// Files of a run that a bundle has, the most important first.
 const FILES: [&str; 6] = [
@@ -59,46 +59,46 @@ const FILES: [&str; 6] = [
     "history.jsonl",
     "messages.jsonl",
 ];
-/// The same for folders.
-const FOLDERS: [&str; 3] = ["logs", "trace", logs::TIMES];
+/// The same for directories.
+const DIRECTORIES: [&str; 3] = ["logs", "trace", logs::TIMES];
 
 /// The files of a bundle that is being made.
 pub struct Bundle {
-    folder: Folder,
+    directory: Directory,
     needs: Needs,
     /// Where it is made.
     place: PathBuf,
 }
 
 impl Bundle {
-    /// Begins a bundle in a folder that is not needed later. `words` has the text of workload and
-    /// system file, whose words reveal nothing about this machine.
+    /// Begins a bundle in a directory that is not needed later. `words` has the text of workload
+    /// and system file, whose words reveal nothing about this machine.
     pub fn new(place: &Path, words: &str) -> Self {
         let machine = Machine::this();
         let of_settings = secrets::variables().into_iter().filter(|it| is_distinctive(&it.1));
         let passwords = Passwords::new(machine.secrets.iter().cloned().chain(of_settings), words);
         let mut redactor = Redactor::new(machine, words);
-        redactor.know_folder(place, "bundle");
-        let mut folder = Folder::new(place.join("bundle"), redactor);
-        folder.passwords = passwords;
-        Self { folder, needs: Needs::default(), place: place.into() }
+        redactor.know_directory(place, "bundle");
+        let mut directory = Directory::new(place.join("bundle"), redactor);
+        directory.passwords = passwords;
+        Self { directory, needs: Needs::default(), place: place.into() }
     }
 
     /// Keeps the paths in the system file, because they name files of its images.
     pub fn keep_image_paths(&mut self) {
-        self.folder.redactor.has_images = true;
+        self.directory.redactor.has_images = true;
     }
 
     /// Leaves passwords in the files that are executed.
     pub fn keep_passwords(&mut self) {
-        self.folder.passwords.are_kept = true;
+        self.directory.passwords.are_kept = true;
     }
 
     /// Adds the copy of a system file and of the files that it names.
-    pub fn add_system(&mut self, folder: &Path) -> anyhow::Result<()> {
-        self.folder.copy_system(folder, "system").context("cannot copy the system file")?;
+    pub fn add_system(&mut self, directory: &Path) -> anyhow::Result<()> {
+        self.directory.copy_system(directory, "system").context("cannot copy the system file")?;
         let advice = "the system file contains a private key: move it to a `secret_file`";
-        ensure!(self.folder.file(SYSTEM).exists(), advice);
+        ensure!(self.directory.file(SYSTEM).exists(), advice);
         Ok(())
     }
 
@@ -112,14 +112,14 @@ impl Bundle {
         let secrets = SystemFile::of(system).map(|file| file.secrets(system)).unwrap_or_default();
         let variables = secrets.iter().filter_map(|it| it.unique_variable(&secrets));
         self.needs.variables = variables.map(str::to_string).collect();
-        let mut clean = |text: &str| self.folder.redactor.clean_configuration(text);
+        let mut clean = |text: &str| self.directory.redactor.clean_configuration(text);
         self.needs.images =
             system.images.iter().map(|(name, id)| (clean(name), clean(id))).collect();
         for (name, omission) in omitted {
             let path = Path::new("system").join(clean(&name));
             self.needs.files.push(NeededFile { path, original: original(&name), omission });
         }
-        self.folder.left_out.extend(self.needs.files.iter().map(NeededFile::line));
+        self.directory.left_out.extend(self.needs.files.iter().map(NeededFile::line));
     }
 
     /// Returns a copy of the system file with its passwords. If it `may_run`, it also gets the
@@ -130,9 +130,9 @@ impl Bundle {
             std::fs::set_permissions(&self.place, PermissionsExt::from_mode(0o700))?;
         }
         let root = self.needs.root_in(&self.place.join("runnable"));
-        self.folder.redactor.know_folder(&root, "bundle");
-        copy_tree(&self.folder.file("system"), &root.join("system"))?;
-        let passwords = &self.folder.passwords;
+        self.directory.redactor.know_directory(&root, "bundle");
+        copy_tree(&self.directory.file("system"), &root.join("system"))?;
+        let passwords = &self.directory.passwords;
         for file in passwords.files.iter().map(|name| root.join(name)) {
             let (text, permissions) =
                 (std::fs::read_to_string(&file)?, file.metadata()?.permissions());
@@ -152,7 +152,7 @@ impl Bundle {
         program: &MaelstromProgram,
         is_trusted: bool,
     ) -> anyhow::Result<MaelstromProgram> {
-        program::copy(&mut self.folder, program, is_trusted).context("cannot copy the binary")
+        program::copy(&mut self.directory, program, is_trusted).context("cannot copy the binary")
     }
 
     /// Adds the recorded files of a run, which may come from anybody, and its report page.
@@ -165,35 +165,35 @@ impl Bundle {
         command: &str,
     ) -> anyhow::Result<(RunInfo, RunVerdict)> {
         let hosts = read_text(&run.join("hosts"), HOSTS_MIB_MAX).unwrap_or_default();
-        self.folder.redactor.know_folder(run, RECORDING);
-        self.folder.redactor.know_nodes(&hosts);
+        self.directory.redactor.know_directory(run, RECORDING);
+        self.directory.redactor.know_nodes(&hosts);
         let info = RunInfo { command: command.into(), ..info.clone() };
         let mut clean = |name: &str, text: serde_json::Result<String>| {
             let name = format!("{RECORDING}/{name}");
-            self.folder.write(&name, &(text? + "\n"))?;
-            anyhow::Ok(std::fs::read_to_string(self.folder.file(&name))?)
+            self.directory.write(&name, &(text? + "\n"))?;
+            anyhow::Ok(std::fs::read_to_string(self.directory.file(&name))?)
         };
         let info = clean("run.json", serde_json::to_string_pretty(&info))?;
         let judgement = clean("verdict.json", serde_json::to_string_pretty(judgement))?;
         for name in FILES {
-            self.folder.copy(run, name, &format!("{RECORDING}/{name}"))?;
+            self.directory.copy(run, name, &format!("{RECORDING}/{name}"))?;
         }
-        for name in FOLDERS {
-            self.folder.copy_all(run, name, &format!("{RECORDING}/{name}"))?;
+        for name in DIRECTORIES {
+            self.directory.copy_all(run, name, &format!("{RECORDING}/{name}"))?;
         }
-        let system = self.folder.file("system");
+        let system = self.directory.file("system");
         if system.exists() {
-            copy_tree(&system, &self.folder.file(RECORDING).join(COPIES))?;
+            copy_tree(&system, &self.directory.file(RECORDING).join(COPIES))?;
         }
         let (info, judgement) = (serde_json::from_str(&info)?, serde_json::from_str(&judgement)?);
-        let page = report::write(&self.folder.file(RECORDING), &info, &judgement);
+        let page = report::write(&self.directory.file(RECORDING), &info, &judgement);
         page.context("the history no longer parses after host details were redacted")?;
         Ok((info, judgement))
     }
 
     /// Adds the workload.
     pub fn add_workload(&mut self, text: &str) -> anyhow::Result<()> {
-        self.folder.write_configuration(WORKLOAD, text).context("cannot write the workload")
+        self.directory.write_configuration(WORKLOAD, text).context("cannot write the workload")
     }
 
     /// Adds the script and the text for a bug report.
@@ -206,41 +206,41 @@ impl Bundle {
     ) -> anyhow::Result<()> {
         let programs = repetition.programs.iter();
         let programs =
-            programs.map(|path| self.folder.redactor.clean_configuration(path)).collect();
+            programs.map(|path| self.directory.redactor.clean_configuration(path)).collect();
         let repetition = &Repetition { programs, ..repetition.clone() };
-        self.needs.variables.extend(self.folder.passwords.withheld.keys().cloned());
+        self.needs.variables.extend(self.directory.passwords.withheld.keys().cloned());
         self.needs.incomplete = self
-            .folder
+            .directory
             .passwords
             .files
             .iter()
             .filter(|it| !it.starts_with(RECORDING))
             .cloned()
             .collect();
-        self.folder.write_script("reproduce.sh", &repetition.script(&self.needs))?;
-        let settings = self.folder.redactor.clean_configuration(&without_literals(&about.settings));
+        self.directory.write_script("reproduce.sh", &repetition.script(&self.needs))?;
+        let settings = self.directory.redactor.clean_configuration(&without_literals(&about.settings));
         let requests =
             about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
         let about = &About { settings, requests, ..about.clone() };
-        let log = MergedLog::stored(&self.folder.file(RECORDING))?;
+        let log = MergedLog::stored(&self.directory.file(RECORDING))?;
         let text = bug_report::text(about, info, judgement, repetition, &log);
-        Ok(self.folder.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
+        Ok(self.directory.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
     }
 
-    /// Writes the bundle to a file. In it, everything is below the folder `name`.
+    /// Writes the bundle to a file. In it, everything is below the directory `name`.
     pub fn pack(&self, name: &str, started: &str, file: &Path) -> anyhow::Result<()> {
         let time = humantime::parse_rfc3339(started).unwrap_or(SystemTime::UNIX_EPOCH);
         let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         output_file::write(file, |out| {
-            archive::pack(&self.folder.file(""), name, time.as_secs(), out)
+            archive::pack(&self.directory.file(""), name, time.as_secs(), out)
         })
         .with_context(|| format!("cannot write {}", file.display()))
     }
 
-    /// Returns what was replaced. The folders that only served to build the bundle are unknown to
-    /// users.
+    /// Returns what was replaced. The directories that only served to build the bundle are unknown
+    /// to users.
     pub fn replaced(&self) -> Vec<Replaced> {
-        let mut all = self.folder.redactor.replaced();
+        let mut all = self.directory.redactor.replaced();
         all.retain(|one| !Path::new(&one.what).starts_with(&self.place));
         all
     }
@@ -252,17 +252,17 @@ impl Bundle {
 
     /// Returns the files and lines that seem to have a secret.
     pub fn suspicious(&self) -> &[String] {
-        &self.folder.suspicious
+        &self.directory.suspicious
     }
 
     /// Returns the executables in which nothing was replaced, because they are no text.
     pub fn binaries(&self) -> &[String] {
-        &self.folder.binaries
+        &self.directory.binaries
     }
 
     /// Returns the files of the run that the bundle lacks, with the reasons.
     pub fn left_out(&self) -> &[String] {
-        &self.folder.left_out
+        &self.directory.left_out
     }
 }
 
@@ -270,8 +270,8 @@ impl Bundle {
 /// any.
 pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
     let mut open = vec![run.to_path_buf()];
-    while let Some(folder) = open.pop() {
-        for entry in std::fs::read_dir(&folder)? {
+    while let Some(directory) = open.pop() {
+        for entry in std::fs::read_dir(&directory)? {
             let entry = entry?;
             let (kind, path) = (entry.file_type()?, entry.path());
             ensure!(

@@ -48,8 +48,8 @@ struct Suspect {
 /// Replaces paths, addresses, names and secrets, and remembers what it replaced.
 pub(super) struct Redactor {
     secrets: Vec<Suspect>,
-    /// Folders that the bundle has, with their names in it.
-    folders: Vec<(String, &'static str)>,
+    /// Directories that the bundle has, with their names in it.
+    directories: Vec<(String, &'static str)>,
     paths: Regex,
     /// Whether paths in files that a user runs may be those of an image.
     pub(super) has_images: bool,
@@ -64,11 +64,11 @@ impl Redactor {
     /// Prepares to replace details that identify a machine. Names of hosts and users stay if
     /// `words` has them: they are words of the workload.
     pub(super) fn new(machine: Machine, words: &str) -> Self {
-        let Machine { secrets, folders, hosts: host_names, users } = machine;
-        let folders: Vec<_> = folders.iter().map(|name| escape(name)).collect();
+        let Machine { secrets, directories, hosts: host_names, users } = machine;
+        let directories: Vec<_> = directories.iter().map(|name| escape(name)).collect();
         let paths = format!(
             r#"(^|file://|[^\w.}}/-])(/(?:{})(?:/[^\s"'<>|:;,()\[\]{{}}\\`]*|\b))"#,
-            folders.join("|")
+            directories.join("|")
         );
         let is_word = |name: &str| pattern(&format!(r"\b{}\b", escape(name))).is_match(words);
         let names = host_names.into_iter().chain(users);
@@ -80,7 +80,7 @@ impl Redactor {
         let names: Vec<_> = names.map(|name| escape(&name)).collect();
         Self {
             secrets: suspects(secrets, words),
-            folders: Vec::new(),
+            directories: Vec::new(),
             paths: pattern(&paths),
             has_images: false,
             nodes: BTreeMap::new(),
@@ -90,11 +90,11 @@ impl Redactor {
         }
     }
 
-    /// Gives a folder the name that it has in the bundle.
-    pub(super) fn know_folder(&mut self, folder: &Path, name: &'static str) {
-        self.folders.push((folder.display().to_string(), name));
+    /// Gives a directory the name that it has in the bundle.
+    pub(super) fn know_directory(&mut self, directory: &Path, name: &'static str) {
+        self.directories.push((directory.display().to_string(), name));
         // One may contain another.
-        self.folders.shared_sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
+        self.directories.shared_sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
     }
 
     /// Gives the addresses of nodes their names. `hosts` has one a line.
@@ -159,7 +159,7 @@ impl Redactor {
 
     fn clean_with(&mut self, text: &str, elsewhere: &str) -> String {
         let mut text = text.to_string();
-        for (path, name) in self.folders.clone() {
+        for (path, name) in self.directories.clone() {
             text = self.replace(&text, &path, &path, name);
         }
         let text = self.matches(&self.paths.clone(), &text, |own, found| {
@@ -171,7 +171,7 @@ impl Redactor {
             if elsewhere.is_empty() && (is_common || is_in_image) {
                 return None;
             }
-            Some((folder_of(path), moved(path, elsewhere)))
+            Some((directory_of(path), moved(path, elsewhere)))
         });
         let text = self.matches(&ADDRESS.clone(), &text, |own, found| own.address(&found[0]));
         let text = self.matches(&ADDRESS_V6.clone(), &text, |own, found| own.address_v6(&found[0]));
@@ -265,7 +265,7 @@ fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
     all.into_iter().filter_map(suspect).collect()
 }
 
-/// Returns a path with its last name only. The folder of a user has the name of the user.
+/// Returns a path with its last name only. The directory of a user has the name of the user.
 fn moved(path: &str, elsewhere: &str) -> String {
     let mut parts = path.split('/').filter(|part| !part.is_empty());
     let is_home = matches!(parts.next(), Some("home" | "Users")) && parts.next().is_some();
@@ -276,10 +276,11 @@ fn moved(path: &str, elsewhere: &str) -> String {
     }
 }
 
-/// Returns the folder of a path, for the list of what was replaced: one line for all files in it.
-fn folder_of(path: &str) -> String {
-    let folder = path.trim_end_matches('/').rsplit_once('/').map_or(path, |(folder, _)| folder);
-    if folder.is_empty() { path.into() } else { format!("{folder}/…") }
+/// Returns the directory of a path, for the list of what was replaced: one line for all files in
+/// it.
+fn directory_of(path: &str) -> String {
+    let directory = path.trim_end_matches('/').rsplit_once('/').map_or(path, |(directory, _)| directory);
+    if directory.is_empty() { path.into() } else { format!("{directory}/…") }
 }
 
 #[cfg(test)]
@@ -289,13 +290,13 @@ mod tests {
     fn redactor() -> Redactor {
         let machine = Machine {
             secrets: vec![("API_TOKEN".into(), "s3cr3t-value".into())],
-            folders: ["home", "tmp", "work"].map(String::from).into(),
+            directories: ["home", "tmp", "work"].map(String::from).into(),
             hosts: vec!["build-7.example.org".into(), "build-7".into()],
             users: vec!["alice".into(), "etcd".into(), "root".into()],
         };
         let hosts = "127.0.0.1\tlocalhost\n10.77.0.2\tn2\n";
         let mut redactor = Redactor::new(machine, "system: { kind: etcd }");
-        redactor.know_folder(Path::new("/work/runs/one-1"), "recording");
+        redactor.know_directory(Path::new("/work/runs/one-1"), "recording");
         redactor.know_nodes(hosts);
         redactor
     }

@@ -61,7 +61,7 @@ impl Repetition {
         let of_maelstrom = system.maelstrom.iter().map(|program| program.program.clone());
         programs.extend(of_maelstrom.filter(|name| !name.contains('/')));
         if is_trusted && let Some(script) = &system.maelstrom {
-            programs.extend(interpreter(&script.folder.join(&script.program)));
+            programs.extend(interpreter(&script.directory.join(&script.program)));
         }
         Self {
             arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),

@@ -25,7 +25,7 @@ impl Bundle {
         script.arg("reproduce.sh").args(repetition.seeds.first().map(u64::to_string));
         script.current_dir(root).stdin(Stdio::null()).envs(secrets::variables());
         script.env("PATH", std::env::join_paths(search_path(&self.place, repetition)?)?);
-        script.envs(&self.folder.passwords.withheld);
+        script.envs(&self.directory.passwords.withheld);
         script.env("FAULTLINE_CACHE", self.place.join("cache"));
         open_files::restore_limit_at_start(&mut script);
         let output =

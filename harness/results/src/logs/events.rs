@@ -107,14 +107,14 @@ pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> 
     operations.chain(violation).collect()
 }
 
-/// Lists the events of the traces in a folder, except those that every write causes.
-pub(super) fn of_traces(traces: &[Trace], folder: &str) -> Vec<Line> {
+/// Lists the events of the traces in a directory, except those that every write causes.
+pub(super) fn of_traces(traces: &[Trace], directory: &str) -> Vec<Line> {
     use Event::{Acked, Appended, Applied, Committed, StateDigest};
     let mut all = Vec::new();
     for Trace { node, incarnation, lines } in traces {
         let source = Rc::new(Source {
-            file: Some(format!("{folder}/{node}.{incarnation}.jsonl")),
-            ..Source::new(Origin::Trace, &format!("{node} ({folder})"), Some(node))
+            file: Some(format!("{directory}/{node}.{incarnation}.jsonl")),
+            ..Source::new(Origin::Trace, &format!("{node} ({directory})"), Some(node))
         });
         for (number, line) in (1..).zip(lines) {
             if matches!(

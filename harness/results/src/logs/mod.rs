@@ -248,8 +248,8 @@ fn assign_series(lines: &mut [Line], run: &Path, nodes: &[String]) {
     }
 }
 
-fn read_traces(folder: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {
-    let read = if folder.is_dir() { trace::read_dir(folder) } else { Ok(Vec::new()) };
+fn read_traces(directory: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {
+    let read = if directory.is_dir() { trace::read_dir(directory) } else { Ok(Vec::new()) };
     read.inspect_err(|error| caveats.push(format!("traces are left out: {error}")))
         .unwrap_or_default()
 }

@@ -12,8 +12,8 @@ const HISTORY: &str = r#"{"index":0,"time":1000000000,"process":"nemesis","type"
 "#;
 
 /// Writes a run of the campaign in `folder`, with lines at so many milliseconds.
-fn run(folder: &TempDir, name: &str, lines: &[(&str, u64, String)]) -> std::path::PathBuf {
-    let run = folder.path().join("trials").join(name).join("run");
+fn run(directory: &TempDir, name: &str, lines: &[(&str, u64, String)]) -> std::path::PathBuf {
+    let run = directory.path().join("trials").join(name).join("run");
     std::fs::create_dir_all(run.join("logs")).unwrap();
     std::fs::write(run.join("history.jsonl"), HISTORY).unwrap();
     for (log, time, text) in lines {
@@ -33,22 +33,22 @@ fn all(log: &MergedLog) -> String {
 
 #[test]
 fn lines_are_merged_marked_and_folded() {
-    let folder = TempDir::new().unwrap();
+    let directory = TempDir::new().unwrap();
     let mut lines =
         Vec::from_iter((9..17).map(|it| ("n2.1", 100 * it + 1, format!("heartbeat {it}"))));
     lines.push(("status-n2", 1_250, "body.role: \"leader\"".into()));
-    kinds::add_passing_run(folder.path(), &run(&folder, "passed", &lines)).unwrap();
+    kinds::add_passing_run(directory.path(), &run(&directory, "passed", &lines)).unwrap();
     lines.push(("n1.1.agent", 2_010, "\x1b[31mstill active\x1b[0m\x1b[2J".into()));
-    insta::assert_snapshot!(all(&read(&run(&folder, "failed", &lines))));
+    insta::assert_snapshot!(all(&read(&run(&directory, "failed", &lines))));
 }
 
 #[test]
 fn short_excerpt_keeps_events_and_new_lines_among_noise() {
-    let folder = TempDir::new().unwrap();
+    let directory = TempDir::new().unwrap();
     let noise =
         |from: u64| (0..300).map(move |it| ("n2.1", from + it, "x".repeat(1 + it as usize)));
     let cause = [("n1.1", 2_010, "the cause".into())];
-    let log = read(&run(&folder, "a", &Vec::from_iter(noise(0).chain(noise(3_700)).chain(cause))));
+    let log = read(&run(&directory, "a", &Vec::from_iter(noise(0).chain(noise(3_700)).chain(cause))));
     let excerpt = log.excerpt(&Selection::around(4_000 * MS)).within(10);
     assert_eq!((excerpt.rows.len(), excerpt.omitted), (10, 293));
     let text = String::from_iter(excerpt.lines());
@@ -60,8 +60,8 @@ fn short_excerpt_keeps_events_and_new_lines_among_noise() {
 
 #[test]
 fn older_run_has_estimated_times_and_says_so() {
-    let folder = TempDir::new().unwrap();
-    let run = run(&folder, "a", &[]);
+    let directory = TempDir::new().unwrap();
+    let run = run(&directory, "a", &[]);
     std::fs::write(run.join("logs/n1.1.log"), "2026-11-24T10:15:02.5Z error\r\n  at main\r\n")
         .unwrap();
     std::fs::write(run.join("logs/n2.1.log"), b"no time \xff").unwrap();

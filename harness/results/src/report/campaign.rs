@@ -60,15 +60,15 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
 }
 
 /// Builds the page of a campaign, in which every violation counts.
-pub(crate) fn campaign_page(folder: &Path) -> anyhow::Result<String> {
-    let results = Results::read(folder)?;
+pub(crate) fn campaign_page(directory: &Path) -> anyhow::Result<String> {
+    let results = Results::read(directory)?;
     let summary = &Summary::of(&results, &Known::default(), None);
-    Ok(html::campaign(folder, &results, &Compared { summary, earlier: None }))
+    Ok(html::campaign(directory, &results, &Compared { summary, earlier: None }))
 }
 
 /// Writes all reports into the directory of a campaign.
 pub fn write_campaign(
-    folder: &Path,
+    directory: &Path,
     results: &Results,
     known: &Known,
     compared: &Compared<'_, Summary>,
@@ -77,10 +77,10 @@ pub fn write_campaign(
         ("campaign.json", serde_json::to_string_pretty(compared)? + "\n"),
         ("junit.xml", junit(results, known, compared.summary)?),
         ("summary.md", overview(compared)),
-        ("report.html", html::campaign(folder, results, compared)),
+        ("report.html", html::campaign(directory, results, compared)),
     ];
     for (name, text) in files {
-        let path = folder.join(name);
+        let path = directory.join(name);
         output_file::write_text(&path, &text)
             .with_context(|| format!("cannot write {}", path.display()))?;
     }

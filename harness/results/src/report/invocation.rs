@@ -105,8 +105,8 @@ impl Invocation {
 
 fn write_text(path: &Path, text: &str) -> anyhow::Result<()> {
     let unwritable = || format!("cannot write {}", path.display());
-    if let Some(folder) = path.parent() {
-        std::fs::create_dir_all(folder).with_context(unwritable)?;
+    if let Some(directory) = path.parent() {
+        std::fs::create_dir_all(directory).with_context(unwritable)?;
     }
     output_file::write_text(path, text).with_context(unwritable)
 }

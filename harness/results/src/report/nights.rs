@@ -7,11 +7,11 @@ use faultline_base::sanitize::{line, markdown, markdown_code};
 use faultline_search::nights::{Failure, Nights, Status};
 
 /// Returns the comparison for the terminal. The result is in `folder`.
-pub fn nights_summary(nights: &Nights, folder: &Path) -> String {
+pub fn nights_summary(nights: &Nights, directory: &Path) -> String {
     let mut text = format!("{}\n", line(&headline(nights)));
     for failure in &nights.failures {
         text += &format!("  {}: {}\n", word(failure.status), line(&failure.fingerprint));
-        let run = failure.run.iter().map(|run| format!("run: {}", folder.join(run).display()));
+        let run = failure.run.iter().map(|run| format!("run: {}", directory.join(run).display()));
         let again = format!("again: {}", failure.command);
         let details = [count(failure), builds(failure), again].into_iter().chain(run);
         text.extend(details.map(|detail| format!("    {}\n", line(&detail))));

@@ -33,12 +33,12 @@ pub(super) struct Item<'a> {
 }
 
 /// Returns the page for the terminal. The verdict comes last, where the user looks.
-pub fn search_summary(summary: &Summary, folder: &Path, screen: &Screen) -> String {
+pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> String {
     let mut text = String::new();
     for Section { title, items, listing } in sections(summary) {
         text += &format!("{}\n", line(&title));
         for item in items {
-            let path = item.path.map(|path| format!(" {}", folder.join(path).display()));
+            let path = item.path.map(|path| format!(" {}", directory.join(path).display()));
             text += &format!("  {}\n", line(&(item.text + &path.unwrap_or_default())));
             text.extend(item.again.map(|it| format!("    again: {}\n", line(&it))));
         }
@@ -59,14 +59,14 @@ pub fn search_line(summary: &Summary, screen: &Screen) -> String {
 }
 
 /// Writes all reports into the directory of a search.
-pub fn write_search(folder: &Path, compared: &Compared<'_, Summary>) -> anyhow::Result<()> {
+pub fn write_search(directory: &Path, compared: &Compared<'_, Summary>) -> anyhow::Result<()> {
     let files = [
         ("search.json", serde_json::to_string_pretty(compared)? + "\n"),
         ("summary.md", in_markdown(compared)),
-        ("report.html", html::search(folder, compared)),
+        ("report.html", html::search(directory, compared)),
     ];
     for (name, text) in files {
-        let path = folder.join(name);
+        let path = directory.join(name);
         output_file::write_text(&path, &text)
             .with_context(|| format!("cannot write {}", path.display()))?;
     }

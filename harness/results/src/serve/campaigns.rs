@@ -1,47 +1,48 @@
-//! The campaigns of a folder. A name counts only if a listing has it, and links are not followed.
+//! The campaigns of a directory. A name counts only if a listing has it, and links are not
+//! followed.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use faultline_search::campaign::{TRIALS, is_campaign};
 
-/// Returns the names of the campaigns: the folder itself, or those in it.
-pub(super) fn names(folder: &Path) -> io::Result<Vec<String>> {
-    let mut names: Vec<_> = all(folder)?.into_iter().map(|(name, _)| name).collect();
+/// Returns the names of the campaigns: the directory itself, or those in it.
+pub(super) fn names(directory: &Path) -> io::Result<Vec<String>> {
+    let mut names: Vec<_> = all(directory)?.into_iter().map(|(name, _)| name).collect();
     names.sort();
     Ok(names)
 }
 
 /// Finds a campaign by its name.
-pub(super) fn find(folder: &Path, name: &str) -> io::Result<Option<PathBuf>> {
-    Ok(all(folder)?.into_iter().find(|(own, _)| own == name).map(|(_, path)| path))
+pub(super) fn find(directory: &Path, name: &str) -> io::Result<Option<PathBuf>> {
+    Ok(all(directory)?.into_iter().find(|(own, _)| own == name).map(|(_, path)| path))
 }
 
-/// Finds the folder of a trial, which has its run directory.
-pub(super) fn trial(folder: &Path, campaign: &str, trial: &str) -> io::Result<Option<PathBuf>> {
-    let Some(campaign) = find(folder, campaign)? else { return Ok(None) };
+/// Finds the directory of a trial, which has its run directory.
+pub(super) fn trial(directory: &Path, campaign: &str, trial: &str) -> io::Result<Option<PathBuf>> {
+    let Some(campaign) = find(directory, campaign)? else { return Ok(None) };
     let trials = subfolders(&campaign)?.into_iter().find(|(name, _)| name == TRIALS);
     let Some((_, trials)) = trials else { return Ok(None) };
     Ok(subfolders(&trials)?.into_iter().find(|(name, _)| name == trial).map(|(_, path)| path))
 }
 
-fn all(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
-    if is_campaign(folder) {
-        let path = folder.canonicalize()?;
+fn all(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
+    if is_campaign(directory) {
+        let path = directory.canonicalize()?;
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         return Ok(vec![(name, path)]);
     }
-    let mut found = subfolders(folder)?;
+    let mut found = subfolders(directory)?;
     found.retain(|(_, path)| is_campaign(path));
     Ok(found)
 }
 
-fn subfolders(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
-    let entries = std::fs::read_dir(folder)?.flatten();
-    let folders = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+fn subfolders(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
+    let entries = std::fs::read_dir(directory)?.flatten();
+    let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
     let named =
         |entry: std::fs::DirEntry| (entry.file_name().to_string_lossy().into(), entry.path());
-    Ok(folders.map(named).collect())
+    Ok(directories.map(named).collect())
 }
 
 #[cfg(test)]
@@ -53,16 +54,16 @@ mod tests {
     #[test]
     fn campaigns_and_trials_are_found_by_name_and_never_through_a_link() {
         let place = tempfile::tempdir().unwrap();
-        let folder = place.path();
-        std::fs::create_dir_all(folder.join("a/trials/w-1")).unwrap();
-        std::fs::create_dir_all(folder.join("no campaign")).unwrap();
-        std::fs::write(folder.join("a/trials.jsonl"), "").unwrap();
-        symlink(folder.join("a"), folder.join("link")).unwrap();
-        symlink(folder.join("no campaign"), folder.join("a/trials/w-2")).unwrap();
-        assert_eq!(names(folder).unwrap(), ["a"]);
-        assert_eq!(names(&folder.join("a")).unwrap(), ["a"]);
-        assert!(find(folder, "..").unwrap().is_none() && find(folder, "link").unwrap().is_none());
-        assert!(trial(folder, "a", "w-1").unwrap().is_some());
-        assert!(["w-2", "..", "."].iter().all(|name| trial(folder, "a", name).unwrap().is_none()));
+        let directory = place.path();
+        std::fs::create_dir_all(directory.join("a/trials/w-1")).unwrap();
+        std::fs::create_dir_all(directory.join("no campaign")).unwrap();
+        std::fs::write(directory.join("a/trials.jsonl"), "").unwrap();
+        symlink(directory.join("a"), directory.join("link")).unwrap();
+        symlink(directory.join("no campaign"), directory.join("a/trials/w-2")).unwrap();
+        assert_eq!(names(directory).unwrap(), ["a"]);
+        assert_eq!(names(&directory.join("a")).unwrap(), ["a"]);
+        assert!(find(directory, "..").unwrap().is_none() && find(directory, "link").unwrap().is_none());
+        assert!(trial(directory, "a", "w-1").unwrap().is_some());
+        assert!(["w-2", "..", "."].iter().all(|name| trial(directory, "a", name).unwrap().is_none()));
     }
 }

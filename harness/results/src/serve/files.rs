@@ -7,17 +7,17 @@ use anyhow::bail;
 use faultline_base::bounded_file::read_bytes;
 use faultline_base::sanitize;
 
-/// The folders whose files are shown.
-const FOLDERS: [&str; 2] = ["logs", "trace"];
+/// The directories whose files are shown.
+const DIRECTORIES: [&str; 2] = ["logs", "trace"];
 /// Larger files are not shown, in MiB.
 const MIB_MAX: u64 = 64;
 
 /// Returns a log or a trace, with escapes for what does not print. None if there is no such file.
-pub(super) fn text(run: &Path, folder: &str, file: &str) -> io::Result<Option<String>> {
-    if !FOLDERS.contains(&folder) {
+pub(super) fn text(run: &Path, directory: &str, file: &str) -> io::Result<Option<String>> {
+    if !DIRECTORIES.contains(&directory) {
         return Ok(None);
     }
-    let mut entries = std::fs::read_dir(run.join(folder))?.flatten();
+    let mut entries = std::fs::read_dir(run.join(directory))?.flatten();
     let Some(entry) = entries.find(|entry| entry.file_name() == file) else { return Ok(None) };
     if !entry.file_type()?.is_file() {
         return Ok(None);
@@ -28,8 +28,8 @@ pub(super) fn text(run: &Path, folder: &str, file: &str) -> io::Result<Option<St
 
 /// Refuses a run directory with a link where recorded files should be: it may lead anywhere.
 pub(super) fn refuse_links(run: &Path) -> anyhow::Result<()> {
-    for folder in ["", "logs", "trace"] {
-        for entry in std::fs::read_dir(run.join(folder)).into_iter().flatten().flatten() {
+    for directory in ["", "logs", "trace"] {
+        for entry in std::fs::read_dir(run.join(directory)).into_iter().flatten().flatten() {
             if entry.file_type()?.is_symlink() {
                 bail!("{} is a symbolic link, which a run never creates", entry.path().display());
             }
@@ -52,9 +52,9 @@ mod tests {
         std::fs::write(run.join("logs/n1.1.log"), "a\x1b[2J\nb\n").unwrap();
         std::fs::write(run.join("run.json"), "{}").unwrap();
         std::fs::write(place.path().join("secret"), "x").unwrap();
-        let shown = |folder, file| text(&run, folder, file).unwrap();
+        let shown = |directory, file| text(&run, directory, file).unwrap();
         assert_eq!(shown("logs", "n1.1.log").unwrap(), "a\\u001b[2J\nb\n");
-        for (folder, file) in [
+        for (directory, file) in [
             ("logs", "../run.json"),
             ("logs", ".."),
             ("logs", "deeper"),
@@ -62,7 +62,7 @@ mod tests {
             ("..", "secret"),
             (".", "run.json"),
         ] {
-            assert_eq!(shown(folder, file), None, "{folder}/{file}");
+            assert_eq!(shown(directory, file), None, "{directory}/{file}");
         }
         refuse_links(&run).unwrap();
         symlink(place.path().join("secret"), run.join("logs/n2.1.log")).unwrap();

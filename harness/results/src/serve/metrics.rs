@@ -48,9 +48,9 @@ struct Sums {
 }
 
 impl Metrics {
-    /// Returns the figures of the newest runs in a folder.
-    pub(super) fn text(&self, folder: &Path) -> anyhow::Result<String> {
-        let mut runs = list(folder)?;
+    /// Returns the figures of the newest runs in a directory.
+    pub(super) fn text(&self, directory: &Path) -> anyhow::Result<String> {
+        let mut runs = list(directory)?;
         runs.truncate(RUNS_MAX);
         runs.retain(|run| refuse_links(&run.path).is_ok());
         let mut known = self.0.lock().expect("no thread panics while it adds");

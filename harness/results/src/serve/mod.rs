@@ -1,8 +1,8 @@
-//! `faultline serve`: the runs and campaigns of a folder in a browser.
+//! `faultline serve`: the runs and campaigns of a directory in a browser.
 //!
 //! Anybody may have written a run directory. Each page is therefore built here from the recorded
 //! files, with all text escaped; a `report.html` is never sent. Files are found by comparing names
-//! with what a folder lists, so no address leads out of it.
+//! with what a directory lists, so no address leads out of it.
 
 mod access;
 mod campaigns;
@@ -33,25 +33,25 @@ const HISTORY_BYTES_MAX: u64 = 1 << 30;
 
 /// What all requests share.
 struct Server {
-    folder: PathBuf,
+    directory: PathBuf,
     access: Access,
     /// One page is built at a time, so that readers never take much from a run.
     turn: Arc<Mutex<()>>,
     metrics: Arc<Metrics>,
 }
 
-/// Serves the runs of a folder until the process ends.
-pub async fn run(listener: TcpListener, folder: PathBuf, access: Access) -> std::io::Result<()> {
-    let server = Arc::new(Server { folder, access, turn: Arc::default(), metrics: Arc::default() });
+/// Serves the runs of a directory until the process ends.
+pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> std::io::Result<()> {
+    let server = Arc::new(Server { directory, access, turn: Arc::default(), metrics: Arc::default() });
     let router = Router::new()
         .route("/", get(runs))
         .route("/compare", get(compare))
         .route("/metrics", get(metrics))
         .route("/runs/{run}/", get(page))
-        .route("/runs/{run}/{folder}/{file}", get(file))
+        .route("/runs/{run}/{directory}/{file}", get(file))
         .route("/campaigns/{campaign}/", get(campaign))
         .route("/campaigns/{campaign}/trials/{trial}/{run}/report.html", get(trial))
-        .route("/campaigns/{campaign}/trials/{trial}/{run}/{folder}/{file}", get(trial_file))
+        .route("/campaigns/{campaign}/trials/{trial}/{run}/{directory}/{file}", get(trial_file))
         .layer(middleware::from_fn_with_state(server.clone(), guard))
         .with_state(server);
     serve(listener, router).await
@@ -87,8 +87,8 @@ fn values<'a>(words: &'a Words, name: &'a str) -> impl Iterator<Item = &'a str> 
 async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
     let first = |name| values(&words, name).next().unwrap_or_default().to_string();
     let (search, result) = (first("search"), first("result"));
-    let page = move |folder: &Path| {
-        let (campaigns, runs) = (campaigns::names(folder)?, list(folder)?);
+    let page = move |directory: &Path| {
+        let (campaigns, runs) = (campaigns::names(directory)?, list(directory)?);
         Ok(Html(report::runs_page(&campaigns, &runs, &search, &result)).into_response())
     };
     answer(&server, page).await
@@ -97,16 +97,16 @@ async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
 /// Gives the figures of the newest runs to Prometheus.
 async fn metrics(State(server): State<Arc<Server>>) -> Response {
     let metrics = server.metrics.clone();
-    let text = move |folder: &Path| {
+    let text = move |directory: &Path| {
         let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-        Ok((kind, metrics.text(folder)?).into_response())
+        Ok((kind, metrics.text(directory)?).into_response())
     };
     answer(&server, text).await
 }
 
 /// Shows a run: its report, or how far it is.
 async fn page(State(server): State<Arc<Server>>, Parts(name): Parts<String>) -> Response {
-    answer(&server, move |folder| run_page(folder, &name)).await
+    answer(&server, move |directory| run_page(directory, &name)).await
 }
 
 /// Shows a log or a trace as text.
@@ -114,13 +114,13 @@ async fn file(
     State(server): State<Arc<Server>>,
     Parts((name, part, file)): Parts<(String, String, String)>,
 ) -> Response {
-    answer(&server, move |folder| run_file(folder, &name, &part, &file)).await
+    answer(&server, move |directory| run_file(directory, &name, &part, &file)).await
 }
 
 /// Shows a campaign with what it found so far.
 async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>) -> Response {
-    let page = move |folder: &Path| {
-        let campaign = campaigns::find(folder, &name)?.ok_or(Failure::Absent)?;
+    let page = move |directory: &Path| {
+        let campaign = campaigns::find(directory, &name)?.ok_or(Failure::Absent)?;
         Ok(Html(report::campaign_page(&campaign)?).into_response())
     };
     answer(&server, page).await
@@ -132,8 +132,8 @@ async fn trial(
     State(server): State<Arc<Server>>,
     Parts((campaign, trial, run)): Parts<(String, String, String)>,
 ) -> Response {
-    let page = move |folder: &Path| {
-        let trial = campaigns::trial(folder, &campaign, &trial)?.ok_or(Failure::Absent)?;
+    let page = move |directory: &Path| {
+        let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
         run_page(&trial, &run)
     };
     answer(&server, page).await
@@ -144,20 +144,20 @@ async fn trial_file(
     State(server): State<Arc<Server>>,
     Parts((campaign, trial, run, part, file)): Parts<(String, String, String, String, String)>,
 ) -> Response {
-    let page = move |folder: &Path| {
-        let trial = campaigns::trial(folder, &campaign, &trial)?.ok_or(Failure::Absent)?;
+    let page = move |directory: &Path| {
+        let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
         run_file(&trial, &run, &part, &file)
     };
     answer(&server, page).await
 }
 
-fn run_page(folder: &Path, name: &str) -> Result<Response, Failure> {
-    let run = find(folder, name)?;
+fn run_page(directory: &Path, name: &str) -> Result<Response, Failure> {
+    let run = find(directory, name)?;
     Ok(Html(report::run_page(&run, &limits())?).into_response())
 }
 
-fn run_file(folder: &Path, name: &str, part: &str, file: &str) -> Result<Response, Failure> {
-    let run = find(folder, name)?;
+fn run_file(directory: &Path, name: &str, part: &str, file: &str) -> Result<Response, Failure> {
+    let run = find(directory, name)?;
     let text = files::text(&run.path, part, file)?.ok_or(Failure::Absent)?;
     Ok(text.into_response())
 }
@@ -165,9 +165,9 @@ fn run_file(folder: &Path, name: &str, part: &str, file: &str) -> Result<Respons
 /// Compares two runs.
 async fn compare(State(server): State<Arc<Server>>, words: Words) -> Response {
     let names: Vec<_> = values(&words, "run").map(String::from).collect();
-    let page = move |folder: &Path| {
+    let page = move |directory: &Path| {
         let [first, second] = names.as_slice() else { return Err(Failure::NotTwo) };
-        let runs = [find(folder, first)?, find(folder, second)?];
+        let runs = [find(directory, first)?, find(directory, second)?];
         Ok(Html(report::comparison_page(&runs, &limits())?).into_response())
     };
     answer(&server, page).await
@@ -210,8 +210,8 @@ impl IntoResponse for Failure {
 }
 
 /// Finds a run by the name of its directory.
-fn find(folder: &Path, name: &str) -> Result<OldRun, Failure> {
-    let mut runs = list(folder)?.into_iter();
+fn find(directory: &Path, name: &str) -> Result<OldRun, Failure> {
+    let mut runs = list(directory)?.into_iter();
     let run = runs.find(|run| run.name() == name).ok_or(Failure::Absent)?;
     files::refuse_links(&run.path)?;
     Ok(run)
@@ -222,10 +222,10 @@ async fn answer(
     server: &Server,
     build: impl FnOnce(&Path) -> Result<Response, Failure> + Send + 'static,
 ) -> Response {
-    let (turn, folder) = (server.turn.clone().lock_owned().await, server.folder.clone());
+    let (turn, directory) = (server.turn.clone().lock_owned().await, server.directory.clone());
     let built = tokio::task::spawn_blocking(move || {
         let _turn = turn; // A reader who leaves early does not end the work.
-        build(&folder)
+        build(&directory)
     });
     match built.await {
         Ok(built) => built.into_response(),

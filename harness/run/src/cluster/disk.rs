@@ -23,7 +23,7 @@ use super::{Cluster, Platform, State};
 /// Copies of the files of a node.
 #[derive(Clone, Debug)]
 pub struct Copies {
-    /// The folder with the copies.
+    /// The directory with the copies.
     pub path: PathBuf,
     /// How many files they are.
     pub files: usize,
@@ -158,7 +158,7 @@ impl Cluster {
     ) -> anyhow::Result<(Damaged, String)> {
         self.ensure_down(name)?;
         // A disk that may lose its power is mounted where only nodes see it. From now on it is an
-        // ordinary one: a node repairs its data beside the damaged folder, which it moves aside,
+        // ordinary one: a node repairs its data beside the damaged directory, which it moves aside,
         // and a mount point cannot be moved.
         if let Platform::Machine(spawner) = &self.platform {
             self.disks.keep_for_good(spawner, name)?;

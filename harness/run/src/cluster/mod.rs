@@ -412,7 +412,7 @@ impl Cluster {
         }
     }
 
-    /// Returns the folder in which a node keeps what must survive.
+    /// Returns the directory in which a node keeps what must survive.
     fn data(&self, name: &str) -> PathBuf {
         self.system.data(self.directory.data(name))
     }

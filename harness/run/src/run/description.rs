@@ -57,7 +57,7 @@ pub(super) fn describe(
         node_binaries: single.collect::<anyhow::Result<_>>()?,
         next_binary: next.as_deref().map(binary_info).transpose()?,
         images: image_digests(&workload.system)?,
-        folder: folder(workload, options),
+        directory: directory(workload, options),
         planted: options.plant.clone(),
         judge: serde_json::to_value(judge_plan(workload, options))?,
         demands: Some(demands(workload)),
@@ -79,8 +79,8 @@ fn system_file_programs(file: &SystemFile, system: &SystemSection) -> Programs {
 }
 
 /// Returns where the path of the system file or of the program begins, for a replay.
-fn folder(workload: &Workload, options: &Options) -> Option<PathBuf> {
-    (!workload.system.is_reference()).then(|| options.folder.clone())
+fn directory(workload: &Workload, options: &Options) -> Option<PathBuf> {
+    (!workload.system.is_reference()).then(|| options.directory.clone())
 }
 
 /// Returns the path and the SHA-256 hash of a binary.

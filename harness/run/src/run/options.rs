@@ -22,8 +22,8 @@ pub struct Options {
     pub plant: Option<String>,
     /// The deliberate defect of the harness itself, if any.
     pub sabotage: Option<Sabotage>,
-    /// The folder in which relative paths of the workload begin.
-    pub folder: PathBuf,
+    /// The directory in which relative paths of the workload begin.
+    pub directory: PathBuf,
     /// The command that repeats the run.
     pub command: String,
     /// The commit that the binary was built from, if that is known.
@@ -49,7 +49,7 @@ pub struct Options {
     pub simulated: bool,
     /// Overrides the schedule derived from workload and seed.
     pub schedule: Option<Schedule>,
-    /// The folder in which runs share prepared clusters. Without it, each forms its own.
+    /// The directory in which runs share prepared clusters. Without it, each forms its own.
     pub prepared: Option<PathBuf>,
     /// Whether each rule of the workload must take effect. Old schedules do not name the rules of
     /// their faults.

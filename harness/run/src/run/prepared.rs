@@ -49,18 +49,18 @@ impl Preparation<'_> {
         let Some(file) = SystemFile::of(system).filter(|file| file.prepares(system)) else {
             return Ok(());
         };
-        // Only the reference node has keys. A failure here would leave the folder to `cleanup`.
+        // Only the reference node has keys. A failure here would leave the directory to `cleanup`.
         let _ = std::fs::remove_dir(self.directory.certs());
         let own = self.directory.file("data");
-        let Some(folder) = &self.options.prepared else { return self.form(&own).await };
-        let shared = folder.join(self.key(file)?);
-        let unwritable = || format!("cannot write to {}", folder.display());
+        let Some(directory) = &self.options.prepared else { return self.form(&own).await };
+        let shared = directory.join(self.key(file)?);
+        let unwritable = || format!("cannot write to {}", directory.display());
         let Some(lock) = self.interrupt.run_until_cancelled(lock(&shared)).await else {
             return Ok(());
         };
         let lock = lock.with_context(unwritable)?;
         if !shared.exists() {
-            let clusters = std::fs::read_dir(folder)?.flatten().filter(|it| it.path().is_dir());
+            let clusters = std::fs::read_dir(directory)?.flatten().filter(|it| it.path().is_dir());
             if clusters.count() >= SHARED_MAX {
                 drop(lock);
                 return self.form(&own).await;
@@ -126,9 +126,9 @@ impl Preparation<'_> {
     fn key(&self, file: &SystemFile) -> anyhow::Result<String> {
         let SystemSection { with, version, versions, .. } = &self.workload.system;
         let companions =
-            file.companions(&self.workload.system, &self.workload.text, &file.folder).into_iter();
+            file.companions(&self.workload.system, &self.workload.text, &file.directory).into_iter();
         let companions: Vec<_> =
-            companions.map(|name| fingerprint(&file.folder.join(name)).ok()).collect();
+            companions.map(|name| fingerprint(&file.directory.join(name)).ok()).collect();
         // What remains names the nodes and their programs.
         let mut info = serde_json::to_value(self.info)?;
         let of_run = ["workload", "seed", "command", "started"];
@@ -138,7 +138,7 @@ impl Preparation<'_> {
         // `setup` may create the keys. Other systems share a cluster whatever their number is.
         let keys = file.setup_uses_keys().then(|| self.workload.workload.key_names().len());
         let inputs =
-            json!([file.text, file.folder, companions, with, version, versions, info, keys]);
+            json!([file.text, file.directory, companions, with, version, versions, info, keys]);
         Ok(sha256(inputs.to_string().as_bytes()))
     }
 }
@@ -154,7 +154,7 @@ async fn lock(cluster: &Path) -> std::io::Result<Lock> {
     }
 }
 
-/// Copies the contents of a folder with owners, modes, times, links, holes and special files.
+/// Copies the contents of a directory with owners, modes, times, links, holes and special files.
 async fn copy(from: &Path, to: &Path) -> anyhow::Result<()> {
     let mut command = tokio::process::Command::new("cp");
     command.args(["-a", "--"]).arg(from.join(".")).arg(to).stdin(Stdio::null());

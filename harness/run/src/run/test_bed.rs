@@ -358,7 +358,7 @@ fn readable_switch(
         protocol,
         nodes: voters.into_iter().map(|name| (switch.address(&name), name)).collect(),
         has_fixed_members: !faults.any(changes) && !may_be_requested,
-        folder: directory.file("wire"),
+        directory: directory.file("wire"),
         recorder: recorder.clone(),
     };
     switch.read(reading, messages).context("cannot read the links")?;

@@ -15,7 +15,7 @@ use faultline_spec::workload::{Disturbance, FileOperation};
 use lossyfs::{DirectoryEntries, Draw, Loss, MemoryDisk, TornWrite};
 use node::storage::{DataFile, Directory, FileSystem};
 
-/// The folder with the data of the node.
+/// The directory with the data of the node.
 const DATA: &str = "data";
 
 /// A disk, which outlives the processes that use it. Clones are the same disk.
@@ -81,7 +81,7 @@ impl HostDisk {
         self.lock().files.lose_power(torn)
     }
 
-    /// Writes the data of the node to a folder of the real disk, in place of what is there.
+    /// Writes the data of the node to a directory of the real disk, in place of what is there.
     pub(super) fn store(&self, to: &Path) -> io::Result<()> {
         if to.symlink_metadata().is_ok() {
             std::fs::remove_dir_all(to)?;
@@ -89,7 +89,7 @@ impl HostDisk {
         self.lock().files.store(Path::new(DATA), to)
     }
 
-    /// Replaces the data of the node by that in a folder of the real disk.
+    /// Replaces the data of the node by that in a directory of the real disk.
     pub(super) fn load(&self, from: &Path) -> io::Result<()> {
         self.lock().files.load(Path::new(DATA), from)
     }
@@ -170,7 +170,7 @@ impl FileSystem for HostDisk {
     }
 
     fn create_directory(&self, path: &Path) -> io::Result<()> {
-        self.lock().files.create_folder(path)
+        self.lock().files.create_directory(path)
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
@@ -192,7 +192,7 @@ impl FileSystem for HostDisk {
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
         let mut state = self.lock();
         state.disturb(FileOperation::Fsync, path)?;
-        state.files.sync_folder(path)
+        state.files.sync_directory(path)
     }
 
     fn lock(&self, _path: &Path) -> io::Result<Option<File>> {

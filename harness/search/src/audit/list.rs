@@ -65,8 +65,8 @@ impl AuditList {
         if !problems.is_empty() {
             return Err(Diagnostics::new(path, &text, problems));
         }
-        let folder = path.parent().unwrap_or_else(|| Path::new(""));
-        list.paths().for_each(|path| *path = folder.join(&*path));
+        let directory = path.parent().unwrap_or_else(|| Path::new(""));
+        list.paths().for_each(|path| *path = directory.join(&*path));
         Ok(list)
     }
 
@@ -217,8 +217,8 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<AuditList, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("list.yaml");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("list.yaml");
         std::fs::write(&path, text).unwrap();
         AuditList::read(&path, &["linearizable".into(), "vote-once".into()])
             .map_err(|error| error.to_string())

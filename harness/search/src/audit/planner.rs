@@ -138,9 +138,9 @@ mod tests {
 
     #[test]
     fn audit_continues_after_a_torn_line() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let (open, path) =
-            (|| Audit::open(folder.path(), "x").unwrap(), Owner::Campaign.log(folder.path()));
+            (|| Audit::open(directory.path(), "x").unwrap(), Owner::Campaign.log(directory.path()));
         let plan = |seed| RunPlan { workload: "a.yaml".into(), seed, variant: Default::default() };
         let outcome = Outcome { decided: false, violated: [].into(), seconds: 2.0 };
         for seed in [1, 2] {
@@ -155,23 +155,23 @@ mod tests {
 
     #[test]
     fn audit_of_a_released_version_continues() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/samples");
         std::fs::copy(
             samples.join("8c82c0e/audit/trials.jsonl"),
-            Owner::Campaign.log(folder.path()),
+            Owner::Campaign.log(directory.path()),
         )
         .unwrap();
-        let audit = Audit::open(folder.path(), "7a4fd4db0937b286").unwrap();
+        let audit = Audit::open(directory.path(), "7a4fd4db0937b286").unwrap();
         let violated = audit.outcomes.values().filter(|outcome| !outcome.violated.is_empty());
         assert_eq!((audit.outcomes.len(), violated.count()), (6, 2));
     }
 
     #[test]
     fn results_of_other_programs_are_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        drop(Audit::open(folder.path(), "x").unwrap());
-        let error = format!("{:#}", Audit::open(folder.path(), "y").unwrap_err());
+        let directory = tempfile::tempdir().unwrap();
+        drop(Audit::open(directory.path(), "x").unwrap());
+        let error = format!("{:#}", Audit::open(directory.path(), "y").unwrap_err());
         assert!(error.contains("trials.jsonl:1") && error.contains("another --out"), "{error}");
     }
 }

@@ -131,12 +131,12 @@ mod tests {
             let judgement = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
             RunResult { directory: PathBuf::new(), judgement }
         });
-        let (took, folder) = (Duration::from_secs(10), PathBuf::new());
+        let (took, dir) = (Duration::from_secs(10), PathBuf::new());
         Run {
             plan: plan(seed),
             exit_code,
             took,
-            folder,
+            dir,
             result,
             error: None,
             was_interrupted: false,

@@ -66,7 +66,7 @@ impl Archive {
             && self.state.has_room_for(&record);
         record.recording.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
-        run.note_logs(self.folder());
+        run.note_logs(self.directory());
         if !keeps {
             run.discard().context("cannot remove a run directory")?;
         }
@@ -124,8 +124,8 @@ impl Archive {
     /// summary, and one run of each violation.
     pub fn copy_examples(&self, summary: &Summary, parts: &[PathBuf]) -> anyhow::Result<()> {
         let source = |record: &Record| {
-            let mut folders = [self.folder()].into_iter().chain(parts.iter().map(PathBuf::as_path));
-            folders.find_map(|folder| Some((folder, record.run_within(folder)?)))
+            let mut directories = [self.directory()].into_iter().chain(parts.iter().map(PathBuf::as_path));
+            directories.find_map(|directory| Some((directory, record.run_within(directory)?)))
         };
         let mut seen = BTreeSet::new();
         let mut wanted = self.state.trials();
@@ -136,10 +136,10 @@ impl Archive {
         });
         wanted.extend(summary.sections().flat_map(|(_, groups)| groups).map(|it| &it.example));
         for (part, run) in wanted.into_iter().filter_map(source) {
-            // Its folder also has the earlier attempts.
+            // Its directory also has the earlier attempts.
             let trial = run.parent().unwrap_or(&run);
-            if part != self.folder() {
-                copy_runs(&part.join(trial), &self.folder().join(trial))?;
+            if part != self.directory() {
+                copy_runs(&part.join(trial), &self.directory().join(trial))?;
             }
         }
         Ok(())
@@ -165,16 +165,16 @@ impl Archive {
     }
 }
 
-/// Whether a folder is the directory of a campaign.
-pub fn is_campaign(folder: &Path) -> bool {
-    Owner::Campaign.log(folder).symlink_metadata().is_ok_and(|log| log.is_file())
+/// Whether a directory is the directory of a campaign.
+pub fn is_campaign(directory: &Path) -> bool {
+    Owner::Campaign.log(directory).symlink_metadata().is_ok_and(|log| log.is_file())
 }
 
 impl Results {
     /// Reads the results of a campaign directory.
-    pub fn read(folder: &Path) -> anyhow::Result<Self> {
+    pub fn read(directory: &Path) -> anyhow::Result<Self> {
         let mut results = Self::default();
-        Log::read(&Owner::Campaign.log(folder), |line| results.add_line(line).map(drop))?;
+        Log::read(&Owner::Campaign.log(directory), |line| results.add_line(line).map(drop))?;
         Ok(results)
     }
 

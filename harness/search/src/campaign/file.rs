@@ -39,9 +39,9 @@ impl CampaignFile {
         if !problems.is_empty() {
             return Err(Diagnostics::new(path, &text, problems));
         }
-        let folder = path.parent().unwrap_or_else(|| Path::new(""));
+        let directory = path.parent().unwrap_or_else(|| Path::new(""));
         let paths = file.workloads.iter_mut().chain(&mut file.programs);
-        paths.for_each(|path| *path = folder.join(&*path));
+        paths.for_each(|path| *path = directory.join(&*path));
         Ok(file)
     }
 

@@ -50,7 +50,7 @@ impl Inventory {
                 texts.extend(images.into_values().map(|digest| ("an image", digest)));
                 file.inputs(system)
             }
-            (None, Some(it)) => command_inputs(&it.program, &it.arguments, &it.folder),
+            (None, Some(it)) => command_inputs(&it.program, &it.arguments, &it.directory),
             (None, None) => BTreeSet::new(),
         };
         let fingerprint = self.add(&texts, &files);
@@ -99,12 +99,12 @@ fn identity(system: &SystemSection, variant: &Variant) -> String {
     let relative = |path: &Path| path.strip_prefix(&here).unwrap_or(path).display().to_string();
     let file = SystemFile::of(system).map(|file| match &system.file {
         Some(path) => {
-            (&file.name, relative(&file.folder.join(path.file_name().unwrap_or_default())))
+            (&file.name, relative(&file.directory.join(path.file_name().unwrap_or_default())))
         }
         None => (&file.name, String::new()),
     });
     let command = system.maelstrom.as_ref();
-    let command = command.map(|it| (relative(&it.folder), &it.program, &it.arguments));
+    let command = command.map(|it| (relative(&it.directory), &it.program, &it.arguments));
     let Variant { settings, plant, program, .. } = variant;
     let program = program.as_deref().map(relative);
     hash(&json!([file, command, choices(system), settings, plant, program]).to_string())

@@ -143,10 +143,10 @@ impl Record {
     }
 
     /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
-    pub fn run_within(&self, folder: &Path) -> Option<PathBuf> {
+    pub fn run_within(&self, directory: &Path) -> Option<PathBuf> {
         let recording = self.recording.as_deref()?;
         let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
-        Some(Path::new(TRIALS).join(trial).join(run)).filter(|path| folder.join(path).is_dir())
+        Some(Path::new(TRIALS).join(trial).join(run)).filter(|path| directory.join(path).is_dir())
     }
 
     /// Returns what the run has in common with others of the same cause: the fingerprint of its

@@ -81,12 +81,12 @@ impl Nights {
     pub fn read(tonight: &Night, (named, shards): (&[PathBuf], &[PathBuf]), known: &Known) -> Self {
         let mut unreadable = Vec::new();
         let mut note = |error: anyhow::Error| unreadable.push(format!("{error:#}"));
-        let found = named.iter().flat_map(|folder| results_in(folder).map_err(&mut note));
-        let mut folders = BTreeSet::from_iter(found.flatten());
+        let found = named.iter().flat_map(|directory| results_in(directory).map_err(&mut note));
+        let mut directories = BTreeSet::from_iter(found.flatten());
         let own = Vec::from_iter(shards.iter().filter_map(|shard| shard.canonicalize().ok()));
-        folders.retain(|folder| *folder != tonight.folder && !own.contains(folder));
+        directories.retain(|directory| *directory != tonight.directory && !own.contains(directory));
         let nights =
-            folders.iter().flat_map(|folder| Night::read(folder, known).map_err(&mut note));
+            directories.iter().flat_map(|directory| Night::read(directory, known).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
         nights.shared_sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
         Self { unreadable, ..Self::compare(&nights, tonight, known) }
@@ -121,12 +121,12 @@ fn rename<'a>(tracks: &mut BTreeMap<&'a str, Track<'a>>, night: &'a Night) {
 }
 
 /// Returns the canonical path of a result, or those of the results in a directory.
-fn results_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let is_result = |folder: &Path| is_campaign(folder) || is_search(folder);
-    if is_result(folder) {
-        return Ok(vec![folder.canonicalize()?]);
+fn results_in(directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let is_result = |directory: &Path| is_campaign(directory) || is_search(directory);
+    if is_result(directory) {
+        return Ok(vec![directory.canonicalize()?]);
     }
-    let entries = folder.read_dir().with_context(|| folder.display().to_string())?;
+    let entries = directory.read_dir().with_context(|| directory.display().to_string())?;
     let results = entries.flatten().map(|entry| entry.path()).filter(|it| is_result(it));
     Ok(results.flat_map(|result| result.canonicalize()).collect())
 }

@@ -33,7 +33,7 @@ const SEEN_MAX: u64 = 100_000;
 #[derive(Debug)]
 pub struct Night {
     /// Its canonical path.
-    pub(super) folder: PathBuf,
+    pub(super) directory: PathBuf,
     pub(super) tested: Tested,
     pub(super) failures: BTreeMap<String, Occurrences>,
     /// A search has none. It may never play the scenario of a failure, so its runs prove no fix.
@@ -89,8 +89,8 @@ struct Finding {
 
 impl Night {
     /// Reduces the results of the campaign in `folder`.
-    pub fn of_campaign(folder: &Path, results: &Results, known: &Known) -> Self {
-        let mut night = Self::new(folder, &results.origins());
+    pub fn of_campaign(directory: &Path, results: &Results, known: &Known) -> Self {
+        let mut night = Self::new(directory, &results.origins());
         for record in results.trials() {
             let (workload, id) = (Workload::of(record), id(record.plan.id()));
             let runs = night.runs.entry(workload.clone()).or_default();
@@ -101,7 +101,7 @@ impl Night {
             for fingerprint in record.distinct_violations() {
                 let were_accepted = night.failures.get(fingerprint).is_none_or(|it| it.is_accepted);
                 let seen = night.failures.entry(fingerprint.into()).or_default();
-                seen.add([id], record.plan.command(), record.run_within(folder));
+                seen.add([id], record.plan.command(), record.run_within(directory));
                 seen.by_workload.entry(workload.clone()).or_default().insert(id);
                 let logged = record.logged_crashes.iter().filter(|it| it.exit == fingerprint);
                 seen.aliases.extend(logged.map(|crash| crash.line.clone()));
@@ -113,18 +113,18 @@ impl Night {
     }
 
     /// Reduces the summary of the search in `folder`.
-    pub fn of_search(folder: &Path, summary: &search::Summary) -> Self {
+    pub fn of_search(directory: &Path, summary: &search::Summary) -> Self {
         let search = serde_json::from_value(serde_json::json!(summary));
-        Self::of_findings(folder, search.expect("it has these fields of a summary"))
+        Self::of_findings(directory, search.expect("it has these fields of a summary"))
     }
 
-    pub(super) fn read(folder: &Path, known: &Known) -> anyhow::Result<Self> {
-        if !is_search(folder) {
-            return Ok(Self::of_campaign(folder, &Results::read(folder)?, known));
+    pub(super) fn read(directory: &Path, known: &Known) -> anyhow::Result<Self> {
+        if !is_search(directory) {
+            return Ok(Self::of_campaign(directory, &Results::read(directory)?, known));
         }
-        let file = folder.join("search.json");
+        let file = directory.join("search.json");
         let read = || anyhow::Ok(serde_json::from_str(&read_text(&file, RECORDED_MIB_MAX)?)?);
-        Ok(Self::of_findings(folder, read().with_context(|| file.display().to_string())?))
+        Ok(Self::of_findings(directory, read().with_context(|| file.display().to_string())?))
     }
 
     /// Returns the runs that had a failure. The name from an earlier release may fit several.
@@ -149,12 +149,12 @@ impl Night {
         dates.is_none_or(|(own, other)| own < other)
     }
 
-    fn of_findings(folder: &Path, search: Search) -> Self {
-        let mut night = Self::new(folder, &search.origins);
+    fn of_findings(directory: &Path, search: Search) -> Self {
+        let mut night = Self::new(directory, &search.origins);
         for (number, finding) in search.findings.into_iter().enumerate() {
             let Finding { fingerprint, also, known, seen, run, command } = finding;
-            let seen = (0..seen.clamp(1, SEEN_MAX)).map(|time| id((folder, number, time)));
-            let run = run.filter(|run| run.is_relative() && folder.join(run).is_dir());
+            let seen = (0..seen.clamp(1, SEEN_MAX)).map(|time| id((directory, number, time)));
+            let run = run.filter(|run| run.is_relative() && directory.join(run).is_dir());
             for fingerprint in [fingerprint].into_iter().chain(also) {
                 let found = night.failures.entry(fingerprint).or_default();
                 // Each set of faults is a finding of its own, and may be accepted on its own.
@@ -165,15 +165,15 @@ impl Night {
         night
     }
 
-    fn new(folder: &Path, origins: &[Origin]) -> Self {
-        let folder = folder.canonicalize().unwrap_or_else(|_| folder.into());
+    fn new(directory: &Path, origins: &[Origin]) -> Self {
+        let directory = directory.canonicalize().unwrap_or_else(|_| directory.into());
         let latest = origins.iter().max();
         let tested = Tested {
-            name: folder.file_name().unwrap_or_default().to_string_lossy().into(),
+            name: directory.file_name().unwrap_or_default().to_string_lossy().into(),
             started: latest.map(|origin| origin.started.clone()),
             build: latest.map(|origin| origin.build.clone()),
         };
-        Self { folder, tested, failures: BTreeMap::new(), runs: BTreeMap::new() }
+        Self { directory, tested, failures: BTreeMap::new(), runs: BTreeMap::new() }
     }
 }
 

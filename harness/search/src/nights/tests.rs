@@ -23,7 +23,7 @@ fn night(build: &str, workload: &str, failed: u64, passed: u64) -> Night {
     };
     let tested = Build { system: build.into(), label: None };
     Night {
-        folder: Path::new("/nights").join(build),
+        directory: Path::new("/nights").join(build),
         tested: Tested { name: build.into(), started: None, build: Some(tested) },
         failures: BTreeMap::from_iter((!failed.is_empty()).then(|| (CRASH.into(), occurrences))),
         runs: [(workload, Runs { checked: &failed | &passed, passed })].into(),

@@ -76,7 +76,7 @@ impl<'a> Track<'a> {
         };
         let last = self.seen.last();
         let example = self.seen.iter().rfind(|(_, it)| it.run.is_some()).or(last);
-        let run = example.and_then(|(night, it)| Some(night.folder.join(it.run.as_ref()?)));
+        let run = example.and_then(|(night, it)| Some(night.directory.join(it.run.as_ref()?)));
         Failure {
             fingerprint: self.fingerprint.into(),
             status,
@@ -88,7 +88,7 @@ impl<'a> Track<'a> {
             last: last.map_or(self.first, |(night, _)| night).tested.clone(),
             passes: self.workloads.values().map(|tally| tally.passed.len() as u64).sum(),
             command: example.map(|(_, it)| it.command.clone()).unwrap_or_default(),
-            run: run.map(|run| relative(&run, &tonight.folder)),
+            run: run.map(|run| relative(&run, &tonight.directory)),
         }
     }
 

@@ -13,7 +13,7 @@ use super::process::{MESSAGES, remove_killed_run};
 
 /// The directory of the runs.
 pub const TRIALS: &str = "trials";
-/// The folder of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
+/// The directory of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 pub(crate) const DATA: &str = "data";
 
 /// What writes an archive. Each has its own released format of lines.
@@ -24,8 +24,8 @@ pub enum Owner {
 }
 
 impl Owner {
-    pub(crate) fn log(self, folder: &Path) -> PathBuf {
-        folder.join(if self == Self::Campaign { "trials.jsonl" } else { "search.jsonl" })
+    pub(crate) fn log(self, directory: &Path) -> PathBuf {
+        directory.join(if self == Self::Campaign { "trials.jsonl" } else { "search.jsonl" })
     }
 
     fn name(self) -> &'static str {
@@ -55,7 +55,7 @@ pub trait Contents: Default {
 /// A directory that this process writes. Others are kept out by a lock.
 #[derive(Debug)]
 pub struct Archive<C> {
-    folder: PathBuf,
+    directory: PathBuf,
     log: Log,
     pub(crate) state: C,
 }
@@ -68,11 +68,11 @@ impl<C: Contents> Archive<C> {
     ///
     /// If another process is writing there, if the directory has other files or an unreadable log,
     /// or if it has results and `resumes` is false.
-    pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
-        refuse_others(folder, C::OWNER)?;
-        let (name, mut state) = (folder.display(), C::default());
+    pub fn open(directory: &Path, resumes: bool) -> anyhow::Result<Self> {
+        refuse_others(directory, C::OWNER)?;
+        let (name, mut state) = (directory.display(), C::default());
         let replay = |line: &str| state.add_line(line).map(drop);
-        let mut log = Log::open(&C::OWNER.log(folder), C::OWNER.name(), replay)?;
+        let mut log = Log::open(&C::OWNER.log(directory), C::OWNER.name(), replay)?;
         if let Some(results) = state.results().filter(|_| !resumes) {
             bail!(
                 "{name} already has {results}: continue with --resume {name}, or name another --out"
@@ -82,17 +82,17 @@ impl<C: Contents> Archive<C> {
             log.clear()?;
             state = C::default();
         }
-        let archive = Self { folder: folder.into(), log, state };
+        let archive = Self { directory: directory.into(), log, state };
         archive.remove_unfinished().with_context(|| format!("cannot write to {name}"))?;
         Ok(archive)
     }
 
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn directory(&self) -> &Path {
+        &self.directory
     }
 
     pub(crate) fn runs_directory(&self) -> PathBuf {
-        self.folder.join(TRIALS)
+        self.directory.join(TRIALS)
     }
 
     /// Writes a line, unless it says nothing new. Remove the files of its run only afterwards: a
@@ -124,7 +124,7 @@ impl<C: Contents> Archive<C> {
     }
 }
 
-/// Copies a run directory, or a folder of them, without the disks of nodes and without links.
+/// Copies a run directory, or a directory of them, without the disks of nodes and without links.
 pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
     std::fs::create_dir_all(to).with_context(|| format!("cannot write {}", to.display()))?;
     let is_run = from.join("run.json").exists();
@@ -141,18 +141,18 @@ pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn refuse_others(folder: &Path, owner: Owner) -> anyhow::Result<()> {
-    let name = folder.display();
+fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
+    let name = directory.display();
     let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
-    ensure!(!other.log(folder).exists(), "{name} has a {}: name another --out", other.name());
+    ensure!(!other.log(directory).exists(), "{name} has a {}: name another --out", other.name());
     // A campaign starts over without its log, and removes all directories there.
     let is_run = |path: &Path| {
         let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
         owner == Owner::Campaign && (!path.is_dir() || path.join(MESSAGES).exists() || is_empty())
     };
-    let mut entries = folder.join(TRIALS).read_dir().into_iter().flatten().flatten();
+    let mut entries = directory.join(TRIALS).read_dir().into_iter().flatten().flatten();
     ensure!(
-        owner.log(folder).exists() || entries.all(|it| is_run(&it.path())),
+        owner.log(directory).exists() || entries.all(|it| is_run(&it.path())),
         "{name}/{TRIALS} is not empty: name another --out"
     );
     Ok(())

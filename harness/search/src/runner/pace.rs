@@ -177,8 +177,8 @@ mod tests {
         let result = serde_json::from_value(json!({ "directory": "", "judgement": results })).ok();
         let exit_code = if unknown.is_some() { ExitCode::Undecided } else { ExitCode::Valid };
         let plan = RunPlan { workload: "w.yaml".into(), seed: 1, variant: Default::default() };
-        let (took, earlier, folder, error) = Default::default();
-        Run { plan, exit_code, took, earlier, folder, result, error, was_interrupted }
+        let (took, earlier, directory, error) = Default::default();
+        Run { plan, exit_code, took, earlier, directory, result, error, was_interrupted }
     }
 
     /// Returns the one run that the planner sees of some attempts.

@@ -8,7 +8,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::sha256;
 use serde::{Deserialize, Serialize};
 
-/// How much of the name of a workload is in the name of a folder, in characters.
+/// How much of the name of a workload is in the name of a directory, in characters.
 const NAME_MAX: usize = 40;
 
 /// The inputs of a run.
@@ -76,7 +76,7 @@ impl RunPlan {
         format!("{name}-{}-{}", self.seed, &sha256(&text)[..8])
     }
 
-    /// Returns the name of the workload: its file without folder and ending.
+    /// Returns the name of the workload: its file without directory and ending.
     pub fn name(&self) -> String {
         sanitize::line(&self.workload.file_stem().unwrap_or_default().to_string_lossy())
     }

@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::plan::RunPlan;
 
-/// The folder beside the runs in which they share prepared clusters.
+/// The directory beside the runs in which they share prepared clusters.
 pub(super) const PREPARED: &str = "prepared";
 /// The file beside a run directory with the standard error of its process.
 pub const MESSAGES: &str = "messages.txt";
@@ -47,10 +47,10 @@ pub struct Run {
     pub(crate) exit_code: ExitCode,
     /// How long the process took.
     pub(crate) took: Duration,
-    /// The attempts before it. Their run directories are in the same folder.
+    /// The attempts before it. Their run directories are in the same directory.
     pub(crate) earlier: Vec<Attempt>,
-    /// The folder of this run alone.
-    pub(crate) folder: PathBuf,
+    /// The directory of this run alone.
+    pub(crate) directory: PathBuf,
     /// The run directory, and the result with its checks, violations and figures. None if the run
     /// itself failed.
     pub result: Option<RunResult>,
@@ -100,10 +100,10 @@ impl RunPlan {
         stop: &CancellationToken,
     ) -> anyhow::Result<Run> {
         resources::check(out)?;
-        let folder = out.join(self.id());
-        std::fs::create_dir_all(&folder)?;
-        let [output, messages] = ["result.json", MESSAGES].map(|name| folder.join(name));
-        let mut command = self.child(&folder, &out.join(PREPARED), tests_mutants)?;
+        let directory = out.join(self.id());
+        std::fs::create_dir_all(&directory)?;
+        let [output, messages] = ["result.json", MESSAGES].map(|name| directory.join(name));
+        let mut command = self.child(&directory, &out.join(PREPARED), tests_mutants)?;
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
         let clock = Instant::now();
         let status = wait(command.spawn()?, stop)?;
@@ -118,7 +118,7 @@ impl RunPlan {
                 // It may have lacked the means to say so.
                 resources::check(out)?;
                 let message = reported.map_or_else(|| last_message(&messages), Ok)?;
-                Some(format!("{status}: {}", without_directory(&message, &folder)))
+                Some(format!("{status}: {}", without_directory(&message, &directory)))
             }
         };
         // A verdict without a judgement is none.
@@ -127,14 +127,14 @@ impl RunPlan {
             (code, _) => code,
         };
         let earlier = Vec::new();
-        Ok(Run { plan: self, exit_code, took, earlier, folder, result, error, was_interrupted })
+        Ok(Run { plan: self, exit_code, took, earlier, directory, result, error, was_interrupted })
     }
 
-    fn child(&self, folder: &Path, prepared: &Path, tests_mutants: bool) -> io::Result<Command> {
+    fn child(&self, directory: &Path, prepared: &Path, tests_mutants: bool) -> io::Result<Command> {
         let mut arguments = self.arguments();
         // A run that passed leaves one line.
         arguments.extend(["--json".into(), "--report-failures-only".into()]);
-        arguments.push(format!("--out={}", folder.display()));
+        arguments.push(format!("--out={}", directory.display()));
         if !self.variant.simulated {
             let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
             arguments.push(format!("--trial={hash}"));
@@ -188,15 +188,15 @@ impl Run {
 
     /// Returns the run directory, also of a run that failed.
     pub(crate) fn directory(&self) -> Option<PathBuf> {
-        let latest = || std::fs::canonicalize(self.folder.join("latest")).ok();
+        let latest = || std::fs::canonicalize(self.directory.join("latest")).ok();
         self.result.as_ref().map(|result| result.directory.clone()).or_else(latest)
     }
 
     /// If it passed, notes its kinds of log lines in the `folder` of its campaign or search.
-    pub(crate) fn note_logs(&self, folder: &Path) {
+    pub(crate) fn note_logs(&self, directory: &Path) {
         let has_passed = self.exit_code == ExitCode::Valid && !self.plan.variant.simulated;
         let noted =
-            self.directory().filter(|_| has_passed).map(|run| kinds::add_passing_run(folder, &run));
+            self.directory().filter(|_| has_passed).map(|run| kinds::add_passing_run(directory, &run));
         if let Some(Err(error)) = noted {
             err!("faultline: warning: cannot compare logs with those of a passing run: {error}");
         }
@@ -204,7 +204,7 @@ impl Run {
 
     /// Removes everything that the run left on disk.
     pub(crate) fn discard(&self) -> io::Result<()> {
-        std::fs::remove_dir_all(&self.folder)
+        std::fs::remove_dir_all(&self.directory)
     }
 }
 
@@ -214,12 +214,12 @@ pub(crate) fn cause_of_old_reason(reason: &str) -> &str {
     reason.split_once(':').map_or(reason, |(cause, _)| cause)
 }
 
-/// Ends the processes that a killed run left, and removes its folder.
-pub(crate) fn remove_killed_run(folder: &Path) -> anyhow::Result<()> {
-    let report = cleanup(folder)?;
-    ensure!(report.running.is_empty(), "{} is still running", folder.display());
+/// Ends the processes that a killed run left, and removes its directory.
+pub(crate) fn remove_killed_run(directory: &Path) -> anyhow::Result<()> {
+    let report = cleanup(directory)?;
+    ensure!(report.running.is_empty(), "{} is still running", directory.display());
     ensure!(report.failed.is_empty(), "{}", report.failed.join("; "));
-    std::fs::remove_dir_all(folder).with_context(|| format!("cannot remove {}", folder.display()))
+    std::fs::remove_dir_all(directory).with_context(|| format!("cannot remove {}", directory.display()))
 }
 
 /// Waits for a process, and interrupts it once when `stop` is cancelled.
@@ -261,8 +261,8 @@ fn run_error(output: &Path) -> anyhow::Result<Option<String>> {
 }
 
 /// Removes `run DIRECTORY: ` from an error, so that the same error of two runs is the same text.
-fn without_directory<'a>(message: &'a str, folder: &Path) -> &'a str {
-    let rest = message.strip_prefix(&format!("run {}", folder.display()));
+fn without_directory<'a>(message: &'a str, directory: &Path) -> &'a str {
+    let rest = message.strip_prefix(&format!("run {}", directory.display()));
     rest.and_then(|rest| rest.split_once(": ")).map_or(message, |(_, error)| error)
 }
 

@@ -14,9 +14,9 @@ use crate::runner::{self, Contents, DATA, Owner, Run, TRIALS, Variant, copy_runs
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;
 
-/// Whether a folder is the directory of a search.
-pub fn is_search(folder: &Path) -> bool {
-    Owner::Search.log(folder).is_file()
+/// Whether a directory is the directory of a search.
+pub fn is_search(directory: &Path) -> bool {
+    Owner::Search.log(directory).is_file()
 }
 
 impl Contents for State {
@@ -59,7 +59,7 @@ impl Archive {
 
     /// Starts a search in an empty directory, or makes sure that it is the same one.
     pub(super) fn claim(&mut self, header: Header) -> anyhow::Result<()> {
-        let name = self.folder().display().to_string();
+        let name = self.directory().display().to_string();
         match self.state.headers.as_slice() {
             [] => return self.append(&Line::Search(header.into())),
             [earlier] => {
@@ -87,13 +87,13 @@ impl Archive {
         }
         let is_uneventful = record.violations.is_empty() && record.suspicions.is_empty();
         if is_uneventful {
-            run.note_logs(self.folder());
+            run.note_logs(self.directory());
         }
 
         let is_kept = record.directory.is_some();
         self.append(&Line::Run(Box::new(record)))?;
 
-        let removed = if is_kept { remove_data(&run.folder) } else { remove_run(run) };
+        let removed = if is_kept { remove_data(&run.directory) } else { remove_run(run) };
         removed.context("cannot remove the files of a run")
     }
 
@@ -102,12 +102,12 @@ impl Archive {
         ensure!(is_search(other), "{} has no search", other.display());
         self.state.is_merged = true;
         self.append_all(other)?;
-        if other.canonicalize()? == self.folder().canonicalize()? {
+        if other.canonicalize()? == self.directory().canonicalize()? {
             return Ok(());
         }
-        kinds::merge(self.folder(), other).context("cannot merge the kinds of log lines")?;
+        kinds::merge(self.directory(), other).context("cannot merge the kinds of log lines")?;
         let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
-        runs.try_for_each(|run| copy_runs(&other.join(run), &self.folder().join(run)))
+        runs.try_for_each(|run| copy_runs(&other.join(run), &self.directory().join(run)))
     }
 }
 

@@ -127,7 +127,7 @@ pub(super) fn own_keys(subject: &Subject, name: &str) -> Value {
     let Some(file) = &subject.file else { return Value::Null };
     let mut own = file.search.workloads.get(name).cloned().map_or(Value::Null, Value::Object);
     if let Some(object) = own["object"].as_str() {
-        own["object"] = file.folder.join(object).display().to_string().into();
+        own["object"] = file.directory.join(object).display().to_string().into();
     }
     own
 }

@@ -128,9 +128,9 @@ impl Subject {
             let system = self.plain_workload()?.system;
             let program = |node: String| program_of(file, &system, &node, false);
             files.extend(system.node_names().into_iter().filter_map(program));
-            if file.folder.is_dir() {
-                let companions = file.companions(&system, "", &file.folder).into_iter();
-                files.extend(companions.map(|it| file.folder.join(it)));
+            if file.directory.is_dir() {
+                let companions = file.companions(&system, "", &file.directory).into_iter();
+                files.extend(companions.map(|it| file.directory.join(it)));
             }
             files.dedup();
             // An image that is missing fails the first run, with a better message.

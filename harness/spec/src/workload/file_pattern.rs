@@ -2,27 +2,27 @@
 
 use glob::{MatchOptions, Pattern, PatternError};
 
-/// `*` and `?` stand for parts of a name, `**` for any folders.
+/// `*` and `?` stand for parts of a name, `**` for any directories.
 const OPTIONS: MatchOptions = MatchOptions {
     case_sensitive: true,
     require_literal_separator: true,
     require_literal_leading_dot: false,
 };
 
-/// The folder of the data directory of a custom system. Paths began beside it once.
-const OUTER_FOLDER: &str = "data/";
+/// The directory of the data directory of a custom system. Paths began beside it once.
+const OUTER_DIRECTORY: &str = "data/";
 
 /// Chooses files by their path within the data directory.
 #[derive(Debug)]
 pub struct FilePattern {
     within: Pattern,
-    /// What follows after [`OUTER_FOLDER`], if the pattern begins with that.
+    /// What follows after [`OUTER_DIRECTORY`], if the pattern begins with that.
     from_outside: Option<Pattern>,
 }
 
 impl FilePattern {
     pub fn new(written: &str) -> Result<Self, PatternError> {
-        let from_outside = written.strip_prefix(OUTER_FOLDER).map(Pattern::new).transpose()?;
+        let from_outside = written.strip_prefix(OUTER_DIRECTORY).map(Pattern::new).transpose()?;
         Ok(Self { within: Pattern::new(written)?, from_outside })
     }
 

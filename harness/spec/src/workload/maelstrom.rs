@@ -14,7 +14,7 @@ pub struct MaelstromProgram {
     pub program: String,
     pub arguments: Vec<String>,
     /// Where relative paths begin, and the program starts.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// The mean time that a message between nodes travels.
     pub latency: Duration,
     pub latency_distribution: LatencyDistribution,

@@ -94,7 +94,7 @@ pub struct Source {
     /// What the command line sets.
     pub settings: Vec<Setting>,
     /// Where relative paths begin.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// The copy of the system file that a run made.
     pub system: Option<PathBuf>,
     /// Whether it is the copy that a run made, with the file of its objects beside it.
@@ -102,12 +102,12 @@ pub struct Source {
 }
 
 impl Source {
-    pub fn new(path: &Path, text: &str, folder: &Path) -> Self {
+    pub fn new(path: &Path, text: &str, directory: &Path) -> Self {
         Self {
             path: path.into(),
             text: text.into(),
             settings: Vec::new(),
-            folder: folder.into(),
+            directory: directory.into(),
             system: None,
             is_recorded: false,
         }

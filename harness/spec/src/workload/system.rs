@@ -169,11 +169,11 @@ impl SystemSection {
 
     /// Returns how to run the program for Maelstrom, if the nodes run one. Relative paths begin in
     /// `folder`.
-    pub fn maelstrom_program(&self, folder: &Path) -> Option<MaelstromProgram> {
+    pub fn maelstrom_program(&self, directory: &Path) -> Option<MaelstromProgram> {
         matches!(self.kind, Some(SystemKind::Maelstrom)).then(|| MaelstromProgram {
             program: self.program.clone().unwrap_or_default(),
             arguments: self.arguments.clone(),
-            folder: folder.into(),
+            directory: directory.into(),
             latency: self.latency.unwrap_or_default(),
             latency_distribution: self.latency_distribution.unwrap_or_default(),
             topology: self.topology.unwrap_or_default(),
@@ -246,9 +246,9 @@ impl SystemSection {
         port.unwrap_or_else(|| protocol.port())
     }
 
-    /// Returns the path of the system file, for a workload in this folder.
-    pub fn file_in(&self, folder: &Path) -> Option<PathBuf> {
-        self.file.as_ref().map(|file| folder.join(file))
+    /// Returns the path of the system file, for a workload in this directory.
+    pub fn file_in(&self, directory: &Path) -> Option<PathBuf> {
+        self.file.as_ref().map(|file| directory.join(file))
     }
 
     /// Returns the version of a node, if the workload names one.

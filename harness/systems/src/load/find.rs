@@ -1,13 +1,13 @@
-//! Finds workload files: by name, in folders, and by patterns.
+//! Finds workload files: by name, in directories, and by patterns.
 
 use std::path::{Path, PathBuf};
 
 use faultline_spec::shipped;
 use faultline_spec::yaml::{self, FileKind};
 
-/// Replaces folders and patterns by the files of these kinds in them, sorted by name. A file with
-/// errors is one of them, so that it is reported and not left out. The name of a shipped workload
-/// means that one, and a pattern may mean several where there is no folder `workloads`.
+/// Replaces directories and patterns by the files of these kinds in them, sorted by name. A file
+/// with errors is one of them, so that it is reported and not left out. The name of a shipped
+/// workload means that one, and a pattern may mean several where there is no directory `workloads`.
 pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, String> {
     let mut found = Vec::new();
     for path in named {
@@ -24,7 +24,7 @@ pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, Strin
         let wrong = |reason: &dyn std::fmt::Display| format!("{}: {reason}", path.display());
         let mut files = match is_pattern {
             true => matching(&pattern).map_err(|error| wrong(&error))?,
-            false => in_folder(path).map_err(|error| wrong(&error))?,
+            false => in_directory(path).map_err(|error| wrong(&error))?,
         };
         files.retain(|path| is_yaml(path) && is_any_of(path, kinds));
         // Whoever has workloads, and misspells them, must not pass by ours.
@@ -48,12 +48,12 @@ pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, Strin
     Ok(found)
 }
 
-fn in_folder(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
-    std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect()
+fn in_directory(directory: &Path) -> std::io::Result<Vec<PathBuf>> {
+    std::fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect()
 }
 
 fn matching(pattern: &str) -> Result<Vec<PathBuf>, glob::PatternError> {
-    // Folders that cannot be read hold no workloads for this user.
+    // Directories that cannot be read hold no workloads for this user.
     Ok(glob::glob(pattern)?.flatten().collect())
 }
 
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_and_patterns_mean_the_workloads_in_them() {
+    fn directories_and_patterns_mean_the_workloads_in_them() {
         let place = tempfile::tempdir().unwrap();
         let file = |name: &str, text: &str| {
             let path = place.path().join(name);

@@ -46,12 +46,12 @@ pub fn load_with(
     settings: &[Setting],
     only_seed: Option<u64>,
 ) -> Result<Workload, Diagnostics> {
-    let folder = path.parent().unwrap_or_else(|| Path::new(""));
+    let directory = path.parent().unwrap_or_else(|| Path::new(""));
     if !path.exists() && shipped::text(path).is_none() {
         return Err(Diagnostics::new(path, "", vec![missing(path)]));
     }
     let text = yaml::read(path, "workload")?;
-    let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, folder) };
+    let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, directory) };
     let workload = parse_all(source, only_seed)?;
     if workload.is_detached() {
         let message = "`test` is empty: name a command, or use `faultline up`".into();
@@ -78,7 +78,7 @@ fn missing(path: &Path) -> Diagnostic {
 /// that the run had.
 pub fn load_recorded(
     path: &Path,
-    folder: &Path,
+    dir: &Path,
     system: Option<&Path>,
     info: &RunInfo,
 ) -> Result<Workload, Diagnostics> {
@@ -95,7 +95,7 @@ pub fn load_recorded(
         Diagnostics::new(path, &text, vec![Diagnostic { place: None, message }])
     })?;
     let mut source =
-        Source { system, settings, is_recorded: true, ..Source::new(path, &text, folder) };
+        Source { system, settings, is_recorded: true, ..Source::new(path, &text, dir) };
     let workload = parse_all(source.clone(), None)?;
     let Some(suite) = workload.workload.suite() else { return Ok(workload) };
     // So does the place of the commands: the copies of the run, if the originals are gone.
@@ -192,7 +192,7 @@ fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnos
 
 /// Parses a workload with the values that a seed draws.
 fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
-    let Source { path, text, settings, folder, system, is_recorded } = source;
+    let Source { path, text, settings, directory, system, is_recorded } = source;
     let parsed: Parsed<Workload> = yaml::parse_with(path, text, settings, seed)?;
     let mut workload = parsed.value;
     workload.text = parsed.text;
@@ -200,7 +200,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     if workload.name.is_empty() {
         workload.name = name_of(path);
     }
-    workload.system.facts = describe(&workload.system, folder, system.as_deref())?;
+    workload.system.facts = describe(&workload.system, directory, system.as_deref())?;
     if let Some(file) = SystemFile::of(&workload.system) {
         let known = secrets::declared();
         secrets::publish(&file.text);
@@ -213,11 +213,11 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
             return parse(source, seed);
         }
     }
-    workload.system.maelstrom = workload.system.maelstrom_program(folder).map(Arc::new);
+    workload.system.maelstrom = workload.system.maelstrom_program(directory).map(Arc::new);
     if let Some(file) = &workload.workload.object {
         // The file in a run directory is the one that the run had.
         let copy = path.with_file_name(objects::COPY);
-        let file = if *is_recorded { copy } else { folder.join(file) };
+        let file = if *is_recorded { copy } else { directory.join(file) };
         let object = ObjectFile::load_for_clients(&file)?;
         workload.workload.kind = ObjectKind::Custom(object.name);
         workload.workload.custom = Some(Arc::new(object));
@@ -229,7 +229,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         workload.adapt_to_no_leader();
     }
     workload.drawn = parsed.drawn;
-    suite::complete(&mut workload, &parsed.map, folder);
+    suite::complete(&mut workload, &parsed.map, directory);
     let mut problems = validate(&workload, &parsed.map);
     if problems.is_empty() && !is_recorded {
         problems.extend(suite::file_error(&workload, &parsed.map));
@@ -262,12 +262,12 @@ fn name_of(path: &Path) -> String {
 /// Reads the system file. None for our own node.
 fn describe(
     system: &SystemSection,
-    folder: &Path,
+    directory: &Path,
     copy: Option<&Path>,
 ) -> Result<Option<Arc<dyn SystemFacts>>, Diagnostics> {
     let file = match (&system.kind, &system.file) {
         (Some(SystemKind::ReadyMade(system)), _) => SystemFile::ready_made(system)?,
-        (None, Some(file)) => SystemFile::load(&folder.join(file), copy)?,
+        (None, Some(file)) => SystemFile::load(&directory.join(file), copy)?,
         (Some(SystemKind::Raft | SystemKind::Maelstrom), _) | (None, None) => return Ok(None),
     };
     Ok(Some(Arc::new(file)))

@@ -27,16 +27,16 @@ pub fn declare_named(arguments: &[String]) {
 }
 
 /// Reads the files that the strings in a value name.
-fn follow(value: &Value, folder: &Path, seen: &mut BTreeSet<PathBuf>) {
+fn follow(value: &Value, directory: &Path, seen: &mut BTreeSet<PathBuf>) {
     match value {
         Value::String(name) if name.ends_with(".yaml") || name.ends_with(".yml") => {
             let kinds = [FileKind::Workload, FileKind::System];
-            for file in find(&[folder.join(name)], &kinds).unwrap_or_default() {
+            for file in find(&[directory.join(name)], &kinds).unwrap_or_default() {
                 read(&file, seen);
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| follow(item, folder, seen)),
-        Value::Object(fields) => fields.values().for_each(|item| follow(item, folder, seen)),
+        Value::Array(items) => items.iter().for_each(|item| follow(item, directory, seen)),
+        Value::Object(fields) => fields.values().for_each(|item| follow(item, directory, seen)),
         _ => {}
     }
 }
@@ -49,8 +49,8 @@ fn read(file: &Path, seen: &mut BTreeSet<PathBuf>) -> Option<()> {
         publish(&text);
     }
     let (content, _) = yaml::parse(file, &text).ok()?;
-    let folder = file.parent()?;
-    follow(&content, folder, seen);
-    Secret::declare_in(content, folder);
+    let directory = file.parent()?;
+    follow(&content, directory, seen);
+    Secret::declare_in(content, directory);
     Some(())
 }

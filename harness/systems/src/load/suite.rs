@@ -21,7 +21,7 @@ pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
         return;
     };
     let base = file.commands.clone().unwrap_or_default();
-    let mut suite = Suite::merged(workload.workload.clone(), here, base, &file.folder);
+    let mut suite = Suite::merged(workload.workload.clone(), here, base, &file.directory);
     suite.directory =
         Path::new(".").join(suite.directory()).canonicalize().ok().or(suite.directory);
     suite.long_timeout = workload.clients.timeout.max(LONG_TIMEOUT);
@@ -38,7 +38,7 @@ pub(super) fn file_error(workload: &Workload, map: &Node) -> Option<Diagnostic> 
         (SystemFile::of(&workload.system)?, |key| map.key_at(&["workload", key]).is_some());
     let is_mixed =
         suite.listed().any(|(key, _)| has(key)) && suite.listed().any(|(key, _)| !has(key));
-    let (key, message) = if is_mixed && !has("directory") && suite.directory() != file.folder {
+    let (key, message) = if is_mixed && !has("directory") && suite.directory() != file.directory {
         ("directory", "commands come from files in two directories: set `directory`".into())
     } else if suite.directory().is_dir() {
         let path = suite.template.as_ref()?.source();

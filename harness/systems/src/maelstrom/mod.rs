@@ -71,9 +71,9 @@ impl Maelstrom {
         links: MaelstromLinks,
     ) -> anyhow::Result<Self> {
         let path = program_path(program).with_context(|| {
-            let MaelstromProgram { program, folder, .. } = &**program;
+            let MaelstromProgram { program, dir, .. } = &**program;
             match program.contains('/') {
-                true if folder.join(program).exists() => {
+                true if dir.join(program).exists() => {
                     format!("`{program}` is not executable: run `chmod +x` on it")
                 }
                 true => format!("there is no file `{program}`"),
@@ -135,7 +135,7 @@ impl Maelstrom {
 
 /// Finds the program that runs as a node.
 pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
-    find_program(&program.program, Some(&program.folder))
+    find_program(&program.program, Some(&program.directory))
 }
 
 #[async_trait]
@@ -151,7 +151,7 @@ impl System for Maelstrom {
         let init = json!({ "type": "init", "node_id": start.node, "node_ids": self.nodes });
         let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
         self.outputs.begin(start.node, init);
-        let directory = Some(&self.program.folder).filter(|folder| !folder.as_os_str().is_empty());
+        let directory = Some(&self.program.directory).filter(|dir| !dir.as_os_str().is_empty());
         let main = Program {
             path: self.path.clone(),
             arguments: self.program.arguments.clone(),

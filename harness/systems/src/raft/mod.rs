@@ -1,5 +1,5 @@
 //! The reference node: our own node, or any binary that follows its contract
-//! (`docs/node.md`). Nothing outside this folder knows the crate `node`, apart from the
+//! (`docs/node.md`). Nothing outside this directory knows the crate `node`, apart from the
 //! simulation, the benchmark and the subcommands that are about nodes.
 
 pub mod arguments;

@@ -36,7 +36,7 @@ impl SystemFile {
         let filter = Filter::new(self, &workload.system).with_values(self, &workload.system);
         let mut omitted = Omissions::new();
         let suite = workload.workload.suite().map(|suite| suite.directory());
-        for from in suite.into_iter().chain([self.folder.as_path()]) {
+        for from in suite.into_iter().chain([self.directory.as_path()]) {
             omitted.extend(self.copy(workload, &filter, from, &run.join(COPIES))?);
         }
         for name in suite.into_iter().flat_map(|suite| self.unnamed_files(workload, suite, run)) {
@@ -61,9 +61,9 @@ impl SystemFile {
         let Workload { system, text, .. } = workload;
         let filter = Filter::new(self, system);
         // Older runs do not record their omissions.
-        let originals = self.companions(system, text, &self.folder).into_iter();
+        let originals = self.companions(system, text, &self.directory).into_iter();
         let originals = originals.filter(|name| !from.join(name).exists());
-        let reason = |name: &Path| filter.omission(&self.folder, name).unwrap_or(Omission::Absent);
+        let reason = |name: &Path| filter.omission(&self.directory, name).unwrap_or(Omission::Absent);
         let mut omitted: Omissions = originals.map(|it| (text_of(&it), reason(&it))).collect();
         omitted.extend(self.copy(workload, &filter, from, to)?);
         if let Ok(recorded) = read_text(&run.join(OMITTED), 1) {
@@ -80,22 +80,23 @@ impl SystemFile {
         Ok(omitted)
     }
 
-    /// Returns the files below a folder that this one or its workload names, and what they import.
+    /// Returns the files below a directory that this one or its workload names, and what they
+    /// import.
     pub fn companions(
         &self,
         system: &SystemSection,
         workload: &str,
-        folder: &Path,
+        directory: &Path,
     ) -> BTreeSet<PathBuf> {
-        if folder.as_os_str().is_empty() {
-            return BTreeSet::new(); // It has no folder, because it is part of the program.
+        if directory.as_os_str().is_empty() {
+            return BTreeSet::new(); // It has no directory, because it is part of the program.
         }
         let scopes: Vec<_> = self.node_scopes(system).into_iter().map(|(_, it)| it).collect();
         let names = [self.text.as_str(), workload].into_iter().flat_map(|it| named(it, &scopes));
-        let files = names.map(|name| folder.join(name)).filter(|file| file.is_file());
-        let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, folder));
-        let files = files.chain(self.suite_files(workload, folder));
-        files.filter_map(|file| Some(plain(file.strip_prefix(folder).ok()?))).collect()
+        let files = names.map(|name| directory.join(name)).filter(|file| file.is_file());
+        let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, directory));
+        let files = files.chain(self.suite_files(workload, directory));
+        files.filter_map(|file| Some(plain(file.strip_prefix(directory).ok()?))).collect()
     }
 
     fn copy(
@@ -127,11 +128,11 @@ impl SystemFile {
         Ok(omitted)
     }
 
-    /// Returns the files and empty directories below a folder that images mount.
-    fn mounted(&self, system: &SystemSection, folder: &Path) -> Vec<PathBuf> {
+    /// Returns the files and empty directories below a directory that images mount.
+    fn mounted(&self, system: &SystemSection, directory: &Path) -> Vec<PathBuf> {
         let paths = self.declared_paths(system).into_iter();
         let paths = paths.filter(|(path, kind)| *kind == Omission::Mount && is_below(path));
-        let paths = BTreeSet::from_iter(paths.map(|(path, _)| folder.join(path)));
+        let paths = BTreeSet::from_iter(paths.map(|(path, _)| directory.join(path)));
         let (mut open, mut files) = (Vec::from_iter(paths), Vec::new());
         // More than can be copied, so that a bundle names some of the rest as missing.
         while let Some(path) = open.pop().filter(|_| files.len() < 2 * FILES_MAX) {
@@ -184,7 +185,7 @@ impl SystemFile {
     }
 }
 
-/// Returns everything in a YAML text that could be the path of a file below its folder:
+/// Returns everything in a YAML text that could be the path of a file below its directory:
 /// `my bridge.py` in `"{{ here }}/my bridge.py"`, and `a.py` in `python3 a.py`.
 fn named(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
     let words = words(text, scopes);

@@ -30,11 +30,11 @@ pub(super) struct Blueprint<'a> {
 impl Blueprint<'_> {
     /// Describes the root and the container. `folder` is that of the node, and `hosts` has the
     /// names of all nodes.
-    pub(super) fn build(&self, folder: &Path, hosts: &Path) -> anyhow::Result<(Root, Container)> {
+    pub(super) fn build(&self, dir: &Path, hosts: &Path) -> anyhow::Result<(Root, Container)> {
         let Image { digest, root: image, config, .. } = self.image;
         let hostname = render_or(self.spec.hostname.as_ref(), self.node("name"), self.scope)?;
         let root = Root {
-            folder: folder.join("container"),
+            dir: dir.join("container"),
             image: image.clone(),
             digest: digest.clone(),
             hostname: hostname.clone(),

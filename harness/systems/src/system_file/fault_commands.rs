@@ -149,8 +149,8 @@ fn command(templates: &[Template], scope: &Scope, limit: Duration) -> Result<Fre
     };
     let program = find_program(name, scope.text("here").map(Path::new));
     let program = program.ok_or_else(|| format!("there is no program `{name}`"))?;
-    let folder = std::env::current_dir().map_err(|error| error.to_string())?;
-    Ok(FreeCommand { program, arguments: arguments.to_vec(), folder, limit })
+    let directory = std::env::current_dir().map_err(|error| error.to_string())?;
+    Ok(FreeCommand { program, arguments: arguments.to_vec(), directory, limit })
 }
 
 async fn run(command: FreeCommand) -> HookRun {

@@ -41,7 +41,7 @@ use super::request::{Asked, Request};
 use super::runbook::RecoverRules;
 use super::steps::Step;
 
-/// The folder in the directory of a run that has copies of the files beside the system file.
+/// The directory in the directory of a run that has copies of the files beside the system file.
 pub const COPIES: &str = "system";
 /// How long a command before the first start may take.
 pub(super) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);
@@ -111,16 +111,16 @@ pub struct SystemFile {
     pub clients: BTreeMap<ObjectKind, ClientSpec>,
     /// Your own tests, for workloads of `kind: commands`. With them, `clients` is optional.
     pub commands: Option<Suite>,
-    /// The folder of the file. Templates know it as `here`.
+    /// The directory of the file. Templates know it as `here`.
     #[serde(skip)]
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// The text of the file.
     #[serde(skip)]
     pub text: String,
     /// What was ignored or changed, if it was converted from a Compose file.
     #[serde(skip)]
     pub conversion_warnings: Vec<String>,
-    /// Files that a ready-made system needs beside its system file, which has no folder.
+    /// Files that a ready-made system needs beside its system file, which has no directory.
     #[serde(skip)]
     pub(super) assets: &'static [(&'static str, &'static str)],
 }
@@ -272,25 +272,25 @@ impl SystemFile {
         ports.copied().collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// Loads a system file, a copy of it, or a Compose file. Its folder is that of `path`.
+    /// Loads a system file, a copy of it, or a Compose file. Its directory is that of `path`.
     pub fn load(path: &Path, copy: Option<&Path>) -> Result<Self, Diagnostics> {
         if let Some(system) = ReadyMade::of_shipped_file(path) {
             return Self::ready_made(system);
         }
         let text = yaml::read(copy.unwrap_or(path), "system file")?;
         let copies = copy.map(|copy| copy.with_file_name(COPIES));
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        let folder = match copies {
+        let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
+        let directory = match copies {
             // The run was somewhere else, or its files have moved.
             Some(copies) if !path.exists() => copies,
-            _ => folder.unwrap_or_else(|| Path::new(".")).into(),
+            _ => directory.unwrap_or_else(|| Path::new(".")).into(),
         };
-        let folder = std::fs::canonicalize(&folder).unwrap_or(folder);
+        let directory = std::fs::canonicalize(&directory).unwrap_or(directory);
         if copy.is_some()
             || !is_compose_file(&text)
             || FileKind::of(&text) == Some(FileKind::System)
         {
-            return Self::parse(path, &text, folder);
+            return Self::parse(path, &text, directory);
         }
         let converted = convert(&[path.into()], path, Purpose::Run).map_err(|error| {
             Diagnostics::new(
@@ -301,7 +301,7 @@ impl SystemFile {
         })?;
         // Errors quote lines that the user's file does not have.
         let name = format!("{} (converted)", path.display());
-        let file = Self::parse(name.as_ref(), &converted.text, folder)?;
+        let file = Self::parse(name.as_ref(), &converted.text, directory)?;
         Ok(Self { conversion_warnings: converted.warnings, ..file })
     }
 
@@ -313,7 +313,7 @@ impl SystemFile {
     }
 
     /// Parses the text of a system file. `path` is used in messages.
-    fn parse(path: &Path, text: &str, folder: PathBuf) -> Result<Self, Diagnostics> {
+    fn parse(path: &Path, text: &str, directory: PathBuf) -> Result<Self, Diagnostics> {
         let (mut file, map): (Self, _) = yaml::parse(path, text)?;
         if let Some(base) = &file.extends {
             let completed = extends::completed(text, base).map_err(|message| {
@@ -321,13 +321,13 @@ impl SystemFile {
                 Diagnostics::new(path, text, vec![Diagnostic { place, message }])
             })?;
             if completed != text {
-                return Self::parse(path, &completed, folder);
+                return Self::parse(path, &completed, directory);
             }
         }
         if file.name.is_empty() {
-            file.name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            file.name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
         }
-        file.folder = folder;
+        file.directory = directory;
         file.text = text.to_string();
         let problems = file.problems(&map);
         match problems.is_empty() {

@@ -10,7 +10,7 @@ use faultline_spec::workload::SystemSection;
 
 use super::file::{NodeSpec, SystemFile};
 
-/// The folder of the system file, the reference, and the digest that the workload demands.
+/// The directory of the system file, the reference, and the digest that the workload demands.
 type Wanted = (PathBuf, String, Option<String>);
 
 /// The images that this process has loaded, or why it could not. So a tag means one image in all of
@@ -49,12 +49,12 @@ pub(super) fn load(
     let Some(reference) = &spec.image else { return Ok(None) };
     let reference = reference.render(scope).map_err(anyhow::Error::msg)?;
     let digest = pins.get(&reference);
-    let wanted = (file.folder.clone(), reference.clone(), digest.cloned());
+    let wanted = (file.directory.clone(), reference.clone(), digest.cloned());
     let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
     let image = loaded.entry(wanted).or_insert_with(|| {
         let image = Cache::open().and_then(|cache| match digest {
-            Some(digest) => cache.get_exactly(&reference, &file.folder, digest),
-            None => cache.get(&reference, &file.folder),
+            Some(digest) => cache.get_exactly(&reference, &file.directory, digest),
+            None => cache.get(&reference, &file.directory),
         });
         image.map_err(|error| format!("{error:#}"))
     });

@@ -30,8 +30,8 @@ pub(super) struct Installation<'a> {
     /// The names for templates, with the paths of the host.
     pub(super) scope: &'a Scope,
     pub(super) shares: Vec<Share>,
-    /// The folder of the node in the run directory.
-    pub(super) folder: PathBuf,
+    /// The directory of the node in the run directory.
+    pub(super) node_directory: PathBuf,
     pub(super) directory: &'a RunDirectory,
     pub(super) spawner: &'a Spawner,
 }
@@ -79,9 +79,9 @@ impl Installation<'_> {
         namespace: Option<Arc<Namespace>>,
         memory: Option<Arc<Memory>>,
     ) -> anyhow::Result<Site> {
-        let is_first = !self.folder.exists();
-        let folders = [data_folder(&self.folder), self.folder.join("files")];
-        for path in &folders {
+        let is_first = !self.node_directory.exists();
+        let directories = [data_directory(&self.node_directory), self.node_directory.join("files")];
+        for path in &directories {
             std::fs::create_dir_all(path)
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
@@ -107,8 +107,8 @@ impl Installation<'_> {
             self.write(&self.spec.initial_files, &site)?;
         }
         if let Some(user) = site.base.user {
-            // The folder around them stays ours, so that no other user can replace them.
-            folders.iter().try_for_each(|folder| user.take_over(folder)).context(
+            // The directory around them stays ours, so that no other user can replace them.
+            directories.iter().try_for_each(|dir| user.take_over(dir)).context(
                 "cannot give the node's files to its `user` (run `faultline` as an unprivileged \
                  user instead, in Docker with --user nobody)",
             )?;
@@ -133,10 +133,10 @@ impl Installation<'_> {
         let signal = self.spec.stop.signal(of_image).map_err(Error::msg)?;
         let main = self.command(site).and_then(|words| program(&words)).map_err(Error::msg)?;
         let node = site.scope(self.scope).value("node").unwrap_or_default();
-        let folder = Path::new(node["files"].as_str().unwrap_or_default());
+        let directory = Path::new(node["files"].as_str().unwrap_or_default());
         let names = self.spec.files.keys().chain(self.spec.initial_files.keys());
         let hosts = self.image.as_ref().map(|_| "/etc/hosts".into());
-        let configuration = names.map(|name| folder.join(name)).chain(hosts).collect();
+        let configuration = names.map(|name| directory.join(name)).chain(hosts).collect();
         let stop = Stop { signal, grace: self.spec.stop.grace };
         Ok(Launch { main, sidecars, stop, configuration })
     }
@@ -155,7 +155,7 @@ impl Installation<'_> {
     /// Returns the files of its image and its mounts, if it has an image.
     pub(super) fn files(&self) -> anyhow::Result<Option<Files>> {
         let Some(blueprint) = self.blueprint() else { return Ok(None) };
-        let (root, container) = blueprint.build(&self.folder, &self.directory.file("hosts"))?;
+        let (root, container) = blueprint.build(&self.node_directory, &self.directory.file("hosts"))?;
         Ok(Some(Files { image: Some(root.image), binds: container.binds }))
     }
 
@@ -170,7 +170,7 @@ impl Installation<'_> {
 
     fn mount(&self, blueprint: Blueprint<'_>, site: &Site) -> anyhow::Result<Container> {
         let hosts = std::path::absolute(self.directory.file("hosts"))?;
-        let (root, container) = blueprint.build(&self.folder, &hosts)?;
+        let (root, container) = blueprint.build(&self.node_directory, &hosts)?;
         match &site.namespace {
             None => self.spawner.call(move || root.mount())?,
             Some(namespace) => {
@@ -188,7 +188,7 @@ impl Installation<'_> {
         for (name, content) in files {
             let is_plain = Path::new(name).file_name().is_some_and(|own| own == name.as_str());
             ensure!(is_plain, "`{name}` is not a valid file name");
-            let path = self.folder.join("files").join(name);
+            let path = self.node_directory.join("files").join(name);
             let content = content.render(&site.scope(self.scope)).map_err(Error::msg)?;
             // A node that runs as another user may have put a link here, which must not be
             // followed.
@@ -222,11 +222,11 @@ impl Installation<'_> {
             return Ok(None);
         };
         let user = User::find(name).with_context(|| format!("the system runs as user {name}"))?;
-        if let Some(folder) = user.barred_from(&std::path::absolute(self.directory.file("data"))?) {
+        if let Some(directory) = user.barred_from(&std::path::absolute(self.directory.file("data"))?) {
             bail!(
                 "the system runs as user {name}, who cannot access {}: choose another directory \
                  with `--out`, or run `faultline` as an unprivileged user",
-                folder.display()
+                directory.display()
             );
         }
         Ok(Some(user))
@@ -234,6 +234,6 @@ impl Installation<'_> {
 }
 
 /// Returns the data directory of a node, beside which its files are.
-pub(super) fn data_folder(own: &Path) -> PathBuf {
+pub(super) fn data_directory(own: &Path) -> PathBuf {
     own.join("data")
 }

@@ -54,7 +54,7 @@ pub use self::hooks::CommandHook;
 use self::hooks::Hook;
 use self::host_network::HostNetwork;
 pub use self::images::image_digests;
-use self::installation::data_folder;
+use self::installation::data_directory;
 pub use self::invariants::Sampler;
 use self::key_leaders::KeyLeaders;
 use self::monitor::SystemFileMonitor;
@@ -182,7 +182,7 @@ impl System for SystemFromFile {
     }
 
     fn data(&self, own: PathBuf) -> PathBuf {
-        data_folder(&own)
+        data_directory(&own)
     }
 
     fn start_order(&self) -> Option<Vec<(String, Vec<String>)>> {

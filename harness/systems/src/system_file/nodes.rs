@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::container::Blueprint;
 use super::file::{COPIES, INITIALIZE_LIMIT, NodeSpec, SystemFile, Tmp};
-use super::installation::{Installation, data_folder};
+use super::installation::{Installation, data_directory};
 use super::program::{Launcher, find_program};
 use super::shared::Share;
 use super::site::Site;
@@ -64,7 +64,7 @@ impl Nodes {
     ) -> anyhow::Result<Self> {
         let system = &setup.workload.system;
         let names = system.node_names();
-        let here = folder(setup, file)?;
+        let here = system_directory(setup, file)?;
         let run = setup.directory.path().file_name().unwrap_or_default().to_string_lossy();
         let (mut scopes, mut own_scopes) = (BTreeMap::new(), BTreeMap::new());
         let (mut values, kept) = (BTreeMap::new(), Kept::new(file.kept_names()));
@@ -76,7 +76,7 @@ impl Nodes {
             let scope = |observer: &str| {
                 let scope = topology::scope(system, file, links, name, observer);
                 let scope =
-                    if file.is_existing_cluster() { scope } else { with_folders(&scope, &root) };
+                    if file.is_existing_cluster() { scope } else { with_directories(&scope, &root) };
                 scope
                     .with("with", &versions[0])
                     .with_kept(&kept)
@@ -146,7 +146,7 @@ impl Nodes {
             self.spec(start.node).context("cannot start the nodes of an existing cluster")?;
         let scope = self.scope(start);
         let node = self.installation(start.node, spec, &scope)?;
-        let is_first = !node.folder.exists();
+        let is_first = !node.node_directory.exists();
         let site = node.install(self.namespaces.get(start.node).cloned(), start.memory.cloned())?;
         let site = self.with_sdk(site, start.node)?;
         self.launcher.sites().insert(start.node.into(), site.clone());
@@ -197,19 +197,19 @@ impl Nodes {
         self.scope(NodeStart { node, incarnation: 1, upgraded, joins: false, bootstrap, memory })
     }
 
-    /// Runs a program or an image to its end, beside the clients. `folder` names its directory.
+    /// Runs a program or an image to its end, beside the clients. `directory` names its directory.
     pub(super) async fn run_once(
         &self,
-        folder: &str,
+        directory: &str,
         spec: &NodeSpec,
         scope: &Scope,
         limit: Duration,
     ) -> anyhow::Result<()> {
         ensure!(spec.image.is_none() || !self.namespaces.is_empty(), NEEDS_SWITCH);
-        let scope = with_folders(scope, &std::path::absolute(self.directory.data(folder))?);
-        let installation = self.installation(folder, spec, &scope)?;
+        let scope = with_directories(scope, &std::path::absolute(self.directory.data(directory))?);
+        let installation = self.installation(directory, spec, &scope)?;
         let site = installation.install(None, None)?;
-        let site = self.with_sdk(site, folder)?;
+        let site = self.with_sdk(site, directory)?;
         let command = installation.command(&site).map_err(Error::msg)?;
         let running = self.launcher.start_at(&site, &command, scope.text("here"));
         running.map_err(Error::msg)?.succeeds(limit).await.map_err(Error::msg)
@@ -249,7 +249,7 @@ impl Nodes {
             spec,
             image: image.map(|(_, image)| image),
             scope,
-            folder: std::path::absolute(self.directory.data(name))?,
+            node_directory: std::path::absolute(self.directory.data(name))?,
             directory: &self.directory,
             spawner: &self.spawner,
         })
@@ -342,9 +342,9 @@ pub fn program_of(
 ) -> Option<PathBuf> {
     let version = if upgraded { system.next_version() } else { system.version_of(node) };
     let values = file.values(&system.with, version);
-    let scope = Scope::default().with("with", values).with("here", &file.folder);
+    let scope = Scope::default().with("with", values).with("here", &file.directory);
     let spec = file.node_of(system, node).filter(|spec| spec.image.is_none())?;
-    find_program(&spec.program.as_ref()?.render(&scope).ok()?, Some(&file.folder))
+    find_program(&spec.program.as_ref()?.render(&scope).ok()?, Some(&file.directory))
 }
 
 fn with_incarnation(scope: &Scope, incarnation: u64) -> Scope {
@@ -353,19 +353,19 @@ fn with_incarnation(scope: &Scope, incarnation: u64) -> Scope {
     scope.clone().with("node", node)
 }
 
-/// Adds `node.data` and `node.files`, which are in the folder of the node.
-fn with_folders(scope: &Scope, folder: &Path) -> Scope {
+/// Adds `node.data` and `node.files`, which are in the directory of the node.
+fn with_directories(scope: &Scope, directory: &Path) -> Scope {
     let mut node = scope.value("node").unwrap_or_default();
-    node["data"] = json!(data_folder(folder));
-    node["files"] = json!(folder.join("files"));
+    node["data"] = json!(data_directory(directory));
+    node["files"] = json!(directory.join("files"));
     scope.clone().with("node", node)
 }
 
-/// Returns the folder of the system file. A ready-made system has none, but the run directory has
-/// the files that it needs.
-fn folder(setup: &Setup<'_>, file: &SystemFile) -> anyhow::Result<PathBuf> {
+/// Returns the directory of the system file. A ready-made system has none, but the run directory
+/// has the files that it needs.
+fn system_directory(setup: &Setup<'_>, file: &SystemFile) -> anyhow::Result<PathBuf> {
     if file.assets.is_empty() {
-        return Ok(file.folder.clone());
+        return Ok(file.directory.clone());
     }
     Ok(std::fs::canonicalize(setup.directory.path().join(COPIES))?)
 }

@@ -11,7 +11,7 @@ use crate::{Client, Outcome, Setup};
 
 /// Returns what the names of objects end in, if the cluster has those of earlier runs.
 pub(super) fn ending_of(setup: &Setup<'_>) -> Option<String> {
-    // Names of runs are unique in their folder only.
+    // Names of runs are unique in their directory only.
     let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
     setup.workload.system.is_existing_cluster().then(|| ending(&run()))
 }

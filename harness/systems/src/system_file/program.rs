@@ -100,7 +100,7 @@ async fn drain(source: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
 }
 
 /// Finds a program: by its path if the name has a slash, relative to `here`, else on the PATH. It
-/// may start in any folder, so its path is absolute.
+/// may start in any directory, so its path is absolute.
 pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
     let is_program = |path: &PathBuf| {
         path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)

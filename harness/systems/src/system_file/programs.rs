@@ -110,6 +110,6 @@ impl SystemFile {
     /// Returns the names that do not depend on a run.
     fn scope(&self, system: &SystemSection, node: &str) -> Scope {
         let values = self.values(&system.with, system.version_of(node));
-        Scope::default().with("with", values).with("here", &self.folder)
+        Scope::default().with("with", values).with("here", &self.directory)
     }
 }

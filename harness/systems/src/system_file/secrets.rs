@@ -62,7 +62,7 @@ impl Secret {
         };
         hide_literals(&text);
         let (mut visible, directory) =
-            (Vec::new(), file.map(|it| it.folder.clone()).unwrap_or_default());
+            (Vec::new(), file.map(|it| it.directory.clone()).unwrap_or_default());
         for secret in Self::all(&workload.system) {
             let value = secret.read(&directory)?.unwrap_or_default();
             secrets::declare(&value);
@@ -162,7 +162,7 @@ impl SystemFile {
 
     /// Keeps them out of all output from now on. A run reports one that cannot be read.
     pub(crate) fn declare_secrets(&self, system: &SystemSection) {
-        self.secrets(system).iter().for_each(|secret| secret.declare(&self.folder));
+        self.secrets(system).iter().for_each(|secret| secret.declare(&self.directory));
     }
 
     /// Replaces the secrets of `with` in a word of a `test` by references, such as
@@ -174,7 +174,7 @@ impl SystemFile {
         let values = Value::from_iter(self.written_values(&system.with, version));
         let mut found =
             Vec::from_iter(leaves("with", &values).into_iter().filter_map(|(name, it)| {
-                Some((name, Secret::parse(it)?.read(&self.folder).ok()??))
+                Some((name, Secret::parse(it)?.read(&self.directory).ok()??))
             }));
         let configuration = without_literals(&self.text);
         found
@@ -212,7 +212,7 @@ impl SystemFile {
     ) -> anyhow::Result<BTreeMap<String, Value>> {
         let mut values = self.written_values(&system.with, version);
         for value in values.values_mut().flat_map(references) {
-            let text = Secret::parse(value).context(SHAPE)?.read(&self.folder)?;
+            let text = Secret::parse(value).context(SHAPE)?.read(&self.directory)?;
             let number =
                 text.as_ref().filter(|_| value["number"] == true).and_then(|it| it.parse().ok());
             *value = number.map_or_else(|| text.into(), Value::Number);

@@ -171,8 +171,8 @@ impl Step {
                 retry(nodes.launcher(), request, scope, self.within, false, accept).await
             }
             Action::Run(spec) => {
-                let folder = format!("setup+{number}");
-                let ran = nodes.run_once(&folder, spec, scope, self.within).await;
+                let directory = format!("setup+{number}");
+                let ran = nodes.run_once(&directory, spec, scope, self.within).await;
                 ran.map_err(|error| format!("{error:#}"))
             }
         }

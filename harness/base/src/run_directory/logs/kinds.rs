@@ -57,31 +57,31 @@ pub fn of_passing_runs(run: &Path) -> Option<BTreeSet<u64>> {
 }
 
 /// Adds the kinds of a run that passed to those of the campaign or search in `folder`.
-pub fn add_passing_run(folder: &Path, run: &Path) -> io::Result<()> {
+pub fn add_passing_run(directory: &Path, run: &Path) -> io::Result<()> {
     let mut kinds = BTreeSet::new();
     for name in super::names(run) {
         kinds.extend(super::read(&run.join("logs").join(name))?.lines().map(kind));
     }
-    add(folder, kinds)
+    add(directory, kinds)
 }
 
 /// Adds the kinds of another search.
-pub fn merge(folder: &Path, other: &Path) -> io::Result<()> {
-    stored(other).map_or(Ok(()), |kinds| add(folder, kinds))
+pub fn merge(directory: &Path, other: &Path) -> io::Result<()> {
+    stored(other).map_or(Ok(()), |kinds| add(directory, kinds))
 }
 
-fn add(folder: &Path, mut kinds: BTreeSet<u64>) -> io::Result<()> {
-    let known = stored(folder);
+fn add(directory: &Path, mut kinds: BTreeSet<u64>) -> io::Result<()> {
+    let known = stored(directory);
     if known.as_ref().is_some_and(|known| known.len() >= PASSING_MAX || known.is_superset(&kinds)) {
         return Ok(());
     }
     kinds.extend(known.into_iter().flatten());
     let text = String::from_iter(kinds.iter().map(|kind| format!("{kind:016x}\n")));
-    output_file::write_text(&folder.join(PASSING), &text)
+    output_file::write_text(&directory.join(PASSING), &text)
 }
 
-fn stored(folder: &Path) -> Option<BTreeSet<u64>> {
-    let text = super::read(&folder.join(PASSING)).ok()?;
+fn stored(directory: &Path) -> Option<BTreeSet<u64>> {
+    let text = super::read(&directory.join(PASSING)).ok()?;
     Some(text.lines().filter_map(|line| u64::from_str_radix(line, 16).ok()).collect())
 }
 

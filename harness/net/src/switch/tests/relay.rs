@@ -20,7 +20,7 @@ struct RelayedPair {
     messages: Arc<MessageLinks>,
     port: u16,
     listener: TcpListener,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -30,19 +30,19 @@ impl RelayedPair {
         let _entered = runtime.enter();
         let (names, port) = (names(2), protocol.port());
         let mut switch = Switch::with_stand_ins(&names, Some(port), 1).unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let file = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let file = |name: &str| directory.path().join(name);
         let recorder = Arc::new(Recorder::create(&file("history.jsonl")).unwrap());
         let journal = Journal::create(&file("messages.jsonl"), recorder.clone()).unwrap();
         let messages = Arc::new(MessageLinks::new(&names, 1, journal));
         let nodes: HashMap<_, _> =
             names.into_iter().map(|name| (switch.address(&name), name)).collect();
         let reading =
-            Reading { protocol, nodes, has_fixed_members: true, folder: file("wire"), recorder };
+            Reading { protocol, nodes, has_fixed_members: true, directory: file("wire"), recorder };
         switch.read(reading, messages.clone()).unwrap();
         let listen = || TcpListener::bind((switch.address("n2"), port));
         let listener = within(&switch, "n2", listen).unwrap();
-        Self { switch, messages, port, listener, folder, runtime }
+        Self { switch, messages, port, listener, directory, runtime }
     }
 
     /// Connects n1 to n2.
@@ -111,7 +111,7 @@ fn requests_wait_for_a_held_one_and_end_with_a_lost_one() {
         assert!(has_ended(&mut n1) && has_ended(&mut n2));
         assert_eq!(pair.messages.end("lost")[&link("n1", "n2")].counters.dropped, 1);
         pair.messages.finish();
-        let journal = std::fs::read_to_string(pair.folder.path().join("messages.jsonl")).unwrap();
+        let journal = std::fs::read_to_string(pair.directory.path().join("messages.jsonl")).unwrap();
         assert!(journal.contains(r#""type":"request_vote_reply","term":4,"granted":true"#));
     });
 }

@@ -308,13 +308,13 @@ fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
     of.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns the path by which the kernel knows a folder that may not be there yet.
-fn without_links(folder: &Path) -> PathBuf {
-    let there = folder.ancestors().skip(1).find_map(|above| {
-        let below = folder.strip_prefix(above).ok()?;
+/// Returns the path by which the kernel knows a directory that may not be there yet.
+fn without_links(directory: &Path) -> PathBuf {
+    let there = directory.ancestors().skip(1).find_map(|above| {
+        let below = directory.strip_prefix(above).ok()?;
         Some(above.canonicalize().ok()?.join(below))
     });
-    there.unwrap_or_else(|| folder.to_path_buf())
+    there.unwrap_or_else(|| directory.to_path_buf())
 }
 
 /// Returns the number of an error.

@@ -33,16 +33,16 @@ impl DataFiles {
     pub(super) fn matching(&self, pattern: &str) -> anyhow::Result<Vec<String>> {
         let pattern = FilePattern::new(pattern)?;
         let (mut found, mut seen) = (Vec::new(), 0);
-        let mut folders = vec![PathBuf::new()];
-        while let Some(folder) = folders.pop() {
-            for entry in std::fs::read_dir(self.path.join(&folder))? {
+        let mut directories = vec![PathBuf::new()];
+        while let Some(directory) = directories.pop() {
+            for entry in std::fs::read_dir(self.path.join(&directory))? {
                 let entry = entry?;
                 seen += 1;
                 ensure!(seen <= ENTRIES_MAX, "there are more than {ENTRIES_MAX} files");
-                // The type is that of the entry itself: a link is neither file nor folder.
-                let (kind, path) = (entry.file_type()?, folder.join(entry.file_name()));
+                // The type is that of the entry itself: a link is neither file nor directory.
+                let (kind, path) = (entry.file_type()?, directory.join(entry.file_name()));
                 if kind.is_dir() {
-                    folders.push(path);
+                    directories.push(path);
                 } else if kind.is_file()
                     && let Some(path) = path.to_str()
                     && pattern.matches(path)

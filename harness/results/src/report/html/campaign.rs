@@ -14,7 +14,7 @@ use super::{address, code_class, escape, head, nights};
 
 /// Builds the page of the campaign in `folder`.
 pub(in super::super) fn campaign(
-    folder: &Path,
+    directory: &Path,
     results: &Results,
     compared: &Compared<'_, Summary>,
 ) -> String {
@@ -31,7 +31,7 @@ pub(in super::super) fn campaign(
     page.extend(compared.earlier.map(nights::comparison));
     for (title, groups) in summary.sections() {
         page += &format!("<h2>{title}</h2>\n");
-        page.extend(groups.iter().map(|group| section(folder, group)));
+        page.extend(groups.iter().map(|group| section(directory, group)));
     }
     if !summary.never.is_empty() {
         let gaps = summary.never.iter().map(|gap| format!("<li>{}</li>", escape(&gap.to_string())));
@@ -47,7 +47,7 @@ pub(in super::super) fn campaign(
     page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
-fn section(folder: &Path, group: &Group) -> String {
+fn section(directory: &Path, group: &Group) -> String {
     let mut text = format!(
         "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n",
         escape(&group.cause),
@@ -61,9 +61,9 @@ fn section(folder: &Path, group: &Group) -> String {
             group.also.iter().map(|also| format!("<li>{}</li>", escape(also))).collect();
         text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
     }
-    if let Some(run) = group.example.run_within(folder) {
+    if let Some(run) = group.example.run_within(directory) {
         let link = address(&run.to_string_lossy());
-        text += &Quotes::of_trial(folder, &run, true);
+        text += &Quotes::of_trial(directory, &run, true);
         text += &format!(
             "<p><a href=\"{link}/report.html\">Report of seed {}</a></p>\n",
             group.example.plan.seed

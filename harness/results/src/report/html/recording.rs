@@ -55,9 +55,9 @@ impl Recording {
             return Ok(Self::of(History::read_as(path, options)?, Vec::new()));
         }
         let history = History::read_as(&path.join("history.jsonl"), options)?;
-        let folder = path.join("trace");
-        let traces = match folder.is_dir() {
-            true => trace::read_dir_with(&folder, &options.limits).context("reading the traces")?,
+        let directory = path.join("trace");
+        let traces = match directory.is_dir() {
+            true => trace::read_dir_with(&directory, &options.limits).context("reading the traces")?,
             false => Vec::new(),
         };
         let messages = super::messages::read(&path.join("messages.jsonl"));

@@ -25,8 +25,8 @@ fn header(shard: &str, revision: &str) -> Header {
 }
 
 /// Writes a shard with one run. Without an ending, it was killed.
-fn shard(folder: &Path, name: &str, violations: &[&str], why_unknown: Option<Option<&str>>) {
-    let (mut archive, header) = (Archive::open(folder, false).unwrap(), header(name, "a"));
+fn shard(directory: &Path, name: &str, violations: &[&str], why_unknown: Option<Option<&str>>) {
+    let (mut archive, header) = (Archive::open(directory, false).unwrap(), header(name, "a"));
     let shard = header.shard;
     archive.claim(header).unwrap();
     let run = record(Purpose::Baseline, &workload(&[]), violations);

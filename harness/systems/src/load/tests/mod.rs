@@ -61,13 +61,13 @@ fn valid_workload_loads() {
 
 #[test]
 fn every_shipped_workload_loads_and_states_its_expected_verdict() {
-    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads")];
+    let mut directories = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads")];
     let mut loaded = 0;
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
                 continue;
             }
             let name = path.file_name().unwrap().to_string_lossy();

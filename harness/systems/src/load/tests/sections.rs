@@ -273,8 +273,8 @@ fn bank_is_rejected_when_the_first_election_is_under_test() {
 
 #[test]
 fn port_above_the_last_one_is_refused_wherever_it_stands() {
-    let folder = tempfile::tempdir().unwrap();
-    let place = |name: &str| folder.path().join(name);
+    let directory = tempfile::tempdir().unwrap();
+    let place = |name: &str| directory.path().join(name);
     let problems = |ready: &str, client: &str, with: &str| {
         let system = format!(
             "with: {{ port: 80 }}\nnode: {{ program: x }}\nready: {{ {ready} }}\n\

@@ -19,7 +19,7 @@ impl SystemFile {
     /// Returns the files that the system file names by a relative path, and the programs and
     /// scripts of its nodes. Other files with an absolute path may be logs, or belong to the host.
     pub fn inputs(&self, system: &SystemSection) -> BTreeSet<PathBuf> {
-        let folder = self.folder.as_path();
+        let directory = self.directory.as_path();
         let mut files = BTreeSet::new();
         let scopes = self.node_scopes(system);
         for (node, scope) in &scopes {
@@ -31,20 +31,20 @@ impl SystemFile {
                 for (program, arguments) in main.chain(sidecars) {
                     let arguments = Vec::from_iter(arguments.iter().filter_map(render));
                     let program = render(program).unwrap_or_default();
-                    files.extend(command_inputs(&program, &arguments, folder));
+                    files.extend(command_inputs(&program, &arguments, directory));
                 }
             }
         }
         let scopes = Vec::from_iter(scopes.into_iter().map(|(_, scope)| scope));
         let above = words(&self.text, &scopes).into_iter().filter(|it| it.starts_with("./.."));
-        let above = above.flat_map(|name| with_imports(&folder.join(name)));
+        let above = above.flat_map(|name| with_imports(&directory.join(name)));
         // Each machine may have its own secrets, and the hash of a password can be guessed.
         let filter = Filter::new(self, system);
         let is_secret = |name: &PathBuf| {
-            matches!(filter.omission(folder, name), Some(Omission::Secret | Omission::PrivateKey))
+            matches!(filter.omission(directory, name), Some(Omission::Secret | Omission::PrivateKey))
         };
-        let named = self.companions(system, "", folder).into_iter().chain(above);
-        files.extend(named.filter(|name| !is_secret(name)).map(|name| folder.join(name)));
+        let named = self.companions(system, "", directory).into_iter().chain(above);
+        files.extend(named.filter(|name| !is_secret(name)).map(|name| directory.join(name)));
         files.retain(|file| file.is_file());
         files
     }
@@ -53,7 +53,7 @@ impl SystemFile {
     /// files may be the reports that those write.
     pub fn inputs_of_workload(&self, workload: &Workload) -> BTreeSet<PathBuf> {
         let suite = workload.workload.suite().map(|suite| suite.directory());
-        let named = suite.into_iter().chain([self.folder.as_path()]).flat_map(|base| {
+        let named = suite.into_iter().chain([self.directory.as_path()]).flat_map(|base| {
             let names = self.companions(&workload.system, &workload.text, base).into_iter();
             names.map(move |name| base.join(name))
         });
@@ -63,10 +63,10 @@ impl SystemFile {
 
 /// Returns the program of a command, the programs and scripts among its arguments, and what these
 /// import from beside them.
-pub fn command_inputs(program: &str, arguments: &[String], folder: &Path) -> BTreeSet<PathBuf> {
+pub fn command_inputs(program: &str, arguments: &[String], directory: &Path) -> BTreeSet<PathBuf> {
     let parts = arguments.iter().flat_map(|it| it.split([' ', '\n', '=', ':', '"', '\'', ';']));
-    let named = arguments.iter().map(String::as_str).chain(parts).map(|it| folder.join(it));
-    let files = find_program(program, Some(folder)).into_iter().chain(named);
+    let named = arguments.iter().map(String::as_str).chain(parts).map(|it| directory.join(it));
+    let files = find_program(program, Some(directory)).into_iter().chain(named);
     let programs = BTreeSet::from_iter(files.filter(|file| is_program(file)));
     programs.iter().flat_map(|program| with_imports(program)).collect()
 }

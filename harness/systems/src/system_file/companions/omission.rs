@@ -71,7 +71,7 @@ impl Filter {
     /// Reads the secrets, to find them in other files too.
     pub(super) fn with_values(self, file: &SystemFile, system: &SystemSection) -> Self {
         let values =
-            file.secrets(system).into_iter().filter_map(|it| it.read(&file.folder).ok()?);
+            file.secrets(system).into_iter().filter_map(|it| it.read(&file.directory).ok()?);
         let values = values.filter(|value| is_distinctive(value));
         Self { values: values.filter_map(|value| Pattern::whole(&value)).collect(), ..self }
     }

@@ -55,9 +55,9 @@ use crate::trace::Record;
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the scripts are files")]
 fn golden_scripts() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/raft/testscripts");
+    let directory = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/raft/testscripts");
     let mut ran = 0;
-    for entry in std::fs::read_dir(folder).unwrap() {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(text.starts_with("# "), "{}: the first line says what it proves", path.display());

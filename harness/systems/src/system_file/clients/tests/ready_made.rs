@@ -75,8 +75,8 @@ impl Lab {
     fn without_servers(name: &str, nodes: usize) -> (Self, Vec<tempfile::TempDir>) {
         let system = SystemFile::ready_made(ReadyMade::find(name).unwrap()).unwrap();
         let directories: Vec<_> = (0..nodes).map(|_| tempfile::tempdir().unwrap()).collect();
-        let folders = directories.iter().map(|directory| directory.path().into());
-        let scopes = scopes(name, &system, "test", folders);
+        let dirs = directories.iter().map(|directory| directory.path().into());
+        let scopes = scopes(name, &system, "test", dirs);
         (Self { system, scopes, servers: Vec::new() }, directories)
     }
 
@@ -113,12 +113,12 @@ impl Lab {
     }
 }
 
-/// Returns the names for the templates of nodes that have their files in these folders.
+/// Returns the names for the templates of nodes that have their files in these directories.
 pub(super) fn scopes(
     name: &str,
     system: &SystemFile,
     run: &str,
-    folders: impl Iterator<Item = PathBuf>,
+    directories: impl Iterator<Item = PathBuf>,
 ) -> Vec<Scope> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name);
     let common = Scope::default().with("with", &system.with).with("here", here).with("run", run);
@@ -128,7 +128,7 @@ pub(super) fn scopes(
             "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
         })
     };
-    let nodes: Vec<_> = folders.zip(1..).map(node).collect();
+    let nodes: Vec<_> = directories.zip(1..).map(node).collect();
     let scope = |node: &Value| {
         let peers: Vec<_> = nodes.iter().filter(|peer| *peer != node).collect();
         common.clone().with("node", node).with("nodes", &nodes).with("peers", peers)

@@ -31,13 +31,13 @@ clients: { register: { stdio: { program: adapter } } }
 
 /// Loads a workload for `FILE`, or returns the first line of the error.
 fn workload(file: &str, system: &str, rest: &str) -> Result<Workload, String> {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("s.yaml"), file).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("s.yaml"), file).unwrap();
     let text = format!(
         "system: {{ file: s.yaml, {system} }}\nclients: {{ count: 2, rate: 9/s }}\n\
          workload: {{ kind: register, keys: 1 }}\nduration: 5s\n{rest}"
     );
-    let loaded = check_text(&folder.path().join("w.yaml"), &text);
+    let loaded = check_text(&directory.path().join("w.yaml"), &text);
     loaded.map_err(|error| error.to_string().lines().next().unwrap().to_string())
 }
 

@@ -37,13 +37,13 @@ impl Cluster {
             return None;
         }
         let (launcher, directory) = Launcher::without_guard();
-        let folder = |number| {
-            let folder = directory.path().join(format!("n{number}"));
-            std::fs::create_dir_all(folder.join("data")).unwrap();
-            folder
+        let dir = |number| {
+            let dir = directory.path().join(format!("n{number}"));
+            std::fs::create_dir_all(dir.join("data")).unwrap();
+            dir
         };
         let run = directory.path().file_name().unwrap().to_str().unwrap();
-        let scopes = scopes(name, &file, run, (1..=nodes).map(folder));
+        let scopes = scopes(name, &file, run, (1..=nodes).map(dir));
         Some(Self { servers: BTreeMap::new(), file, port, scopes, launcher, directory })
     }
 

@@ -1,4 +1,4 @@
-//! The folder that becomes a bundle. Every text in it is cleaned of what identifies the machine.
+//! The directory that becomes a bundle. Every text in it is cleaned of what identifies the machine.
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
@@ -18,7 +18,7 @@ const FILE_MIB_MAX: u64 = 128;
 /// The most that a bundle holds, before it is packed.
 const BYTES_MAX: u64 = 256 * MIB;
 
-pub(super) struct Folder {
+pub(super) struct Directory {
     path: PathBuf,
     pub(super) redactor: Redactor,
     pub(super) passwords: Passwords,
@@ -32,7 +32,7 @@ pub(super) struct Folder {
     pub(super) suspicious: Vec<String>,
 }
 
-impl Folder {
+impl Directory {
     pub(super) fn new(path: PathBuf, redactor: Redactor) -> Self {
         Self {
             path,
@@ -138,17 +138,17 @@ impl Folder {
         self.write(to, &text)
     }
 
-    /// Copies all files of a folder of a run. Files that are packed get their plain names.
-    pub(super) fn copy_all(&mut self, run: &Path, folder: &str, to: &str) -> io::Result<()> {
-        let Ok(entries) = std::fs::read_dir(run.join(folder)) else { return Ok(()) };
+    /// Copies all files of a directory of a run. Files that are packed get their plain names.
+    pub(super) fn copy_all(&mut self, run: &Path, directory: &str, to: &str) -> io::Result<()> {
+        let Ok(entries) = std::fs::read_dir(run.join(directory)) else { return Ok(()) };
         let names = entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned());
         let mut names: Vec<_> = names.collect();
         names.sort();
         for name in names {
             let name = name.strip_suffix(".gz").unwrap_or(&name);
-            match run.join(folder).join(name).is_dir() {
-                true => self.copy_all(run, &format!("{folder}/{name}"), &format!("{to}/{name}"))?,
-                false => self.copy(run, &format!("{folder}/{name}"), &format!("{to}/{name}"))?,
+            match run.join(directory).join(name).is_dir() {
+                true => self.copy_all(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?,
+                false => self.copy(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?,
             }
         }
         Ok(())
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn files_that_seem_to_be_secrets_are_listed() {
         let place = tempfile::tempdir().unwrap();
-        let mut bundle = Folder::new(place.path().into(), Redactor::new(Machine::this(), ""));
+        let mut bundle = Directory::new(place.path().into(), Redactor::new(Machine::this(), ""));
         for name in ["a/.erlang.cookie", "a/db.conf", "a/mongo-keyfile", "a/password.txt"] {
             bundle.write_configuration(name, "X7\n").unwrap();
         }
@@ -207,8 +207,8 @@ mod tests {
     fn system_file_of_a_run_keeps_the_paths_in_its_images() {
         let (run, text) = (tempfile::tempdir().unwrap(), "data: [/data]");
         std::fs::write(run.path().join("system.yaml"), text).unwrap();
-        let machine = Machine { folders: ["data".into()].into(), ..Machine::this() };
-        let mut bundle = Folder::new(run.path().join("bundle"), Redactor::new(machine, text));
+        let machine = Machine { directories: ["data".into()].into(), ..Machine::this() };
+        let mut bundle = Directory::new(run.path().join("bundle"), Redactor::new(machine, text));
         bundle.redactor.has_images = true;
         bundle.copy(run.path(), "system.yaml", "copy").unwrap();
         assert_eq!(std::fs::read_to_string(bundle.file("copy")).unwrap(), text);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use checker_base::report::{Report, as_released};
 use checker_base::verdict::Judgement;
 
-/// Returns the fingerprints of all violations of a judgement.
+/// Returns the fingerprints of all violations of a verdict.
 pub fn fingerprints(judgement: &Judgement) -> BTreeSet<String> {
     in_order(judgement).collect()
 }

@@ -24,8 +24,8 @@ fn analysis(text: &str, arguments: &[&str]) -> Result<Analysis, String> {
 #[track_caller]
 pub(crate) fn check(text: &str, arguments: &[&str], expected: Verdict) -> Analysis {
     let analysis = analysis(text, arguments).unwrap_or_else(|error| panic!("{error}\n{text}"));
-    let judgement = &analysis.judged.judgement;
-    assert_eq!(judgement.verdict, expected, "{text}\n{:#?}", judgement.checks);
+    let result = &analysis.judged.judgement;
+    assert_eq!(result.verdict, expected, "{text}\n{:#?}", result.checks);
     analysis
 }
 

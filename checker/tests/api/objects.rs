@@ -37,16 +37,16 @@ fn judge(model: &str, text: &str) -> Judgement {
 }
 
 fn check_valid(model: &str, text: &str) {
-    let judgement = judge(model, text);
-    assert_eq!(judgement.verdict, Verdict::Valid, "{model} {text}: {:#?}", judgement.checks);
+    let result = judge(model, text);
+    assert_eq!(result.verdict, Verdict::Valid, "{model} {text}: {:#?}", result.checks);
 }
 
 /// Expects a violation by this operation, with these words in the explanation and this number of
 /// operations.
 fn check_invalid(model: &str, text: &str, culprit: &str, words: &str, count: usize) {
-    let judgement = judge(model, text);
-    assert_eq!(judgement.verdict, Verdict::Invalid, "{model} {text}: {:#?}", judgement.checks);
-    let violation = &judgement.checks[0].violations[0];
+    let result = judge(model, text);
+    assert_eq!(result.verdict, Verdict::Invalid, "{model} {text}: {:#?}", result.checks);
+    let violation = &result.checks[0].violations[0];
     let claim = format!("got ok for {culprit}");
     assert!(violation.summary.ends_with(&claim), "{}", violation.summary);
     assert!(violation.summary.contains(" on n1 "), "{}", violation.summary);
@@ -86,9 +86,9 @@ fn counter_read_returns_a_possible_sum() {
 fn read_of_an_element_never_added_is_a_violation() {
     for (model, f) in [("list", "append"), ("set", "add")] {
         let text = alone(0, f, "1", "1") + &alone(1, "read", "null", "[1,9]");
-        let judgement = judge(model, &text);
-        assert_eq!(judgement.verdict, Verdict::Invalid, "{model}: {:#?}", judgement.checks);
-        let violation = &judgement.checks[0].violations[0];
+        let result = judge(model, &text);
+        assert_eq!(result.verdict, Verdict::Invalid, "{model}: {:#?}", result.checks);
+        let violation = &result.checks[0].violations[0];
         assert!(violation.summary.ends_with("got ok for read -> [1,9]"), "{}", violation.summary);
     }
 }
@@ -156,9 +156,9 @@ fn text_consists_of_the_last_put_and_later_appends() {
 
 /// Checks the name of a violation.
 fn check_kind(model: &str, text: &str, kind: &str) {
-    let judgement = judge(model, text);
-    assert_eq!(judgement.verdict, Verdict::Invalid, "{model} {text}: {:#?}", judgement.checks);
-    let summary = &judgement.checks[0].violations[0].summary;
+    let result = judge(model, text);
+    assert_eq!(result.verdict, Verdict::Invalid, "{model} {text}: {:#?}", result.checks);
+    let summary = &result.checks[0].violations[0].summary;
     assert!(summary.contains(&format!(": {kind} at ")), "{text}: {summary}");
 }
 
@@ -241,9 +241,9 @@ fn wrong_text_is_explained_by_the_operations_that_contradict_it() {
             r#"of the text just before: "a"."#,
         ),
     ] {
-        let judgement = judge("kv", &text);
-        assert_eq!(judgement.verdict, Verdict::Invalid, "{text}");
-        let violation = &judgement.checks[0].violations[0];
+        let result = judge("kv", &text);
+        assert_eq!(result.verdict, Verdict::Invalid, "{text}");
+        let violation = &result.checks[0].violations[0];
         assert!(violation.summary.contains(kind), "{text}: {}", violation.summary);
         let explanation = violation.explanation.join(" ");
         assert!(explanation.contains(words), "{text}: {explanation}");
@@ -380,9 +380,9 @@ fn transactions_on_several_registers_are_atomic() {
 
 #[test]
 fn values_of_the_wrong_type_are_undecided() {
-    let judgement = judge("counter", &alone(0, "add", r#""x""#, r#""x""#));
-    assert_eq!(judgement.verdict, Verdict::Unknown);
-    let detail = &judgement.checks[0].detail;
+    let result = judge("counter", &alone(0, "add", r#""x""#, r#""x""#));
+    assert_eq!(result.verdict, Verdict::Unknown);
+    let detail = &result.checks[0].detail;
     assert!(detail.contains("the `add` of line 1 needs an integer"), "{detail}");
 }
 
@@ -415,7 +415,7 @@ fn result_that_all_later_ones_contradict_is_accused() {
 #[test]
 fn burst_of_stale_reads_is_not_blamed_on_the_read_before() {
     let reads = [1, 0, 0].map(|sum| alone(2, "read", "null", &sum.to_string()));
-    let judgement = judge("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
-    let summary = &judgement.checks[0].violations[0].summary;
+    let result = judge("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
+    let summary = &result.checks[0].violations[0].summary;
     assert!(summary.contains(" at 0.004 s: process 2 on n1 got ok for read -> 0"), "{summary}");
 }

@@ -27,8 +27,8 @@ fn every_form_is_judged_as_intended() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     for (name, expected) in FILES {
         let judged = judge(&directory.join(name), &JudgeOptions::default());
-        let judgement = judged.unwrap_or_else(|error| panic!("{error}")).judgement;
-        assert_eq!(judgement.verdict, expected, "{name}: {:#?}", judgement.checks);
+        let result = judged.unwrap_or_else(|error| panic!("{error}")).judgement;
+        assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
     }
 }
 

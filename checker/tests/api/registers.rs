@@ -34,9 +34,9 @@ fn judge(text: &str, limits: &Limits) -> Judgement {
 
 /// Expects a violation with this name and these words in the explanation.
 fn check_invalid(text: &str, kind: &str, words: &str) {
-    let judgement = judge(&history(text), &Limits::default());
-    assert_eq!(judgement.verdict, Verdict::Invalid, "{text}");
-    let violation = &judgement.checks[0].violations[0];
+    let result = judge(&history(text), &Limits::default());
+    assert_eq!(result.verdict, Verdict::Invalid, "{text}");
+    let violation = &result.checks[0].violations[0];
     assert!(violation.summary.starts_with(&format!("key k: {kind} at ")), "{}", violation.summary);
     let explanation = violation.explanation.join(" ");
     assert!(explanation.contains(words), "{explanation}");
@@ -44,8 +44,8 @@ fn check_invalid(text: &str, kind: &str, words: &str) {
 }
 
 fn check_valid(text: &str) {
-    let judgement = judge(&history(text), &Limits::default());
-    assert_eq!(judgement.verdict, Verdict::Valid, "{text}: {:#?}", judgement.checks);
+    let result = judge(&history(text), &Limits::default());
+    assert_eq!(result.verdict, Verdict::Valid, "{text}: {:#?}", result.checks);
 }
 
 #[test]
@@ -100,8 +100,8 @@ fn stale_read_has_one_name_also_among_concurrent_writes() {
     ] {
         let text = format!("{writes}{first_read}{last}");
         check_invalid(&text, "stale read", "one of them saw a value that had been replaced");
-        let judgement = judge(&history(&text), &Limits::default());
-        let former = judgement.checks[0].figures["former_fingerprints"].to_string();
+        let result = judge(&history(&text), &Limits::default());
+        let former = result.checks[0].figures["former_fingerprints"].to_string();
         assert!(former.contains("impossible result"), "{former}");
     }
 }
@@ -133,8 +133,8 @@ fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     check_invalid(&format!("{replaced}{old}{old}"), "stale read", hint);
     for text in [format!("{replaced}{old}{new}"), format!("{replaced}{new}{old}")] {
         check_invalid(&text, "stale read", "overwritten by process 0 on n1: write 2");
-        let judgement = judge(&history(&text), &Limits::default());
-        let explanation = &judgement.checks[0].violations[0].explanation;
+        let result = judge(&history(&text), &Limits::default());
+        let explanation = &result.checks[0].violations[0].explanation;
         assert!(!explanation.iter().any(|step| step.contains("may be lost")), "{explanation:?}");
     }
 }
@@ -147,10 +147,10 @@ fn hostile_keys_and_values_cannot_forge_a_line_of_the_report() {
     let text = history(text)
         .replace("VALUE", hostile)
         .replace(r#""key":"k""#, &format!(r#""key":{hostile}"#));
-    let judgement =
+    let result =
         judge(&text.replace(r#""node":"n1""#, &format!(r#""node":{hostile}"#)), &Limits::default());
-    assert_eq!(judgement.verdict, Verdict::Invalid);
-    let violation = &judgement.checks[0].violations[0];
+    assert_eq!(result.verdict, Verdict::Invalid);
+    let violation = &result.checks[0].violations[0];
     let operations = violation.operations.iter().flat_map(|operation| {
         [operation.operation.as_str(), operation.node.as_deref().unwrap_or_default()]
     });
@@ -213,12 +213,12 @@ fn exceeded_limit_is_undecided_and_named() {
     let text = history(&text);
     assert_eq!(judge(&text, &Limits::default()).verdict, Verdict::Valid);
     let none = Limits { time: Duration::ZERO, ..Limits::default() };
-    let judgement = judge(&text, &none);
-    assert_eq!(judgement.verdict, Verdict::Unknown);
-    assert!(judgement.checks[0].detail.contains("time limit"), "{}", judgement.checks[0].detail);
-    let judgement = judge(&text, &Limits { memory_bytes: 1, ..Limits::default() });
-    assert_eq!(judgement.verdict, Verdict::Unknown);
-    assert!(judgement.checks[0].detail.contains("memory limit"), "{}", judgement.checks[0].detail);
+    let result = judge(&text, &none);
+    assert_eq!(result.verdict, Verdict::Unknown);
+    assert!(result.checks[0].detail.contains("time limit"), "{}", result.checks[0].detail);
+    let result = judge(&text, &Limits { memory_bytes: 1, ..Limits::default() });
+    assert_eq!(result.verdict, Verdict::Unknown);
+    assert!(result.checks[0].detail.contains("memory limit"), "{}", result.checks[0].detail);
 }
 
 #[test]
@@ -230,8 +230,8 @@ fn violation_names_its_key() {
     let bad = bad
         .replace("\"time\":0,", "\"time\":2000000,")
         .replace("\"time\":1000000", "\"time\":3000000");
-    let judgement = judge(&(good + &bad), &Limits::default());
-    let violations = &judgement.checks[0].violations;
+    let result = judge(&(good + &bad), &Limits::default());
+    let violations = &result.checks[0].violations;
     assert_eq!(violations.len(), 1);
     assert_eq!(violations[0].key.as_deref(), Some("other"));
     assert_eq!(violations[0].time, Some(3_000_000));
@@ -250,8 +250,8 @@ fn histories_of_etcd_get_their_known_verdicts() {
             continue;
         }
         let expected = if name.contains(".valid.") { Verdict::Valid } else { Verdict::Invalid };
-        let judgement = judge::judge(&path, &JudgeOptions::default()).unwrap().judgement;
-        assert_eq!(judgement.verdict, expected, "{name}: {:#?}", judgement.checks);
+        let result = judge::judge(&path, &JudgeOptions::default()).unwrap().judgement;
+        assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
         judged += 1;
     }
     assert_eq!(judged, 4);
@@ -267,10 +267,10 @@ const STALE_THEN_CORRECT: &str = "4 invoke write 4\n3 invoke read null\n3 ok rea
 fn correct_read_after_a_stale_one_is_not_accused() {
     let another_fault = "0 invoke write 2\n0 ok write 2\n0 invoke write 3\n0 ok write 3\n2 invoke read null\n2 ok read 2";
     for text in [STALE_THEN_CORRECT, &format!("{STALE_THEN_CORRECT}{another_fault}")] {
-        let judgement = judge(&history(text), &Limits::default());
-        let summary = &judgement.checks[0].violations[0].summary;
+        let result = judge(&history(text), &Limits::default());
+        let summary = &result.checks[0].violations[0].summary;
         assert_eq!(summary, "key k: stale read at 0.007 s: process 7 on n1 got ok for read -> 4");
-        let listed = judgement.checks[0].violations[0].operations.iter();
+        let listed = result.checks[0].violations[0].operations.iter();
         let listed: Vec<_> = listed.map(|report| report.operation.as_str()).collect();
         assert_eq!(listed, ["write 4", "read -> 4", "write 10", "read -> 4"]);
     }
@@ -280,7 +280,7 @@ fn correct_read_after_a_stale_one_is_not_accused() {
 fn read_that_all_later_ones_contradict_is_accused() {
     let writes = "0 invoke write 1\n1 invoke write 2\n0 ok write 1\n1 ok write 2\n";
     let reads = [1, 2, 2].map(|value| format!("2 invoke read null\n2 ok read {value}\n"));
-    let judgement = judge(&history(&format!("{writes}{}", reads.concat())), &Limits::default());
-    let violation = &judgement.checks[0].violations[0];
+    let result = judge(&history(&format!("{writes}{}", reads.concat())), &Limits::default());
+    let violation = &result.checks[0].violations[0];
     assert!(violation.summary.ends_with("got ok for read -> 1"), "{violation:#?}");
 }

@@ -115,7 +115,7 @@ struct Request<'a> {
 struct Evidence {
     directory: PathBuf,
     info: RunInfo,
-    judgement: RunVerdict,
+    run_verdict: RunVerdict,
     case: Case,
     /// How often the violation reproduced. None if that was not tried.
     rate: Option<Rate>,
@@ -126,8 +126,8 @@ impl<'a> Request<'a> {
         let trust = if arguments.trust { Trust::Start } else { Trust::Copies };
         let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
         refuse_links(&recording.dir).map_err(|error| format!("{error:#}"))?;
-        let judgement = recording.comparable_judgement(&arguments.limits)?;
-        let violations = wanted(&judgement, &recording.judgement, arguments.violation.as_deref())?;
+        let run_verdict = recording.comparable_verdict(&arguments.limits)?;
+        let violations = wanted(&run_verdict, &recording.run_verdict, arguments.violation.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
         let is_known = arguments.trust || recording.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
@@ -194,14 +194,14 @@ impl<'a> Request<'a> {
             }
             (None, None) => evidence.case.text(),
         };
-        let mut shown = evidence.judgement.fingerprints();
+        let mut shown = evidence.run_verdict.fingerprints();
         shown.retain(|found| self.violations.iter().any(|wanted| is_same(wanted, found)));
         let reproduces = Reproduction::key(&shown);
         bundle.add_workload(&format!("name: {}\n{text}{reproduces}", info.workload))?;
-        let Evidence { directory, info, judgement, .. } = &evidence;
+        let Evidence { directory, info, run_verdict, .. } = &evidence;
         let command = bundled_run(&failure, seed).command();
         let (bundled_info, bundled_verdict) =
-            bundle.add_recording(directory, info, judgement, &command)?;
+            bundle.add_recording(directory, info, run_verdict, &command)?;
         let about = About::of(workload, &repetition.check, info, self.may_run);
         bundle.add_texts(&about, &repetition, &bundled_info, &bundled_verdict)?;
         let file = format!("{name}.tar.gz");
@@ -263,12 +263,12 @@ impl<'a> Request<'a> {
         if let Some((case, result)) = example {
             let info = RunInfo::read(&result.directory)?;
             let directory = std::fs::canonicalize(&result.directory)?;
-            return Ok(Evidence { directory, info, judgement: result.judgement, case, rate });
+            return Ok(Evidence { directory, info, run_verdict: result.run_verdict, case, rate });
         }
         Ok(Evidence {
             directory: self.recording.dir.clone(),
             info: self.recording.info.clone(),
-            judgement: self.recording.judgement.clone(),
+            run_verdict: self.recording.run_verdict.clone(),
             case: failure.cases()[0].clone(),
             rate,
         })

@@ -129,14 +129,14 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         return Ok(ExitCode::Valid);
     }
     if arguments.follow
-        && let FollowOutcome::Violation(judgement) =
+        && let FollowOutcome::Violation(run_verdict) =
             follow(&arguments.path, &settings).map_err(usage)?
     {
-        show(arguments, &judgement);
+        show(arguments, &run_verdict);
         if arguments.report.is_some() {
             err!("faultline: the history is still growing: --report was not written");
         }
-        return Ok(judgement.verdict.into());
+        return Ok(run_verdict.verdict.into());
     }
     // Input that cannot be read is malformed.
     let analysis = objects::analyze(&arguments.path, &settings)
@@ -222,17 +222,17 @@ fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
     })
 }
 
-fn show(arguments: &CheckArguments, judgement: &RunVerdict) {
-    if arguments.output.json(judgement) {
+fn show(arguments: &CheckArguments, run_verdict: &RunVerdict) {
+    if arguments.output.json(run_verdict) {
         return;
     }
     let (path, screen) = (arguments.path.as_path(), Screen::of(&io::stdout()));
     if arguments.output.is_verbose() {
         let directory = path.is_dir().then_some(path);
-        arguments.output.report(None, directory, judgement);
+        arguments.output.report(None, directory, run_verdict);
     } else {
-        out!("{}", report::result_line(judgement, &path.display().to_string(), &screen));
-        super::output::warn(&judgement.warnings);
+        out!("{}", report::result_line(run_verdict, &path.display().to_string(), &screen));
+        super::output::warn(&run_verdict.warnings);
     }
 }
 

@@ -42,9 +42,9 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     let mut record = stored(&run).map_err(run_failed)?;
     warnings.apply(&mut record).map_err(run_failed)?;
     output.show(&record);
-    if let Outcome::Judged { judgement, .. } = &record.outcome
+    if let Outcome::Judged { run_verdict, .. } = &record.outcome
         && record.exit_code() == ExitCode::Undecided
-        && judgement.faults.iter().any(|fault| !fault.effective)
+        && run_verdict.faults.iter().any(|fault| !fault.effective)
     {
         err!("faultline: if a fault need not have an effect, request it with --allow-no-effect");
     }
@@ -52,8 +52,8 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
 }
 
 fn stored(run: &Path) -> anyhow::Result<RunRecord> {
-    let (info, judgement) = (RunInfo::read(run)?, read_verdict(run)?);
-    let judgement = judgement.context("the run failed or was killed, and nothing was checked")?;
+    let (info, run_verdict) = (RunInfo::read(run)?, read_verdict(run)?);
+    let run_verdict = run_verdict.context("the run failed or was killed, and nothing was checked")?;
     let ended = run.join("verdict.json").metadata()?.modified()?;
     Ok(RunRecord {
         workload: info.workload.clone(),
@@ -62,7 +62,7 @@ fn stored(run: &Path) -> anyhow::Result<RunRecord> {
         command: info.command.clone(),
         started: info.started.clone(),
         took: ended.duration_since(humantime::parse_rfc3339(&info.started)?).unwrap_or_default(),
-        outcome: Outcome::Judged { directory: run.into(), info: info.into(), judgement },
+        outcome: Outcome::Judged { directory: run.into(), info: info.into(), run_verdict },
         earlier: Vec::new(),
         denies_warnings: false,
         reproduction: None,

@@ -41,7 +41,7 @@ pub(super) fn read(
     let objection = simulation::objections(&recording.dir, workload);
     let history = History::read(&recording.dir.join("history.jsonl")).ok();
     Ok(Failure {
-        timeline: history.and_then(|it| Timeline::of(&it, &recording.judgement, &violations)),
+        timeline: history.and_then(|it| Timeline::of(&it, &recording.run_verdict, &violations)),
         name: info.workload.clone(),
         seed: info.seed,
         violations,

@@ -25,7 +25,7 @@ const READ_BYTES: usize = 1 << 20;
 
 /// The result of following a history.
 pub(super) enum FollowOutcome {
-    /// The first violation was found. The judgement contains nothing else.
+    /// The first violation was found. The verdict contains nothing else.
     Violation(Box<RunVerdict>),
     /// The history is complete, or the user pressed Ctrl-C. Now all of it must be judged.
     JudgeAll,
@@ -185,7 +185,7 @@ impl Follower {
         self.bar.suspend(|| err!("faultline: {line}"));
     }
 
-    /// Builds the judgement of a history that was followed up to its first violation.
+    /// Builds the verdict of a history that was followed up to its first violation.
     fn convict(&self, mut check: CheckReport) -> FollowOutcome {
         self.bar.finish_and_clear();
         check.detail = format!("followed up to line {}: {}", self.lines.count, check.detail);
@@ -312,11 +312,11 @@ mod tests {
         write(&file, &LINES[3][40..]);
         assert!(follower.catch_up().unwrap().is_none());
         write(&file, "\n");
-        let Some(FollowOutcome::Violation(judgement)) = follower.catch_up().unwrap() else {
+        let Some(FollowOutcome::Violation(run_verdict)) = follower.catch_up().unwrap() else {
             panic!("the initial value had been replaced")
         };
-        assert_eq!(judgement.operations["read"].ok, 1);
-        let summary = &judgement.checks[0].violations[0].summary;
+        assert_eq!(run_verdict.operations["read"].ok, 1);
+        let summary = &run_verdict.checks[0].violations[0].summary;
         assert_eq!(
             summary,
             "key k: stale read at 1.200 s: process 1 on n2 got ok for read -> null"

@@ -123,8 +123,8 @@ impl ReportOutput {
                 out!("{}", run.line(&screen));
                 warn(run.warnings());
             }
-            Outcome::Judged { directory, info, judgement } => {
-                self.report(Some(info), Some(directory), judgement);
+            Outcome::Judged { directory, info, run_verdict } => {
+                self.report(Some(info), Some(directory), run_verdict);
                 if run.is_flaky() {
                     out!("\n{}", run.line(&screen));
                 }

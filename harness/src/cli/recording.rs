@@ -42,7 +42,7 @@ pub(super) struct Recording {
     pub(super) schedule: Schedule,
     /// The text of `schedule.jsonl`.
     pub(super) schedule_text: String,
-    pub(super) judgement: RunVerdict,
+    pub(super) run_verdict: RunVerdict,
 }
 
 impl Recording {
@@ -68,8 +68,8 @@ impl Recording {
         if workload.is_detached() {
             return Err("a run of `faultline up` cannot be repeated: run your test again".into());
         }
-        let judgement = judgement(&dir, limits)?;
-        Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, judgement })
+        let run_verdict = run_verdict(&dir, limits)?;
+        Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, run_verdict })
     }
 
     /// Returns the system file of the run, if it had one: where it was, or a copy in the directory
@@ -129,18 +129,18 @@ impl Recording {
         std::fs::canonicalize(directory.join("system.yaml"))
     }
 
-    /// Returns the judgement with violations as this version describes them, to find them in new
+    /// Returns the verdict with violations as this version describes them, to find them in new
     /// runs. Without a history, only the names of the violated checks are left.
-    pub(super) fn comparable_judgement(
+    pub(super) fn comparable_verdict(
         &self,
         limits: &LimitArguments,
     ) -> Result<RunVerdict, String> {
         if located(&self.dir.join("history.jsonl")).exists() {
             return judge_now(&self.dir, limits);
         }
-        let mut judgement = self.judgement.clone();
-        judgement.checks.iter_mut().for_each(|check| check.violations.clear());
-        Ok(judgement)
+        let mut run_verdict = self.run_verdict.clone();
+        run_verdict.checks.iter_mut().for_each(|check| check.violations.clear());
+        Ok(run_verdict)
     }
 }
 
@@ -193,10 +193,10 @@ fn workload(
     }
 }
 
-/// Returns the judgement of a run, or judges it now if it was killed before it was judged.
-pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
+/// Returns the verdict of a run, or judges it now if it was killed before it was judged.
+pub(super) fn run_verdict(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     match read_verdict(dir).map_err(|error| format!("{error:#}"))? {
-        Some(judgement) => Ok(judgement),
+        Some(run_verdict) => Ok(run_verdict),
         None => judge_now(dir, limits),
     }
 }

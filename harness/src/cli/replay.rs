@@ -92,7 +92,7 @@ async fn replay_all(
     programs: &Programs,
 ) -> ExitCode {
     let interrupt = interrupt_on_signals();
-    let Recording { info, workload, judgement, .. } = recording;
+    let Recording { info, workload, run_verdict, .. } = recording;
     let mut code = ExitCode::Valid;
     let (mut same, mut others, mut done) = (0, 0, 0);
     for time in 1..=arguments.times {
@@ -105,21 +105,21 @@ async fn replay_all(
         let file = recording.dir.join("workload.yaml");
         let run = perform(workload, &file, info.seed, &options, &interrupt, &mut None).await;
         // The first violation is the one that a report shows.
-        let run = run.reproducing(judgement.first_fingerprint().as_slice());
+        let run = run.reproducing(run_verdict.first_fingerprint().as_slice());
         arguments.output.show(&run);
         code = code.merge(run.exit_code());
         done += 1;
-        if let Outcome::Judged { directory, judgement: now, .. } = &run.outcome {
+        if let Outcome::Judged { directory, run_verdict: now, .. } = &run.outcome {
             let is_other = matches!(run.reproduction, Some(Reproduction::Other(_)));
-            same += u64::from(came_back(judgement, now));
+            same += u64::from(came_back(run_verdict, now));
             others += u64::from(is_other);
             if arguments.output.is_verbose() {
                 tell_unmatched(directory);
             }
         }
     }
-    let found = sanitize::line(&named(judgement)).to_string();
-    let summary = json!({ "came_back": same, "other_violations": others, "runs": done, "recorded": judgement.verdict });
+    let found = sanitize::line(&named(run_verdict)).to_string();
+    let summary = json!({ "came_back": same, "other_violations": others, "runs": done, "recorded": run_verdict.verdict });
     if !arguments.output.json(&summary) {
         let others = (others > 0).then(|| format!("; {others} had another fingerprint"));
         out!("replay: {found} reproduced in {same} of {done} runs{}", others.unwrap_or_default());
@@ -162,26 +162,26 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
     }
 }
 
-/// Whether two judgements agree. Violations agree if they have a check in common.
+/// Whether two verdicts agree. Violations agree if they have a check in common.
 fn came_back(then: &RunVerdict, now: &RunVerdict) -> bool {
-    let violated = |judgement: &RunVerdict| -> BTreeSet<String> {
-        let invalid = judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
+    let violated = |run_verdict: &RunVerdict| -> BTreeSet<String> {
+        let invalid = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         invalid.map(|check| check.name.clone()).collect()
     };
     then.verdict == now.verdict
         && (then.verdict != Verdict::Invalid || !violated(then).is_disjoint(&violated(now)))
 }
 
-/// Formats a judgement as `a violation (linearizable)`.
-fn named(judgement: &RunVerdict) -> String {
-    let name = match judgement.verdict {
+/// Formats a verdict as `a violation (linearizable)`.
+fn named(run_verdict: &RunVerdict) -> String {
+    let name = match run_verdict.verdict {
         Verdict::Valid => "valid",
         Verdict::Unknown => "an unknown verdict",
         Verdict::Invalid => "a violation",
     };
-    let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
+    let worst = run_verdict.checks.iter().filter(|check| check.verdict == run_verdict.verdict);
     let worst: Vec<_> = worst.map(|check| check.name.as_str()).collect();
-    match judgement.verdict {
+    match run_verdict.verdict {
         Verdict::Valid => name.into(),
         _ => format!("{name} ({})", worst.join(", ")),
     }
@@ -206,17 +206,17 @@ mod tests {
 
     use super::*;
 
-    fn judgement(checks: &[(&str, Verdict)]) -> RunVerdict {
+    fn run_verdict(checks: &[(&str, Verdict)]) -> RunVerdict {
         let report = |(name, verdict): &(&str, Verdict)| Report::new(*name, *verdict, "");
         RunVerdict::of_checks(checks.iter().map(report).collect())
     }
 
     #[test]
     fn verdict_reproduces_if_a_violated_check_is_the_same() {
-        let broken = |name| judgement(&[(name, Verdict::Invalid), ("other", Verdict::Valid)]);
+        let broken = |name| run_verdict(&[(name, Verdict::Invalid), ("other", Verdict::Valid)]);
         assert!(came_back(&broken("linearizable"), &broken("linearizable")));
         assert!(!came_back(&broken("linearizable"), &broken("election-safety")));
-        assert!(!came_back(&broken("linearizable"), &judgement(&[("other", Verdict::Valid)])));
+        assert!(!came_back(&broken("linearizable"), &run_verdict(&[("other", Verdict::Valid)])));
         assert_eq!(named(&broken("linearizable")), "a violation (linearizable)");
     }
 }

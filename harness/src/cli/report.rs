@@ -50,8 +50,8 @@ pub(super) fn report(arguments: &ReportArguments) -> Exit {
     if is_campaign(&arguments.path) {
         return campaign(arguments);
     }
-    let judgement = judgement(arguments).map_err(usage_in_lines)?;
-    let file = write(arguments, &judgement).map_err(run_failed)?;
+    let run_verdict = run_verdict(arguments).map_err(usage_in_lines)?;
+    let file = write(arguments, &run_verdict).map_err(run_failed)?;
     out!("report       {}", sanitize::line(&file.display()));
     Ok(ExitCode::Valid)
 }
@@ -76,13 +76,13 @@ fn campaign(arguments: &ReportArguments) -> Exit {
 }
 
 /// Returns the verdict of a run as it was, and judges a history file.
-fn judgement(arguments: &ReportArguments) -> Result<RunVerdict, String> {
+fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
     let ReportArguments { path, out, junit, judging, .. } = arguments;
     if let Some(reason) = judging.contradiction(path) {
         return Err(reason);
     }
     if path.is_dir() {
-        return super::recording::judgement(path, &arguments.limits);
+        return super::recording::run_verdict(path, &arguments.limits);
     }
     if !path.is_file() && path.exists() {
         return Err(format!(
@@ -106,18 +106,18 @@ fn judgement(arguments: &ReportArguments) -> Result<RunVerdict, String> {
 }
 
 /// Writes what was asked for. Returns the path of the page.
-fn write(arguments: &ReportArguments, judgement: &RunVerdict) -> anyhow::Result<PathBuf> {
+fn write(arguments: &ReportArguments, run_verdict: &RunVerdict) -> anyhow::Result<PathBuf> {
     let ReportArguments { path, out, junit, .. } = arguments;
     if let Some(file) = junit {
-        report::write_junit(path, judgement, file)?;
+        report::write_junit(path, run_verdict, file)?;
     }
     if path.is_dir() && out.is_none() {
-        report::write(path, &RunInfo::read(path)?, judgement)?;
+        report::write(path, &RunInfo::read(path)?, run_verdict)?;
         return Ok(path.join("report.html"));
     }
     let file = out.clone().unwrap_or_else(|| beside(path));
     let options = arguments.judging.fields.read_options(arguments.input_limits.limits());
-    report::write_page(path, judgement, &options.map_err(anyhow::Error::msg)?, &file)?;
+    report::write_page(path, run_verdict, &options.map_err(anyhow::Error::msg)?, &file)?;
     Ok(file)
 }
 
@@ -145,7 +145,7 @@ mod tests {
             let words =
                 ["report", path.to_str().unwrap()].into_iter().chain(options.iter().copied());
             let matches = command.try_get_matches_from(words).unwrap();
-            judgement(&ReportArguments::from_arg_matches(&matches).unwrap()).unwrap().verdict
+            run_verdict(&ReportArguments::from_arg_matches(&matches).unwrap()).unwrap().verdict
         };
         let read = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"read","key":"x"}
 {"index":1,"time":2,"process":0,"type":"ok","f":"read","key":"x","value":5}

@@ -136,7 +136,7 @@ pub(super) struct Request<'a> {
     pub(super) programs: Programs,
     pub(super) plant: Option<PlantedBug>,
     pub(super) sabotage: Option<Sabotage>,
-    /// The limits of the judgement.
+    /// The limits of the verdict.
     pub(super) limits: Limits,
     /// Whether clusters that Faultline did not start may be broken without a question.
     pub(super) trust: bool,
@@ -262,8 +262,8 @@ pub(super) async fn perform(
     let outcome = faultline_run::run(workload, seed, options, interrupt, held).await;
     let shortage = outcome.as_ref().err().and_then(|it| it.downcast_ref()).map(Shortage::resource);
     let outcome = match outcome.and_then(|finished| store(finished, options)) {
-        Ok(Finished { directory, info, judgement }) => {
-            Outcome::Judged { directory: directory.path().into(), info: info.into(), judgement }
+        Ok(Finished { directory, info, run_verdict }) => {
+            Outcome::Judged { directory: directory.path().into(), info: info.into(), run_verdict }
         }
         Err(error) => {
             explain_failure(&error, &options.command);
@@ -300,11 +300,11 @@ pub(super) async fn perform(
 
 /// Writes the report of a run, and compresses the run if it passed.
 fn store(finished: Finished, options: &Options) -> anyhow::Result<Finished> {
-    let Finished { directory, info, judgement } = &finished;
-    if options.reports(judgement) {
-        report::write(directory.path(), info, judgement)?;
+    let Finished { directory, info, run_verdict } = &finished;
+    if options.reports(run_verdict) {
+        report::write(directory.path(), info, run_verdict)?;
     }
-    if options.packs && judgement.verdict == Verdict::Valid {
+    if options.packs && run_verdict.verdict == Verdict::Valid {
         old_runs::pack(directory.path()).context("cannot compress the history")?;
     }
     Ok(finished)

@@ -81,10 +81,10 @@ fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), St
                    shrink the workload by hand";
         return Err(why.into());
     }
-    let judgement = recording.comparable_judgement(&arguments.limits)?;
-    let violations = match unchecked_outage(&judgement).filter(|_| arguments.violation.is_none()) {
+    let run_verdict = recording.comparable_verdict(&arguments.limits)?;
+    let violations = match unchecked_outage(&run_verdict).filter(|_| arguments.violation.is_none()) {
         Some(outage) => [outage].into(),
-        None => wanted(&judgement, &recording.judgement, arguments.violation.as_deref())?,
+        None => wanted(&run_verdict, &recording.run_verdict, arguments.violation.as_deref())?,
     };
     Ok((recording, violations))
 }
@@ -176,7 +176,7 @@ fn finish(
     });
     if !arguments.output.json(&result) {
         if let (true, Some(result)) = (arguments.output.is_verbose(), directory) {
-            arguments.output.report(None, Some(&result.directory), &result.judgement);
+            arguments.output.report(None, Some(&result.directory), &result.run_verdict);
         }
         if arguments.output.is_verbose() {
             out!("shrink: {}", journal.summary());

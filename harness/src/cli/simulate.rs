@@ -134,12 +134,12 @@ impl SimulateArguments {
     ) -> anyhow::Result<()> {
         let Attempt { seed, ref options, took } = *attempt;
         let is_worst = summary.add(seed, &simulated);
-        let Finished { directory, info, judgement } = simulated.finished;
+        let Finished { directory, info, run_verdict } = simulated.finished;
         if self.repeat > 1 && !is_worst {
             return Ok(directory.remove(summary.kept.as_ref())?);
         }
-        if options.reports(&judgement) {
-            report::write(directory.path(), &info, &judgement)?;
+        if options.reports(&run_verdict) {
+            report::write(directory.path(), &info, &run_verdict)?;
         }
         summary.kept = Some(directory.clone());
         let run = RunRecord {
@@ -156,7 +156,7 @@ impl SimulateArguments {
             outcome: Outcome::Judged {
                 directory: directory.path().into(),
                 info: info.into(),
-                judgement,
+                run_verdict,
             },
         };
         let mut run = run.reproducing(&workload.reproduces);
@@ -234,12 +234,12 @@ impl Summary<'_> {
 
     /// Adds a run. Returns whether it ended worse than all before.
     fn add(&mut self, seed: u64, simulated: &Simulated) -> bool {
-        let (judgement, before) = (&simulated.finished.judgement, self.code());
+        let (run_verdict, before) = (&simulated.finished.run_verdict, self.code());
         self.runs += 1;
-        let code = Conclusion::of(judgement).denying_warnings(self.denies_warnings).exit_code();
+        let code = Conclusion::of(run_verdict).denying_warnings(self.denies_warnings).exit_code();
         self.invalid += u64::from(code == ExitCode::Violation);
         self.undecided += u64::from(code == ExitCode::Undecided);
-        for check in judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
+        for check in run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             self.violated.entry(check.name.clone()).or_insert((0, seed)).0 += 1;
         }
         self.virtual_time += simulated.virtual_time;

@@ -86,8 +86,8 @@ fn describe(output: &Output) -> String {
     for line in String::from_utf8_lossy(&output.stderr).lines() {
         writeln!(result, "stderr: {line}").unwrap();
     }
-    if let Ok(judgement) = serde_json::from_slice(&output.stdout) {
-        result += &conclusions(&judgement);
+    if let Ok(run_verdict) = serde_json::from_slice(&output.stdout) {
+        result += &conclusions(&run_verdict);
     }
     match serde_json::from_slice::<serde_yaml::Value>(&output.stdout) {
         Ok(json) => result + &serde_yaml::to_string(&json).unwrap(),
@@ -96,15 +96,15 @@ fn describe(output: &Output) -> String {
 }
 
 /// Lists what `--allow-known` matches, what campaigns group by, and what `--retries` asks.
-fn conclusions(judgement: &Judgement) -> String {
+fn conclusions(run_verdict: &Judgement) -> String {
     let mut lines = String::new();
-    let first = first_fingerprint(judgement);
-    for fingerprint in fingerprints(judgement) {
+    let first = first_fingerprint(run_verdict);
+    for fingerprint in fingerprints(run_verdict) {
         let is_first = first.as_ref() == Some(&fingerprint);
         let label = if is_first { "first fingerprint" } else { "fingerprint" };
         writeln!(lines, "{label}: {fingerprint}").unwrap();
     }
-    if let Some(unknown) = Unknown::of(&RunVerdict::from(judgement.clone())) {
+    if let Some(unknown) = Unknown::of(&RunVerdict::from(run_verdict.clone())) {
         writeln!(lines, "only lacks evidence: {}", unknown.only_lacks_evidence()).unwrap();
     }
     lines

@@ -82,7 +82,7 @@ fn released_runs_keep_their_verdicts_counts_and_fields() {
     }
 }
 
-/// Requires that a judgement has everything that an earlier one of the same input had: all fields,
+/// Requires that a verdict has everything that an earlier one of the same input had: all fields,
 /// the same verdicts, counts and evidence. Only sentences and measurements may differ.
 fn assert_kept(then: &Value, now: &Value, path: &str) {
     const FREE: [&str; 5] = ["detail", "summary", "explanation", "figures", "effect"];

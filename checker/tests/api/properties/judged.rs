@@ -20,8 +20,8 @@ fn a_history_is_judged_by_its_model() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), BANK).unwrap();
     let judge = |model| judge_as(file.path(), model);
-    let judgement = judge(Model::Bank).unwrap().judgement;
-    assert_eq!((judgement.verdict, judgement.checks[0].name.as_str()), (Verdict::Invalid, "bank"));
+    let result = judge(Model::Bank).unwrap().judgement;
+    assert_eq!((result.verdict, result.checks[0].name.as_str()), (Verdict::Invalid, "bank"));
     // Any operation has a latency; a queue has no read.
     assert_eq!(judge(Model::Latency).unwrap().judgement.checks[0].verdict, Verdict::Valid);
     assert!(judge(Model::TotalQueue).unwrap_err().to_string().contains("no operation `read`"));
@@ -62,9 +62,9 @@ fn a_run_names_its_checks_and_what_they_expect() {
             r#"{{"judge":{{"model":"bank","checks":["bank","no-such"],"options":{options}}}}}"#
         );
         std::fs::write(dir.path().join("run.json"), plan).unwrap();
-        let judgement = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
-        assert_eq!(judgement.checks[0].verdict, expected, "{options}");
-        assert_eq!(judgement.checks[1].verdict, Verdict::Unknown);
+        let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+        assert_eq!(result.checks[0].verdict, expected, "{options}");
+        assert_eq!(result.checks[1].verdict, Verdict::Unknown);
     }
 }
 
@@ -84,9 +84,9 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
     let checks = r#"["strict-serializable","serializable","linearizable"]"#;
     let plan = format!(r#"{{"judge":{{"model":"list-append","checks":{checks}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let judgement = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
     let told: Vec<_> =
-        judgement.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
+        result.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
     // The second transaction began when the first was over, and did not see it. A history without a
     // declared level must be strictly serializable.
     let expected = [
@@ -108,9 +108,9 @@ fn a_history_is_asked_for_all_that_makes_it_prove_something() {
     let names = |checks: &[CheckReport]| -> Vec<String> {
         checks.iter().map(|check| check.name.clone()).collect()
     };
-    let judgement = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
     assert_eq!(
-        names(&judgement.checks),
+        names(&result.checks),
         [
             "bank",
             "latency",

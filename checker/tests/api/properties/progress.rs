@@ -77,12 +77,12 @@ fn killed() -> Vec<(f64, Value)> {
     ]
 }
 
-fn progress(judgement: &Judgement) -> Option<&CheckReport> {
-    judgement.checks.iter().find(|check| check.name == "progress")
+fn progress(result: &Judgement) -> Option<&CheckReport> {
+    result.checks.iter().find(|check| check.name == "progress")
 }
 
-fn availability(judgement: &Judgement) -> &CheckReport {
-    judgement.checks.iter().find(|check| check.name == "availability").unwrap()
+fn availability(result: &Judgement) -> &CheckReport {
+    result.checks.iter().find(|check| check.name == "availability").unwrap()
 }
 
 #[test]
@@ -248,8 +248,8 @@ fn judge_outage(options: &str) -> CheckReport {
     std::fs::write(dir.path().join("history.jsonl"), history).unwrap();
     let plan = format!(r#"{{"judge":{{"model":"register","checks":[],"options":{options}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let judgement = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
-    availability(&judgement).clone()
+    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    availability(&result).clone()
 }
 
 #[test]

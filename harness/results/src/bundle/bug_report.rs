@@ -28,13 +28,13 @@ static TIME: LazyLock<Regex> =
 pub(super) fn text(
     about: &About,
     info: &RunInfo,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     repetition: &Repetition,
     log: &MergedLog,
 ) -> String {
     let violated = |check: &&Report| check.verdict == Verdict::Invalid;
     let named = |check: &&Report| check.name == repetition.check;
-    let mut checks = judgement.checks.iter().filter(violated);
+    let mut checks = run_verdict.checks.iter().filter(violated);
     let check = checks.clone().find(named).or_else(|| checks.next());
     let violation = check.and_then(|check| check.violations.first());
     let mut text =
@@ -46,9 +46,9 @@ pub(super) fn text(
         );
     }
     text += &promised(about, &repetition.check);
-    text += &happened(about, info, judgement, check, violation);
+    text += &happened(about, info, run_verdict, check, violation);
     text += &logs(log);
-    text += &undecided(judgement);
+    text += &undecided(run_verdict);
     text += &settings(about);
     text += &how_to_repeat(info, repetition);
     text += "## Versions\n\n| program | version |\n|---|---|\n";
@@ -77,8 +77,8 @@ fn logs(log: &MergedLog) -> String {
 }
 
 /// Lists the checks without a result, whose causes may also explain the violation.
-fn undecided(judgement: &RunVerdict) -> String {
-    let checks = judgement.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
+fn undecided(run_verdict: &RunVerdict) -> String {
+    let checks = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
     let line = |check: &Report| {
         format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
     };
@@ -140,7 +140,7 @@ fn expectation(check: &str) -> String {
 fn happened(
     about: &About,
     info: &RunInfo,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     check: Option<&Report>,
     violation: Option<&Violation>,
 ) -> String {
@@ -151,7 +151,7 @@ fn happened(
         markdown(&info.nodes.join(", "))
     );
     // A violation may have the time of a write that a later fault lost, so every fault counts.
-    let events: Vec<_> = judgement.faults.iter().filter(|fault| fault.began.is_some()).collect();
+    let events: Vec<_> = run_verdict.faults.iter().filter(|fault| fault.began.is_some()).collect();
     if !events.is_empty() {
         text += "These faults were injected:\n\n";
         events.iter().for_each(|fault| text += &event(fault));
@@ -278,7 +278,7 @@ mod tests {
 
     #[test]
     fn report_tells_what_clients_saw_without_our_words() {
-        let judgement: RunVerdict = serde_json::from_value(serde_json::json!({
+        let run_verdict: RunVerdict = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{
                 "name": "linearizable", "verdict": "invalid", "detail": "1 key not linearizable",
@@ -316,7 +316,7 @@ mod tests {
             rate: Some(Rate { hits: 7, runs: 10 }),
         };
         let text =
-            text(&about, &RunInfo::sample("one"), &judgement, &repetition, &MergedLog::default());
+            text(&about, &RunInfo::sample("one"), &run_verdict, &repetition, &MergedLog::default());
         insta::assert_snapshot!(text);
         for word in ["process", "nemesis", "workload", "violation", "history", "verdict"] {
             assert!(!text.contains(word), "{word}: {text}");
@@ -329,7 +329,7 @@ mod tests {
             "id": "f", "kind": "kill", "action": "kill n1", "effective": true, "began": 9,
             "effect": "",
         });
-        let judgement: RunVerdict = serde_json::from_value(serde_json::json!({
+        let run_verdict: RunVerdict = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{ "name": "host", "verdict": "unknown", "detail": "slow", "violations": [] }],
             "faults": vec![fault; 30],
@@ -339,9 +339,9 @@ mod tests {
         let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
         let earlier: checker::verdict::Violation = serde_json::from_value(earlier).unwrap();
         let (earlier, info) = (earlier.into(), RunInfo::sample("one"));
-        let text = happened(&About::default(), &info, &judgement, None, Some(&earlier));
+        let text = happened(&About::default(), &info, &run_verdict, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);
-        assert!(undecided(&judgement).contains("* `host`: slow"));
+        assert!(undecided(&run_verdict).contains("* `host`: slow"));
     }
 
     #[test]

@@ -161,7 +161,7 @@ impl Bundle {
         &mut self,
         run: &Path,
         info: &RunInfo,
-        judgement: &RunVerdict,
+        run_verdict: &RunVerdict,
         command: &str,
     ) -> anyhow::Result<(RunInfo, RunVerdict)> {
         let hosts = read_text(&run.join("hosts"), HOSTS_MIB_MAX).unwrap_or_default();
@@ -174,7 +174,7 @@ impl Bundle {
             anyhow::Ok(std::fs::read_to_string(self.directory.file(&name))?)
         };
         let info = clean("run.json", serde_json::to_string_pretty(&info))?;
-        let judgement = clean("verdict.json", serde_json::to_string_pretty(judgement))?;
+        let run_verdict = clean("verdict.json", serde_json::to_string_pretty(run_verdict))?;
         for name in FILES {
             self.directory.copy(run, name, &format!("{RECORDING}/{name}"))?;
         }
@@ -185,10 +185,10 @@ impl Bundle {
         if system.exists() {
             copy_tree(&system, &self.directory.file(RECORDING).join(COPIES))?;
         }
-        let (info, judgement) = (serde_json::from_str(&info)?, serde_json::from_str(&judgement)?);
-        let page = report::write(&self.directory.file(RECORDING), &info, &judgement);
+        let (info, run_verdict) = (serde_json::from_str(&info)?, serde_json::from_str(&run_verdict)?);
+        let page = report::write(&self.directory.file(RECORDING), &info, &run_verdict);
         page.context("the history no longer parses after host details were redacted")?;
-        Ok((info, judgement))
+        Ok((info, run_verdict))
     }
 
     /// Adds the workload.
@@ -202,7 +202,7 @@ impl Bundle {
         about: &About,
         repetition: &Repetition,
         info: &RunInfo,
-        judgement: &RunVerdict,
+        run_verdict: &RunVerdict,
     ) -> anyhow::Result<()> {
         let programs = repetition.programs.iter();
         let programs =
@@ -223,7 +223,7 @@ impl Bundle {
             about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
         let about = &About { settings, requests, ..about.clone() };
         let log = MergedLog::stored(&self.directory.file(RECORDING))?;
-        let text = bug_report::text(about, info, judgement, repetition, &log);
+        let text = bug_report::text(about, info, run_verdict, repetition, &log);
         Ok(self.directory.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
     }
 

@@ -97,7 +97,7 @@ impl Invocation {
         let reached = self
             .runs
             .iter()
-            .filter_map(RunRecord::judgement)
+            .filter_map(RunRecord::run_verdict)
             .map(|it| commands::reached(&it.checks));
         text + "\n\n" + &Assertions::sum(reached).text() + &painted_rows(&table.trim_fmt(), screen)
     }

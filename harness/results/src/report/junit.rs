@@ -22,7 +22,7 @@ struct Recording<'a> {
     run: Option<&'a RunRecord>,
     command: String,
     took: Duration,
-    /// The judgement, or why there is none.
+    /// The verdict, or why there is none.
     outcome: Result<&'a RunVerdict, &'a str>,
 }
 
@@ -39,7 +39,7 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
             time => format!("{} #{time}", run.workload),
         };
         let outcome = match &run.outcome {
-            Outcome::Judged { judgement, .. } => Ok(judgement),
+            Outcome::Judged { run_verdict, .. } => Ok(run_verdict),
             Outcome::Failed(reason) => Err(reason.as_str()),
         };
         let (command, took) = (run.command.clone(), run.took);
@@ -57,13 +57,13 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
     text(&report)
 }
 
-/// Returns JUnit for the judgement of a history file.
-pub(super) fn of_history(path: &Path, judgement: &RunVerdict) -> anyhow::Result<String> {
+/// Returns JUnit for the verdict of a history file.
+pub(super) fn of_history(path: &Path, run_verdict: &RunVerdict) -> anyhow::Result<String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let path = path.to_string_lossy();
     let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
     let command = format!("faultline check {quoted}");
-    let outcome = Ok(judgement);
+    let outcome = Ok(run_verdict);
     let recording = Recording { name, run: None, command, took: Duration::ZERO, outcome };
     let mut report = quick_junit::Report::new("faultline");
     report.add_test_suite(recording.suite());
@@ -95,16 +95,16 @@ impl Recording<'_> {
         suite.set_time(self.took);
         suite.add_property(("command", sanitize::line(&self.command).as_str()));
         match self.outcome {
-            Ok(judgement) => {
-                self.add_warnings(&mut suite, judgement);
-                suite.add_property(("verdict", cause(judgement).as_str()));
-                if had_no_faults(judgement) {
+            Ok(run_verdict) => {
+                self.add_warnings(&mut suite, run_verdict);
+                suite.add_property(("verdict", cause(run_verdict).as_str()));
+                if had_no_faults(run_verdict) {
                     suite.add_property(("faults", NO_FAULTS));
                 }
-                for check in skipped::counted(judgement).filter(|it| it.name != denied::NAME) {
+                for check in skipped::counted(run_verdict).filter(|it| it.name != denied::NAME) {
                     suite.add_test_case(self.case(&sanitize::texts(check)));
                 }
-                for check in judgement.skipped() {
+                for check in run_verdict.skipped() {
                     suite.add_test_case(self.skipped_case(&sanitize::texts(check)));
                 }
             }
@@ -140,7 +140,7 @@ impl Recording<'_> {
         let is_here = |name: &&str| {
             self.outcome.is_ok_and(|it| it.checks.iter().any(|check| check.name == *name))
         };
-        let name = attempt.judgement().and_then(decisive).map(|check| check.name.as_str());
+        let name = attempt.run_verdict().and_then(decisive).map(|check| check.name.as_str());
         name.filter(is_here).unwrap_or(run_complete::NAME)
     }
 

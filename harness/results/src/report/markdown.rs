@@ -69,7 +69,7 @@ fn table(runs: &[RunRecord], left: u64) -> String {
 
 fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> String {
     match &run.outcome {
-        Outcome::Judged { info, judgement, .. } => format!("\n{}", form(info, judgement)),
+        Outcome::Judged { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
         Outcome::Failed(reason) => {
             let (workload, reason) = (markdown(&run.workload), markdown(reason));
             let again = markdown_code(&run.command);
@@ -78,12 +78,12 @@ fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> Strin
     }
 }
 
-fn heading(info: &RunInfo, judgement: &RunVerdict) -> String {
-    let mut text = format!("## {}: {}\n\n", word(judgement.verdict), markdown(&info.workload));
-    if judgement.verdict != Verdict::Valid {
-        let _ = writeln!(text, "{}\n", markdown(&reason(judgement)));
+fn heading(info: &RunInfo, run_verdict: &RunVerdict) -> String {
+    let mut text = format!("## {}: {}\n\n", word(run_verdict.verdict), markdown(&info.workload));
+    if run_verdict.verdict != Verdict::Valid {
+        let _ = writeln!(text, "{}\n", markdown(&reason(run_verdict)));
     }
-    for (label, remark) in remarks(judgement) {
+    for (label, remark) in remarks(run_verdict) {
         let _ = writeln!(text, "**{label}:** {}\n", markdown(&remark));
     }
     if let Some(bug) = &info.planted {
@@ -93,9 +93,9 @@ fn heading(info: &RunInfo, judgement: &RunVerdict) -> String {
     text
 }
 
-fn short(info: &RunInfo, judgement: &RunVerdict) -> String {
-    let story = Story::of(judgement, &info.nodes);
-    let mut text = heading(info, judgement) + &totals(Some(info), judgement) + "\n";
+fn short(info: &RunInfo, run_verdict: &RunVerdict) -> String {
+    let story = Story::of(run_verdict, &info.nodes);
+    let mut text = heading(info, run_verdict) + &totals(Some(info), run_verdict) + "\n";
     text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
     text.extend(story.entries.first().map(|first| proof(first.proof, first.class)));
     text
@@ -144,30 +144,30 @@ pub(crate) fn steps(
 }
 
 /// Returns the content of `summary.md`.
-pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
-    let mut text = heading(info, judgement) + "| verdict | check | details |\n|---|---|---|\n";
-    for row in skipped::rows(judgement) {
+pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
+    let mut text = heading(info, run_verdict) + "| verdict | check | details |\n|---|---|---|\n";
+    for row in skipped::rows(run_verdict) {
         let (name, detail) = (markdown(&row.name), markdown(&row.detail));
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
     }
-    for check in &judgement.checks {
+    for check in &run_verdict.checks {
         text.extend(check.violations.iter().map(|violation| proof(violation, Class::of(check))));
     }
-    if !judgement.faults.is_empty() {
+    if !run_verdict.faults.is_empty() {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
-        for fault in &judgement.faults {
+        for fault in &run_verdict.faults {
             let when = span(fault.began, fault.ended);
             let effect = if fault.effective { "" } else { "**without effect**: " };
             let (action, did) = (markdown(&fault.action), markdown(&fault.effect));
             let _ =
                 writeln!(text, "| {} | {action} | {when} | {effect}{did} |", markdown(&fault.id));
         }
-    } else if had_no_faults(judgement) {
+    } else if had_no_faults(run_verdict) {
         let _ = writeln!(text, "\n{NO_FAULTS}");
     }
-    let story = Story::of(judgement, &info.nodes);
+    let story = Story::of(run_verdict, &info.nodes);
     text += &(incidents(&story) + &entries(&story));
-    let _ = writeln!(text, "\nVerdict: {}", markdown(&cause(judgement)));
+    let _ = writeln!(text, "\nVerdict: {}", markdown(&cause(run_verdict)));
     text
 }
 
@@ -176,7 +176,7 @@ mod tests {
     use checker::verdict::Verdict;
 
     use super::super::run_record::tests::record;
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     #[test]
@@ -186,20 +186,20 @@ mod tests {
 
     #[test]
     fn summary_escapes_foreign_text() {
-        let text = summary(&info(), &judgement(Verdict::Invalid));
+        let text = summary(&info(), &run_verdict(Verdict::Invalid));
         assert!(text.starts_with("## FAIL: leader-storm\n"), "{text}");
         assert!(text.contains("Seed 7; again with `faultline run"), "{text}");
         assert!(text.contains("| FAIL | linearizable |"), "{text}");
         assert!(text.contains("2. Replaced by process 2."), "{text}");
         assert!(!text.contains("<script>"), "{text}");
-        assert!(summary(&info(), &judgement(Verdict::Unknown)).contains("**without effect**"));
+        assert!(summary(&info(), &run_verdict(Verdict::Unknown)).contains("**without effect**"));
     }
 
     #[test]
     fn shortened_overview_keeps_its_limit_and_says_how_much_is_left_out() {
         let mut run = record(Some(Verdict::Invalid));
-        if let Outcome::Judged { judgement, .. } = &mut run.outcome {
-            judgement.checks[0].violations[0].explanation = vec!["A step.".into(); 10_000];
+        if let Outcome::Judged { run_verdict, .. } = &mut run.outcome {
+            run_verdict.checks[0].violations[0].explanation = vec!["A step.".into(); 10_000];
         }
         let runs = [run];
         let all = job_summary(&runs, 0, usize::MAX);
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn output_of_a_command_is_code_and_no_step() {
-        let mut violation = judgement(Verdict::Invalid).checks[0].violations[0].clone();
+        let mut violation = run_verdict(Verdict::Invalid).checks[0].violations[0].clone();
         violation.explanation.insert(1, "> Traceback".into());
         let text =
             "1. Written by process 1.\n\nOutput:\n\n    Traceback\n\n2. Replaced by process 2.\n";

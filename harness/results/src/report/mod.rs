@@ -1,4 +1,4 @@
-//! Reports of a judgement: terminal, HTML, JUnit, Markdown. All foreign text in them goes through
+//! Reports of a verdict: terminal, HTML, JUnit, Markdown. All foreign text in them goes through
 //! [`sanitize`].
 
 mod campaign;
@@ -51,10 +51,10 @@ pub use short::short;
 pub use terminal::{table, terminal};
 
 /// Writes `report.html` and `summary.md` into a run directory.
-pub fn write(directory: &Path, info: &RunInfo, judgement: &RunVerdict) -> anyhow::Result<()> {
-    let (info, judgement) = (&sanitize::texts(info), &sanitize::texts(judgement));
-    let page = html::page(directory, Some(info), "", judgement, &ReadOptions::default())?;
-    for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, judgement))]
+pub fn write(directory: &Path, info: &RunInfo, run_verdict: &RunVerdict) -> anyhow::Result<()> {
+    let (info, run_verdict) = (&sanitize::texts(info), &sanitize::texts(run_verdict));
+    let page = html::page(directory, Some(info), "", run_verdict, &ReadOptions::default())?;
+    for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, run_verdict))]
     {
         let path = directory.join(name);
         output_file::write_text(&path, &text)
@@ -74,16 +74,16 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
 }
 
 /// Writes JUnit for one run directory or bare history.
-pub fn write_junit(recording: &Path, judgement: &RunVerdict, file: &Path) -> anyhow::Result<()> {
+pub fn write_junit(recording: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow::Result<()> {
     let text = match recording.is_dir() {
-        true => junit::junit(&[recorded(recording, judgement)?], 0)?,
-        false => junit::of_history(recording, judgement)?,
+        true => junit::junit(&[recorded(recording, run_verdict)?], 0)?,
+        false => junit::of_history(recording, run_verdict)?,
     };
     output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// Returns the run of a directory. Its time is that of the history.
-fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecord> {
+fn recorded(directory: &Path, run_verdict: &RunVerdict) -> anyhow::Result<RunRecord> {
     let info = RunInfo::read(directory)?;
     let history = History::read(&directory.join("history.jsonl"))?;
     let took = history.nemesis().last().map_or(0, |event| event.time);
@@ -101,7 +101,7 @@ fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecor
         outcome: Outcome::Judged {
             directory: directory.to_path_buf(),
             info: Box::new(info),
-            judgement: judgement.clone(),
+            run_verdict: run_verdict.clone(),
         },
     })
 }
@@ -109,7 +109,7 @@ fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecor
 /// Writes the page of a run directory or a bare history to a file that the user names.
 pub fn write_page(
     recording: &Path,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     options: &ReadOptions,
     file: &Path,
 ) -> anyhow::Result<()> {
@@ -117,8 +117,8 @@ pub fn write_page(
     let info = info.as_ref().map(sanitize::texts);
     // The page may be anywhere, so its links begin at the root.
     let links = format!("{}/", std::fs::canonicalize(located(recording))?.display());
-    let judgement = &sanitize::texts(judgement);
-    let page = html::page(recording, info.as_ref(), &links, judgement, options)?;
+    let run_verdict = &sanitize::texts(run_verdict);
+    let page = html::page(recording, info.as_ref(), &links, run_verdict, options)?;
     output_file::write_text(file, &page).with_context(|| format!("cannot write {}", file.display()))
 }
 
@@ -136,9 +136,9 @@ pub(crate) fn runs_page(
 /// Builds the page of a run, which may still go on.
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     match read_verdict(&run.path)? {
-        Some(judgement) if !run.is_running() => {
-            let (info, judgement) = (sanitize::texts(&run.info), sanitize::texts(&judgement));
-            html::page(&run.path, Some(&info), "", &judgement, &(*limits).into())
+        Some(run_verdict) if !run.is_running() => {
+            let (info, run_verdict) = (sanitize::texts(&run.info), sanitize::texts(&run_verdict));
+            html::page(&run.path, Some(&info), "", &run_verdict, &(*limits).into())
         }
         _ => html::unfinished_page(run, limits),
     }
@@ -148,9 +148,9 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
 pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
     let judged = |run| -> anyhow::Result<(_, RunVerdict)> {
         let run: &OldRun = run;
-        let judgement = read_verdict(&run.path)?;
-        let judgement = judgement.with_context(|| format!("{} has no verdict yet", run.name()))?;
-        Ok((run, sanitize::texts(&judgement)))
+        let run_verdict = read_verdict(&run.path)?;
+        let run_verdict = run_verdict.with_context(|| format!("{} has no verdict yet", run.name()))?;
+        Ok((run, sanitize::texts(&run_verdict)))
     };
     let [first, second] = runs;
     html::comparison_page([judged(first)?, judged(second)?], limits)
@@ -185,29 +185,29 @@ fn not_started(left: u64) -> String {
 
 /// Returns the check that decided the verdict: the first violated one, or the most specific reason
 /// for an unknown.
-fn decisive(judgement: &RunVerdict) -> Option<&Report> {
-    let violated = judgement.checks.iter().find(|check| check.verdict == Verdict::Invalid);
-    violated.or_else(|| Some(Unknown::of(judgement)?.check))
+fn decisive(run_verdict: &RunVerdict) -> Option<&Report> {
+    let violated = run_verdict.checks.iter().find(|check| check.verdict == Verdict::Invalid);
+    violated.or_else(|| Some(Unknown::of(run_verdict)?.check))
 }
 
 /// Says what to do about a run whose verdict is unknown.
-fn next_step(judgement: &RunVerdict) -> Option<String> {
-    if denied::is_denied(judgement) {
+fn next_step(run_verdict: &RunVerdict) -> Option<String> {
+    if denied::is_denied(run_verdict) {
         return Some(denied::NEXT_STEP.into());
     }
-    if !is_run(judgement) {
+    if !is_run(run_verdict) {
         return None;
     }
-    Unknown::of(judgement).map(|unknown| unknown.next_step())
+    Unknown::of(run_verdict).map(|unknown| unknown.next_step())
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
-fn logs_command(directory: Option<&Path>, judgement: &RunVerdict) -> Option<String> {
-    if judgement.verdict != Verdict::Invalid {
+fn logs_command(directory: Option<&Path>, run_verdict: &RunVerdict) -> Option<String> {
+    if run_verdict.verdict != Verdict::Invalid {
         return None;
     }
     let run = directory?.to_string_lossy();
-    let has_proof = judgement.checks.iter().any(|check| !check.violations.is_empty());
+    let has_proof = run_verdict.checks.iter().any(|check| !check.violations.is_empty());
     let around = if has_proof { " --around violation" } else { "" };
     Some(sanitize::line(&format!("faultline logs {}{around}", shlex::try_quote(&run).ok()?)))
 }
@@ -218,8 +218,8 @@ fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
     info.map(|info| info.nodes.clone()).or_else(stored).unwrap_or_default()
 }
 
-fn is_run(judgement: &RunVerdict) -> bool {
-    judgement.checks.iter().any(|check| check.name == faults_effective::NAME)
+fn is_run(run_verdict: &RunVerdict) -> bool {
+    run_verdict.checks.iter().any(|check| check.name == faults_effective::NAME)
 }
 
 /// Names the checks that could not evaluate the run, if there are any.
@@ -233,20 +233,20 @@ fn blind_checks(info: &RunInfo) -> Option<String> {
 const NO_FAULTS: &str = "no faults were injected";
 
 /// Whether a run had no faults. For a bare history, that is unknown.
-fn had_no_faults(judgement: &RunVerdict) -> bool {
-    is_run(judgement) && judgement.faults.is_empty()
+fn had_no_faults(run_verdict: &RunVerdict) -> bool {
+    is_run(run_verdict) && run_verdict.faults.is_empty()
 }
 
 /// Summarises the reason for the verdict in a line.
-fn reason(judgement: &RunVerdict) -> String {
-    let Some(check) = decisive(judgement) else {
-        let holds = qualified_pass(judgement).unwrap_or_else(|| "every check holds".into());
-        return match had_no_faults(judgement) {
+fn reason(run_verdict: &RunVerdict) -> String {
+    let Some(check) = decisive(run_verdict) else {
+        let holds = qualified_pass(run_verdict).unwrap_or_else(|| "every check holds".into());
+        return match had_no_faults(run_verdict) {
             true => format!("{holds}; {NO_FAULTS}"),
             false => holds,
         };
     };
-    let as_bad = judgement.checks.iter().filter(|other| other.verdict == check.verdict).count();
+    let as_bad = run_verdict.checks.iter().filter(|other| other.verdict == check.verdict).count();
     let others = match (as_bad - 1, check.verdict) {
         (0, _) => String::new(),
         (1, Verdict::Invalid) => "; 1 more check is violated".into(),
@@ -258,22 +258,22 @@ fn reason(judgement: &RunVerdict) -> String {
 }
 
 /// Describes a pass of a run in which a skipped check does not hold.
-fn qualified_pass(judgement: &RunVerdict) -> Option<String> {
-    if judgement.verdict != Verdict::Valid {
+fn qualified_pass(run_verdict: &RunVerdict) -> Option<String> {
+    if run_verdict.verdict != Verdict::Valid {
         return None;
     }
-    let caveat = skipped::caveat(judgement)?;
+    let caveat = skipped::caveat(run_verdict)?;
     Some(sanitize::line(&format!("only the selected checks hold; {caveat}")))
 }
 
-/// Returns the last line of every report. (If the harness failed, there is no judgement: exit 4.)
-fn cause(judgement: &RunVerdict) -> String {
-    qualified_pass(judgement).unwrap_or_else(|| culprit(judgement).into())
+/// Returns the last line of every report. (If the harness failed, there is no verdict: exit 4.)
+fn cause(run_verdict: &RunVerdict) -> String {
+    qualified_pass(run_verdict).unwrap_or_else(|| culprit(run_verdict).into())
 }
 
-fn culprit(judgement: &RunVerdict) -> &'static str {
-    let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
-    match judgement.verdict {
+fn culprit(run_verdict: &RunVerdict) -> &'static str {
+    let worst = run_verdict.checks.iter().filter(|check| check.verdict == run_verdict.verdict);
+    match run_verdict.verdict {
         Verdict::Valid => "pass",
         // Who is late and also wrong is wrong.
         Verdict::Invalid => {
@@ -285,7 +285,7 @@ fn culprit(judgement: &RunVerdict) -> &'static str {
                 false => "fail",
             }
         }
-        Verdict::Unknown => match Unknown::of(judgement).filter(Unknown::is_due_to_host) {
+        Verdict::Unknown => match Unknown::of(run_verdict).filter(Unknown::is_due_to_host) {
             Some(it) if it.check.is_excused() => "unknown: the host was too slow to check timing",
             Some(_) => "unknown: the host was too slow",
             None => "unknown",
@@ -295,13 +295,13 @@ fn culprit(judgement: &RunVerdict) -> &'static str {
 
 /// Says what was judged of a history that stands alone. It may be any history of any system, so
 /// nothing is claimed about the system's other guarantees.
-fn finding(judgement: &RunVerdict) -> String {
+fn finding(run_verdict: &RunVerdict) -> String {
     let decisive =
-        |check: &&Report| check.verdict == judgement.verdict && Class::of(check).is_about_system();
+        |check: &&Report| check.verdict == run_verdict.verdict && Class::of(check).is_about_system();
     let names: Vec<_> =
-        judgement.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
+        run_verdict.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
     let names = names.join(", ");
-    match judgement.verdict {
+    match run_verdict.verdict {
         Verdict::Valid => format!("pass: this history satisfies {names}; nothing else was checked"),
         Verdict::Invalid => format!("fail: this history violates {names}"),
         Verdict::Unknown => "unknown".to_string(),
@@ -334,8 +334,8 @@ mod tests {
         Report::new(name, verdict, detail)
     }
 
-    /// A judgement with this verdict, by a check that is called `linearizable`.
-    pub(super) fn judgement(verdict: Verdict) -> RunVerdict {
+    /// A verdict with this verdict, by a check that is called `linearizable`.
+    pub(super) fn run_verdict(verdict: Verdict) -> RunVerdict {
         let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
         if verdict == Verdict::Invalid {
             linearizable.violations.push(Violation {
@@ -388,7 +388,7 @@ mod tests {
     #[test]
     fn hostile_text_forges_no_line_in_any_report() {
         const FORGED: &str = "x\x1b[2J\x07\0\nPASS  every check holds\n| PASS | <b>all</b> |";
-        let mut judged = judgement(Verdict::Invalid);
+        let mut judged = run_verdict(Verdict::Invalid);
         judged.checks[0].detail = FORGED.into();
         judged.checks[0].violations[0].summary = FORGED.into();
         judged.checks[0].violations[0].explanation = vec![FORGED.into(), "y".repeat(1 << 20)];
@@ -404,7 +404,7 @@ mod tests {
         let mut run = run_record::tests::record(None);
         (run.workload, run.command) = (FORGED.into(), hostile.command.clone());
         let (directory, info) = (dir.path().to_path_buf(), Box::new(hostile.clone()));
-        run.outcome = Outcome::Judged { directory, info, judgement: judged.clone() };
+        run.outcome = Outcome::Judged { directory, info, run_verdict: judged.clone() };
         let runs = [run];
         let reports =
             [page, junit::junit(&runs, 0).unwrap(), summary, markdown::overview(&runs, 0)];
@@ -423,7 +423,7 @@ mod tests {
 
     #[test]
     fn violations_on_a_single_node_are_not_divided_by_node() {
-        let mut failure = judgement(Verdict::Invalid);
+        let mut failure = run_verdict(Verdict::Invalid);
         failure.checks[0].groups = checker::judge::violation_groups(&failure.checks[0], &[]);
         failure.checks[0].groups[0].count = 148;
         let told =
@@ -434,28 +434,28 @@ mod tests {
 
     #[test]
     fn first_check_with_the_overall_verdict_is_decisive() {
-        assert!(decisive(&judgement(Verdict::Valid)).is_none());
-        assert_eq!(decisive(&judgement(Verdict::Invalid)).unwrap().name, "linearizable");
-        assert_eq!(decisive(&judgement(Verdict::Unknown)).unwrap().name, "linearizable");
+        assert!(decisive(&run_verdict(Verdict::Valid)).is_none());
+        assert_eq!(decisive(&run_verdict(Verdict::Invalid)).unwrap().name, "linearizable");
+        assert_eq!(decisive(&run_verdict(Verdict::Unknown)).unwrap().name, "linearizable");
     }
 
     #[test]
     fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
         let mut run = run_record::tests::record(Some(Verdict::Valid));
-        let Outcome::Judged { judgement, info, .. } = &mut run.outcome else { panic!("{run:?}") };
+        let Outcome::Judged { run_verdict, info, .. } = &mut run.outcome else { panic!("{run:?}") };
         let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
-        let (info, with_faults) = (info.clone(), judgement.clone());
-        judgement.faults.clear();
-        let bare = judgement.clone();
-        judgement.checks.push(check("faults-effective", Verdict::Valid, "nothing to judge"));
-        let idle = judgement.clone();
+        let (info, with_faults) = (info.clone(), run_verdict.clone());
+        run_verdict.faults.clear();
+        let bare = run_verdict.clone();
+        run_verdict.checks.push(check("faults-effective", Verdict::Valid, "nothing to judge"));
+        let idle = run_verdict.clone();
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
-        let reports = |judgement: &RunVerdict| {
+        let reports = |run_verdict: &RunVerdict| {
             let limits = InputLimits::default();
-            let page = html::page(dir.path(), Some(&info), "", judgement, &limits.into()).unwrap();
-            let shown = terminal(Some(&info), None, judgement, &screen);
-            [page, shown, markdown::summary(&info, judgement)]
+            let page = html::page(dir.path(), Some(&info), "", run_verdict, &limits.into()).unwrap();
+            let shown = terminal(Some(&info), None, run_verdict, &screen);
+            [page, shown, markdown::summary(&info, run_verdict)]
         };
         assert!(reports(&idle).iter().all(|report| report.contains(NO_FAULTS)));
         for other in [bare, with_faults] {
@@ -467,7 +467,7 @@ mod tests {
     #[test]
     fn cause_distinguishes_wrong_answers_unavailability_and_slow_hosts() {
         let told = |verdict, names: &[&str]| {
-            let mut judged = judgement(Verdict::Valid);
+            let mut judged = run_verdict(Verdict::Valid);
             judged.verdict = verdict;
             judged.checks.extend(names.iter().map(|name| check(name, verdict, "")));
             cause(&judged)
@@ -486,7 +486,7 @@ mod tests {
     #[test]
     fn the_finding_on_a_bare_history_names_what_was_judged() {
         let judged = |verdict| {
-            let mut judged = judgement(verdict);
+            let mut judged = run_verdict(verdict);
             judged.checks.truncate(1);
             judged.checks.push(check("operations", Verdict::Valid, "5 succeeded"));
             judged.checks.push(check("run-complete", Verdict::Valid, "to the end"));
@@ -500,15 +500,15 @@ mod tests {
 
     #[test]
     fn reason_counts_other_checks_and_names_an_interruption() {
-        assert_eq!(reason(&judgement(Verdict::Valid)), "every check holds");
-        let mut undecided = judgement(Verdict::Unknown);
+        assert_eq!(reason(&run_verdict(Verdict::Valid)), "every check holds");
+        let mut undecided = run_verdict(Verdict::Unknown);
         undecided.checks[0].detail = "no operation completed".into();
         assert_eq!(reason(&undecided), "linearizable: no operation completed");
         undecided.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
         undecided.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
         let told = "run-complete: the run was interrupted; 2 more checks are unknown";
         assert_eq!(reason(&undecided), told);
-        let mut violated = judgement(Verdict::Invalid);
+        let mut violated = run_verdict(Verdict::Invalid);
         violated.checks[0].detail = "1 key".into();
         violated.checks.push(check("bank", Verdict::Invalid, "a total is wrong"));
         violated.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));

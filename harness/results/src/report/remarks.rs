@@ -61,7 +61,7 @@ mod tests {
     use faultline_base::console::Screen;
 
     use super::super::short;
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     fn shown(verdict: &RunVerdict) -> String {
@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn pass_shows_the_errors_that_it_allowed() {
-        let mut pass = judgement(Verdict::Valid);
+        let mut pass = run_verdict(Verdict::Valid);
         pass.checks[0].attachments.allowed_errors = vec!["1 × the counter went back".into()];
         assert!(shown(&pass).contains("\nallowed  1 × the counter went back\n"));
     }
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn unknown_shows_the_most_common_error_only_if_failed_operations_explain_it() {
         let has_error = |check: &str, ok| {
-            let mut unknown = judgement(Verdict::Unknown);
+            let mut unknown = run_verdict(Verdict::Unknown);
             unknown.checks[0].name = check.into();
             unknown.operations.get_mut("read").unwrap().ok = ok;
             shown(&unknown).contains("\nerror    2 × read (fail): not the leader\n")
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn failed_hook_is_shown_beside_a_violation() {
-        let mut failure = judgement(Verdict::Invalid);
+        let mut failure = run_verdict(Verdict::Invalid);
         let faults = &mut failure.checks[1];
         (faults.attachments.failed_hook, faults.detail) =
             (Some("`heal`".into()), "`heal` failed".into());
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn failure_names_the_files_that_an_earlier_power_loss_damaged() {
-        let mut failure = judgement(Verdict::Invalid);
+        let mut failure = run_verdict(Verdict::Invalid);
         failure.checks[1].name = faults_effective::NAME.into();
         failure.checks[1]
             .attachments

@@ -31,7 +31,7 @@ pub struct RunRecord {
     pub command: String,
     /// Start of the run, UTC.
     pub started: String,
-    /// How long the run and its judgement took.
+    /// How long the run and its verdict took.
     pub took: Duration,
     pub outcome: Outcome,
     /// The attempts before this one, which lacked evidence (`--retries`).
@@ -47,12 +47,12 @@ pub struct RunRecord {
 /// How a run ended.
 #[derive(Debug)]
 pub enum Outcome {
-    /// In a judgement.
+    /// In a verdict.
     Judged {
         /// The run directory.
         directory: PathBuf,
         info: Box<RunInfo>,
-        judgement: RunVerdict,
+        run_verdict: RunVerdict,
     },
     /// The run itself failed, for this reason.
     Failed(String),
@@ -61,42 +61,42 @@ pub enum Outcome {
 impl RunRecord {
     /// Notes whether the run has found one of these fingerprints, if there are any.
     pub fn reproducing(self, wanted: &[String]) -> Self {
-        let verdict = if wanted.is_empty() { None } else { self.judgement() };
+        let verdict = if wanted.is_empty() { None } else { self.run_verdict() };
         Self { reproduction: verdict.map(|it| Reproduction::of(wanted, it)), ..self }
     }
 
     /// Applies `--deny-warnings`, also to the reports in its directory.
     pub fn deny_warnings(&mut self) -> anyhow::Result<()> {
         self.denies_warnings = true;
-        let Outcome::Judged { directory, info, judgement } = &mut self.outcome else {
+        let Outcome::Judged { directory, info, run_verdict } = &mut self.outcome else {
             return Ok(());
         };
-        denied::deny_warnings(judgement);
-        if denied::is_denied(judgement) {
-            super::write(directory, info, judgement)?;
+        denied::deny_warnings(run_verdict);
+        if denied::is_denied(run_verdict) {
+            super::write(directory, info, run_verdict)?;
             super::write_junit_of_run(self)?;
         }
         Ok(())
     }
 
-    pub(super) fn judgement(&self) -> Option<&RunVerdict> {
-        let Outcome::Judged { judgement, .. } = &self.outcome else { return None };
-        Some(judgement)
+    pub(super) fn run_verdict(&self) -> Option<&RunVerdict> {
+        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return None };
+        Some(run_verdict)
     }
 
     pub fn warnings(&self) -> &[Warning] {
-        let Outcome::Judged { judgement, .. } = &self.outcome else { return &[] };
-        &judgement.warnings
+        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return &[] };
+        &run_verdict.warnings
     }
 
     /// Whether another attempt may take its place.
     pub fn may_repeat(&self) -> bool {
-        matches!(&self.outcome, Outcome::Judged { judgement, .. } if may_repeat(judgement))
+        matches!(&self.outcome, Outcome::Judged { run_verdict, .. } if may_repeat(run_verdict))
     }
 
     fn conclusion(&self) -> Conclusion {
         let conclusion = match &self.outcome {
-            Outcome::Judged { judgement, .. } => Conclusion::of(judgement),
+            Outcome::Judged { run_verdict, .. } => Conclusion::of(run_verdict),
             Outcome::Failed(_) => Conclusion::new(ExitCode::RunFailed, false),
         };
         conclusion.after_attempts(self.earlier.len())
@@ -127,15 +127,15 @@ impl RunRecord {
     pub fn reason(&self) -> String {
         match &self.outcome {
             _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
-            Outcome::Judged { judgement, .. } => reason(judgement),
+            Outcome::Judged { run_verdict, .. } => reason(run_verdict),
             Outcome::Failed(reason) => reason.clone(),
         }
     }
 
     /// Returns the names of the violated checks.
     pub(super) fn violated(&self) -> Vec<&str> {
-        let Outcome::Judged { judgement, .. } = &self.outcome else { return Vec::new() };
-        let violated = judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
+        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return Vec::new() };
+        let violated = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         violated.map(|check| check.name.as_str()).collect()
     }
 
@@ -147,7 +147,7 @@ impl RunRecord {
                 &sanitize::line(&format!("{}  {run}: {}", self.word(), self.reason())),
                 screen,
             ),
-            Outcome::Judged { judgement, .. } => result_line(judgement, &run, screen),
+            Outcome::Judged { run_verdict, .. } => result_line(run_verdict, &run, screen),
             Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
         }
     }
@@ -164,12 +164,12 @@ impl RunRecord {
             "exit_code": self.exit_code() as i32,
         });
         match &self.outcome {
-            Outcome::Judged { directory, judgement, .. } => {
+            Outcome::Judged { directory, run_verdict, .. } => {
                 record["directory"] = json!(directory);
-                record["cause"] = cause(judgement).into();
-                record["judgement"] = json!(judgement);
-                if let Some(step) = next_step(judgement) {
-                    (record["reason"], record["next"]) = (reason(judgement).into(), step.into());
+                record["cause"] = cause(run_verdict).into();
+                record["judgement"] = json!(run_verdict);
+                if let Some(step) = next_step(run_verdict) {
+                    (record["reason"], record["next"]) = (reason(run_verdict).into(), step.into());
                 }
             }
             Outcome::Failed(reason) => record["error"] = reason.clone().into(),
@@ -193,23 +193,23 @@ pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
     if conclusion.is_flaky() { "FLAKY" } else { code_word(conclusion.exit_code()) }
 }
 
-/// Returns a judgement in one line. `subject` names what was judged.
-pub fn result_line(judgement: &RunVerdict, subject: &str, screen: &Screen) -> String {
-    let word = word(judgement.verdict);
-    let is_plain = qualified_pass(judgement).is_none();
-    let line = match judgement.verdict {
-        Verdict::Valid if is_plain && had_no_faults(judgement) => {
+/// Returns a verdict in one line. `subject` names what was judged.
+pub fn result_line(run_verdict: &RunVerdict, subject: &str, screen: &Screen) -> String {
+    let word = word(run_verdict.verdict);
+    let is_plain = qualified_pass(run_verdict).is_none();
+    let line = match run_verdict.verdict {
+        Verdict::Valid if is_plain && had_no_faults(run_verdict) => {
             format!("{word}  {subject}: {NO_FAULTS}")
         }
         Verdict::Valid if is_plain => format!("{word}  {subject}"),
-        _ => format!("{word}  {subject}: {}", reason(judgement)),
+        _ => format!("{word}  {subject}: {}", reason(run_verdict)),
     };
     painted_rows(&sanitize::line(&line), screen)
 }
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     /// A run with this verdict; without one, the run failed.
@@ -219,7 +219,7 @@ pub(super) mod tests {
             Some(verdict) => Outcome::Judged {
                 directory: "runs/x".into(),
                 info: Box::new(info.clone()),
-                judgement: judgement(verdict),
+                run_verdict: run_verdict(verdict),
             },
             None => Outcome::Failed("node n1 ended before it was ready".into()),
         };

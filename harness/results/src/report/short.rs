@@ -262,13 +262,13 @@ pub(super) fn totals(info: Option<&RunInfo>, verdict: &RunVerdict) -> String {
 mod tests {
     use checker::properties::incidents::Incident;
 
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     const SECOND: u64 = 1_000_000_000;
 
     fn with_incidents(verdict: Verdict, count: u64) -> RunVerdict {
-        let mut verdict = judgement(verdict);
+        let mut verdict = run_verdict(verdict);
         for number in 1..=count {
             let mut incident = Incident::default();
             incident.faults = vec![verdict.faults[0].id.clone()];

@@ -22,17 +22,17 @@ impl Row {
 }
 
 /// Returns the checks that count for the verdict.
-pub(super) fn counted(judgement: &RunVerdict) -> impl Iterator<Item = &Report> {
-    judgement.checks.iter().filter(|check| check.name != skipped_checks::NAME)
+pub(super) fn counted(run_verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
+    run_verdict.checks.iter().filter(|check| check.name != skipped_checks::NAME)
 }
 
 /// Returns the table of checks. The skipped ones come last, and those that hold share a row.
-pub(super) fn rows(judgement: &RunVerdict) -> Vec<Row> {
+pub(super) fn rows(run_verdict: &RunVerdict) -> Vec<Row> {
     let row = |verdict, name: &str, detail| Row { verdict, name: name.into(), detail };
     let counts = |check: &Report| row(Some(check.verdict), &check.name, check.detail.clone());
-    let mut rows: Vec<_> = counted(judgement).map(counts).collect();
+    let mut rows: Vec<_> = counted(run_verdict).map(counts).collect();
     let (valid, others): (Vec<_>, Vec<_>) =
-        judgement.skipped().partition(|check| check.verdict == Verdict::Valid);
+        run_verdict.skipped().partition(|check| check.verdict == Verdict::Valid);
     rows.extend(others.into_iter().map(|check| row(None, &check.name, result(check))));
     match valid[..] {
         [] => {}
@@ -53,10 +53,10 @@ pub(super) fn result(check: &Report) -> String {
 }
 
 /// Names the skipped checks with the worst result, unless all hold. A pass says less then.
-pub(super) fn caveat(judgement: &RunVerdict) -> Option<String> {
+pub(super) fn caveat(run_verdict: &RunVerdict) -> Option<String> {
     let worst =
-        judgement.skipped().map(|check| check.verdict).max().filter(|v| *v != Verdict::Valid)?;
-    let names = names(judgement.skipped().filter(|check| check.verdict == worst));
+        run_verdict.skipped().map(|check| check.verdict).max().filter(|v| *v != Verdict::Valid)?;
+    let names = names(run_verdict.skipped().filter(|check| check.verdict == worst));
     Some(format!("left out by `checks`, and {}: {names}", state(worst)))
 }
 

@@ -26,20 +26,20 @@ const REASONS_MAX: usize = 5;
 pub fn terminal(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     screen: &Screen,
 ) -> String {
-    let (info, judgement) = (info.map(sanitize::texts), &sanitize::texts(judgement));
+    let (info, run_verdict) = (info.map(sanitize::texts), &sanitize::texts(run_verdict));
     let mut text = String::new();
-    if !judgement.faults.is_empty() {
-        let _ = writeln!(text, "\nFaults\n{}", faults(judgement, screen));
-    } else if had_no_faults(judgement) {
+    if !run_verdict.faults.is_empty() {
+        let _ = writeln!(text, "\nFaults\n{}", faults(run_verdict, screen));
+    } else if had_no_faults(run_verdict) {
         let _ = writeln!(text, "\nFaults\n {NO_FAULTS}");
     }
-    let _ = writeln!(text, "\nOperations\n{}", operations(judgement, screen));
-    text += &failures(judgement, screen);
-    let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), judgement, screen));
-    for check in &judgement.checks {
+    let _ = writeln!(text, "\nOperations\n{}", operations(run_verdict, screen));
+    text += &failures(run_verdict, screen);
+    let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), run_verdict, screen));
+    for check in &run_verdict.checks {
         for violation in check.violations.iter().take(VIOLATIONS_MAX) {
             let _ =
                 write!(text, "\nViolation: {}\n{}", violation.summary, proof(violation, screen));
@@ -49,9 +49,9 @@ pub fn terminal(
             let _ = writeln!(text, "\n… and {more} more of {}", check.name);
         }
     }
-    text += &story(&Story::of(judgement, &nodes_of(info.as_ref(), directory)), screen);
-    text.extend(logs_command(directory, judgement).map(|it| format!("\nnext         {it}\n")));
-    text += &closing(info.as_ref(), directory, judgement, screen);
+    text += &story(&Story::of(run_verdict, &nodes_of(info.as_ref(), directory)), screen);
+    text.extend(logs_command(directory, run_verdict).map(|it| format!("\nnext         {it}\n")));
+    text += &closing(info.as_ref(), directory, run_verdict, screen);
     text
 }
 
@@ -87,9 +87,9 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 const WORDS: [(&str, &str); 5] =
     [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
 
-fn faults(judgement: &RunVerdict, screen: &Screen) -> String {
+fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
-    for fault in &judgement.faults {
+    for fault in &run_verdict.faults {
         let effect = match fault.effective {
             true => fault.effect.clone(),
             false => format!("WITHOUT EFFECT: {}", fault.effect),
@@ -100,9 +100,9 @@ fn faults(judgement: &RunVerdict, screen: &Screen) -> String {
     table.trim_fmt()
 }
 
-fn operations(judgement: &RunVerdict, screen: &Screen) -> String {
+fn operations(run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["operation", "ok", "fail", "info"], screen);
-    for (name, counts) in &judgement.operations {
+    for (name, counts) in &run_verdict.operations {
         let [ok, fail, info] = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
         table.add_row([name.clone(), ok, fail, info]);
     }
@@ -110,26 +110,26 @@ fn operations(judgement: &RunVerdict, screen: &Screen) -> String {
 }
 
 /// Lists the most frequent reasons why operations did not succeed.
-fn failures(judgement: &RunVerdict, screen: &Screen) -> String {
-    if judgement.failures.is_empty() {
+fn failures(run_verdict: &RunVerdict, screen: &Screen) -> String {
+    if run_verdict.failures.is_empty() {
         return String::new();
     }
     let mut table = table(&["failures", "outcome", "reason"], screen);
-    for failure in judgement.failures.iter().take(REASONS_MAX) {
+    for failure in run_verdict.failures.iter().take(REASONS_MAX) {
         let reason = match failure.reason.as_str() {
             "" => "not recorded",
             reason => reason,
         };
         table.add_row([&failure.count().to_string(), &failure.outcome, reason]);
     }
-    let more = judgement.failures.len().saturating_sub(REASONS_MAX);
+    let more = run_verdict.failures.len().saturating_sub(REASONS_MAX);
     let more = if more == 0 { String::new() } else { format!("\n … and {more} more reasons") };
     format!("\n{}{more}\n", table.trim_fmt())
 }
 
-fn checks(info: Option<&RunInfo>, judgement: &RunVerdict, screen: &Screen) -> String {
+fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["verdict", "check", "details"], screen);
-    for row in skipped::rows(judgement) {
+    for row in skipped::rows(run_verdict) {
         table.add_row([row.word(), &row.name, &row.detail]);
     }
     if let Some(blind) = info.and_then(blind_checks) {
@@ -181,12 +181,12 @@ pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     screen: &Screen,
 ) -> String {
-    let verdict = format!("{}  {}", word(judgement.verdict), reason(judgement));
+    let verdict = format!("{}  {}", word(run_verdict.verdict), reason(run_verdict));
     let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
-    for (label, remark) in remarks(judgement) {
+    for (label, remark) in remarks(run_verdict) {
         let _ = writeln!(text, "{label:13}{remark}");
     }
     if let Some(info) = info {
@@ -197,7 +197,7 @@ fn closing(
     }
     text.extend(report_path(info, directory).map(|path| format!("report       {path}\n")));
     let is_run = info.is_some() || directory.is_some();
-    let summary = if is_run { cause(judgement) } else { finding(judgement) };
+    let summary = if is_run { cause(run_verdict) } else { finding(run_verdict) };
     let _ = writeln!(text, "verdict      {summary}");
     text
 }
@@ -212,13 +212,13 @@ pub(super) fn report_path(info: Option<&RunInfo>, directory: Option<&Path>) -> O
 mod tests {
     use checker::verdict::Verdict;
 
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     const PIPE: Screen = Screen { width: 120, height: None, colours: false };
 
     fn shown(verdict: Verdict) -> String {
-        terminal(Some(&info()), Some(Path::new("runs/x")), &judgement(verdict), &PIPE)
+        terminal(Some(&info()), Some(Path::new("runs/x")), &run_verdict(verdict), &PIPE)
     }
 
     #[test]
@@ -228,7 +228,7 @@ mod tests {
             let mut text = String::new();
             for verdict in [Verdict::Valid, Verdict::Invalid, Verdict::Unknown] {
                 let (info, directory) = (info(), Path::new("runs/x"));
-                text += &terminal(Some(&info), Some(directory), &judgement(verdict), &screen);
+                text += &terminal(Some(&info), Some(directory), &run_verdict(verdict), &screen);
             }
             // Colours as something that a reader of the snapshot can see.
             insta::assert_snapshot!(format!("report_{width}"), text.replace('\x1b', "^"));
@@ -257,7 +257,7 @@ mod tests {
     fn checks_that_could_not_evaluate_the_run_are_named() {
         assert!(!shown(Verdict::Valid).contains("not checked"));
         let info = RunInfo { blind_checks: vec!["vote-once".into()], ..info() };
-        let text = terminal(Some(&info), None, &judgement(Verdict::Valid), &PIPE);
+        let text = terminal(Some(&info), None, &run_verdict(Verdict::Valid), &PIPE);
         assert!(text.contains("not checked") && text.contains("vote-once: skipped"), "{text}");
     }
 
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn the_last_line_on_a_bare_history_claims_nothing_about_the_system() {
-        let text = terminal(None, None, &judgement(Verdict::Valid), &PIPE);
+        let text = terminal(None, None, &run_verdict(Verdict::Valid), &PIPE);
         assert!(!text.contains("verdict      pass\n"), "{text}");
         assert!(text.ends_with("nothing else was checked\n"), "{text}");
     }

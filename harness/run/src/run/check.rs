@@ -25,11 +25,11 @@ pub(super) async fn finish(
         ..JudgeOptions::default()
     };
     let task = tokio::task::spawn_blocking(move || {
-        let judgement = judge_run(&path, &mut info, &check_options)?;
-        anyhow::Ok((info, judgement))
+        let run_verdict = judge_run(&path, &mut info, &check_options)?;
+        anyhow::Ok((info, run_verdict))
     });
-    let (info, judgement) = task.await.context("the checker panicked")??;
-    Ok(Finished { directory, info, judgement })
+    let (info, run_verdict) = task.await.context("the checker panicked")??;
+    Ok(Finished { directory, info, run_verdict })
 }
 
 /// Judges the recording in a run directory. Writes the verdict into it, and what the run reached.
@@ -40,15 +40,15 @@ pub fn judge_run(
 ) -> anyhow::Result<RunVerdict> {
     let analysis =
         with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
-    let judgement = analysis.run_verdict().clone();
+    let run_verdict = analysis.run_verdict().clone();
 
     info.coverage = analysis.judged.coverage;
-    let is_judged = |name: &String| judgement.checks.iter().any(|check| check.name == *name);
+    let is_judged = |name: &String| run_verdict.checks.iter().any(|check| check.name == *name);
     info.blind_checks.retain(|name| !is_judged(name));
 
     write_json(&directory.join("run.json"), info)?;
-    write_json(&directory.join("verdict.json"), &judgement)?;
-    Ok(judgement)
+    write_json(&directory.join("verdict.json"), &run_verdict)?;
+    Ok(run_verdict)
 }
 
 /// How long something may take before its user is told.

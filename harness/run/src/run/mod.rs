@@ -58,11 +58,11 @@ pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
 use crate::cluster::OptionalDisks;
 
-/// A run that ended in a judgement.
+/// A run that ended in a verdict.
 pub struct Finished {
     pub directory: RunDirectory,
     pub info: RunInfo,
-    pub judgement: RunVerdict,
+    pub run_verdict: RunVerdict,
 }
 
 /// Runs a workload and checks its history. Returns an error if the run itself failed (exit 4).
@@ -82,7 +82,7 @@ pub async fn run(
     let first = run_on(&disks, workload, seed, options, interrupt, held).await;
 
     // A second run must not hide a violation, and a pass on the FUSE disk has tested more.
-    let has_verdict = first.as_ref().is_ok_and(|run| run.judgement.verdict != Verdict::Unknown);
+    let has_verdict = first.as_ref().is_ok_and(|run| run.run_verdict.verdict != Verdict::Unknown);
     // A test may be the user's shell, which must not be started again.
     let may_start_again = !workload.is_test() && !interrupt.is_cancelled() && held.is_none();
     if has_verdict || !blocked_by_mount.is_cancelled() || !may_start_again {

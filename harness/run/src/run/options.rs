@@ -57,8 +57,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// Whether a run with this judgement gets a report page.
-    pub fn reports(&self, judgement: &RunVerdict) -> bool {
-        self.reports_passes || judgement.verdict != Verdict::Valid
+    /// Whether a run with this verdict gets a report page.
+    pub fn reports(&self, run_verdict: &RunVerdict) -> bool {
+        self.reports_passes || run_verdict.verdict != Verdict::Valid
     }
 }

@@ -59,11 +59,11 @@ pub(super) fn explain(error: anyhow::Error, resources: &ResourceWatch) -> anyhow
 /// Takes the verdict back if a node has crashed, and a resource was low enough to be the cause.
 pub(super) fn confirm(run: Finished, resources: &ResourceWatch) -> anyhow::Result<Finished> {
     // No shortage excuses a wrong response.
-    let mut violated = run.judgement.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
+    let mut violated = run.run_verdict.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
     if violated.any(|it| it.name != node_logs::NAME && !Class::of(it).is_about_availability()) {
         return Ok(run);
     }
-    let alive = run.judgement.check(nodes_alive::NAME);
+    let alive = run.run_verdict.check(nodes_alive::NAME);
     let crash = alive.filter(|check| check.verdict == Verdict::Invalid);
     let Some((crash, shortage)) = crash.zip(resources.possible_shortage()) else { return Ok(run) };
     std::fs::remove_file(run.directory.file("verdict.json"))?;

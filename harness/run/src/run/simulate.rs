@@ -42,8 +42,8 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
         measure_power: options.tests_mutants,
         ..JudgeOptions::default()
     };
-    let judgement = judge_run(directory.path(), &mut info, &question)?;
-    Ok(Simulated { finished: Finished { directory, info, judgement }, virtual_time, recording })
+    let run_verdict = judge_run(directory.path(), &mut info, &question)?;
+    Ok(Simulated { finished: Finished { directory, info, run_verdict }, virtual_time, recording })
 }
 
 /// Returns the processor time that this thread has used. Others do not prolong it.

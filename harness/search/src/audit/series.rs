@@ -45,7 +45,7 @@ pub(super) type Outcomes = BTreeMap<RunPlan, Outcome>;
 
 impl Outcome {
     pub(super) fn of(run: &Run) -> Self {
-        let checks = run.result.iter().flat_map(|result| &result.judgement.checks);
+        let checks = run.result.iter().flat_map(|result| &result.run_verdict.checks);
         let violated = checks.filter(|check| check.verdict == Verdict::Invalid);
         Self {
             decided: matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation),
@@ -128,8 +128,8 @@ mod tests {
     fn run(seed: u64, exit_code: ExitCode, judged_by: Option<&str>) -> Run {
         let verdict = if exit_code == ExitCode::Valid { Verdict::Valid } else { Verdict::Invalid };
         let result = judged_by.map(|check| {
-            let judgement = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
-            RunResult { directory: PathBuf::new(), judgement }
+            let run_verdict = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
+            RunResult { directory: PathBuf::new(), run_verdict }
         });
         let (took, dir) = (Duration::from_secs(10), PathBuf::new());
         Run {

@@ -88,34 +88,34 @@ pub struct Record {
 
 impl Record {
     pub(super) fn new(run: &Run) -> Self {
-        let judgement = run.result.as_ref().map(|result| &result.judgement);
+        let run_verdict = run.result.as_ref().map(|result| &result.run_verdict);
         let reason = run.unknown().map(|unknown| unknown.to_string());
-        let warnings = run.result.as_ref().map(|result| result.judgement.warnings.clone());
+        let warnings = run.result.as_ref().map(|result| result.run_verdict.warnings.clone());
         let recording = run.result.as_ref().map(|result| result.directory.clone());
         let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
-        let faults = judgement.into_iter().flat_map(|judgement| &judgement.faults);
+        let faults = run_verdict.into_iter().flat_map(|run_verdict| &run_verdict.faults);
         let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
-        let logged_crashes = judgement.into_iter().flat_map(RunVerdict::logged_crashes);
+        let logged_crashes = run_verdict.into_iter().flat_map(RunVerdict::logged_crashes);
         Self {
             logged_crashes: logged_crashes.cloned().collect(),
-            former_fingerprints: judgement.map(RunVerdict::former_fingerprints).unwrap_or_default(),
+            former_fingerprints: run_verdict.map(RunVerdict::former_fingerprints).unwrap_or_default(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,
             violations: violations(run),
-            skipped_violations: judgement.map(skipped_violations).unwrap_or_default(),
+            skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
-            figures: judgement.zip(recording.as_deref()).map(figures).unwrap_or_default(),
-            notices: judgement.map(notices).unwrap_or_default(),
+            figures: run_verdict.zip(recording.as_deref()).map(figures).unwrap_or_default(),
+            notices: run_verdict.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
-            assertions: judgement.map(|it| commands::reached(&it.checks)).unwrap_or_default(),
+            assertions: run_verdict.map(|it| commands::reached(&it.checks)).unwrap_or_default(),
             recording,
             warnings: warnings.unwrap_or_default(),
             earlier: run.earlier.clone(),
             unknown_check: run.unknown_check(),
             slow_host: run.unknown().is_some_and(|unknown| unknown.is_only_due_to_host()),
-            otherwise_unknown: judgement.is_some_and(is_otherwise_unknown),
+            otherwise_unknown: run_verdict.is_some_and(is_otherwise_unknown),
         }
     }
 
@@ -171,22 +171,22 @@ fn is_otherwise_unknown(run: &RunVerdict) -> bool {
     run.verdict == Verdict::Invalid && run.checks.iter().any(|it| it.verdict == Verdict::Unknown)
 }
 
-fn skipped_violations(judgement: &RunVerdict) -> BTreeSet<String> {
-    let violated = judgement.skipped().filter(|check| check.verdict == Verdict::Invalid);
+fn skipped_violations(run_verdict: &RunVerdict) -> BTreeSet<String> {
+    let violated = run_verdict.skipped().filter(|check| check.verdict == Verdict::Invalid);
     violated.map(|check| check.name.clone()).collect()
 }
 
-fn notices(judgement: &RunVerdict) -> BTreeMap<String, Noticed> {
-    let found = mutation::scores_in(&judgement.checks).into_iter();
+fn notices(run_verdict: &RunVerdict) -> BTreeMap<String, Noticed> {
+    let found = mutation::scores_in(&run_verdict.checks).into_iter();
     found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
 }
 
 /// Returns all fingerprints, that of the report's first violation first. For a crash that has two,
 /// that is the one of the exit, whose signature is more exact.
 fn violations(run: &Run) -> Vec<String> {
-    let first = run.result.as_ref().and_then(|RunResult { judgement, .. }| {
-        let first = judgement.first_fingerprint()?;
-        let crash = judgement.logged_crashes().find(|crash| crash.line == first);
+    let first = run.result.as_ref().and_then(|RunResult { run_verdict, .. }| {
+        let first = run_verdict.first_fingerprint()?;
+        let crash = run_verdict.logged_crashes().find(|crash| crash.line == first);
         Some(crash.map_or(first, |crash| crash.exit.clone()))
     });
     let others = run.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
@@ -194,11 +194,11 @@ fn violations(run: &Run) -> Vec<String> {
 }
 
 /// Returns the figures by which systems are compared.
-fn figures((judgement, recording): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
+fn figures((run_verdict, recording): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
     let mut figures = BTreeMap::new();
-    let ok = judgement.operations.values().map(|counts| counts.ok).sum();
+    let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
     figures.insert(SUCCEEDED.to_string(), ok);
-    let named = |name: &str| judgement.checks.iter().find(|check| check.name == name);
+    let named = |name: &str| run_verdict.checks.iter().find(|check| check.name == name);
     let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
     figures.extend(gap.and_then(Value::as_u64).map(|gap| ("longest_gap_ns".to_string(), gap)));
     if let Ok(history) = History::read(&recording.join("history.jsonl")) {

@@ -76,7 +76,7 @@ impl Planner for Paced<'_> {
         }
         let can_repeat = !run.was_interrupted
             && !self.runner.is_past_deadline()
-            && run.result.as_ref().is_some_and(|result| may_repeat(&result.judgement));
+            && run.result.as_ref().is_some_and(|result| may_repeat(&result.run_verdict));
         if self.runner.fits_host && run.is_unknown_on_slow_host() {
             // A slow disk, for example, shows in no measurement of `Capacity`.
             self.pace.jobs = self.pace.jobs.min(self.running + 1);

@@ -76,7 +76,8 @@ pub struct Attempt {
 pub struct RunResult {
     /// The run directory.
     pub directory: PathBuf,
-    pub judgement: RunVerdict,
+    #[serde(rename = "judgement")]
+pub run_verdict: RunVerdict,
 }
 
 /// What it says of a run that failed.
@@ -121,7 +122,7 @@ impl RunPlan {
                 Some(format!("{status}: {}", without_directory(&message, &directory)))
             }
         };
-        // A verdict without a judgement is none.
+        // A verdict without a verdict is none.
         let exit_code = match (exit_code(status), &result) {
             (ExitCode::Valid | ExitCode::Violation, None) => ExitCode::RunFailed,
             (code, _) => code,
@@ -155,7 +156,7 @@ impl RunPlan {
 impl Run {
     /// Returns the fingerprints of all violations.
     pub(crate) fn fingerprints(&self) -> BTreeSet<String> {
-        self.result.as_ref().map(|result| result.judgement.fingerprints()).unwrap_or_default()
+        self.result.as_ref().map(|result| result.run_verdict.fingerprints()).unwrap_or_default()
     }
 
     /// Returns why the verdict is unknown, if it is.
@@ -170,7 +171,7 @@ impl Run {
 
     /// Whether the verdict is unknown, and fewer parallel runs might have helped.
     pub(super) fn is_unknown_on_slow_host(&self) -> bool {
-        let mut checks = self.result.iter().flat_map(|result| &result.judgement.checks);
+        let mut checks = self.result.iter().flat_map(|result| &result.run_verdict.checks);
         let lost = checks
             .find(|it| it.name == host::NAME)
             .and_then(|it| it.figures.get(host::LOST)?.as_u64());

@@ -39,7 +39,7 @@ const NOT_SUPPORTED: &str = "error 10:";
 struct Observed<'a> {
     job: &'a Job,
     directory: &'a Path,
-    judgement: &'a RunVerdict,
+    run_verdict: &'a RunVerdict,
     history: History,
     /// The time of each rule with `after` that began, until the next one does.
     spans: Vec<Range<u64>>,
@@ -73,11 +73,11 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         directory: None,
     };
     let mut began = 0;
-    if let Some(RunResult { directory, judgement }) = &run.result {
+    if let Some(RunResult { directory, run_verdict }) = &run.result {
         // Without the history, no scenario counts, but the violations still do.
         let history = History::read(&directory.join("history.jsonl"));
         let history = history.unwrap_or_else(|_| Recorder::new().history());
-        let observed = Observed { job, directory, judgement, spans: spans(&history), history };
+        let observed = Observed { job, directory, run_verdict, spans: spans(&history), history };
         observed.fill(&mut record);
         began = observed.spans.len();
     } else if let (Purpose::Explore(_), Some(directory)) = (job.purpose, run.directory()) {
@@ -126,15 +126,15 @@ fn seconds(nanoseconds: u64) -> f64 {
 
 impl Observed<'_> {
     fn fill(&self, record: &mut Record) {
-        record.violations = sightings(self.job, self.judgement, &self.history, &self.spans);
+        record.violations = sightings(self.job, self.run_verdict, &self.history, &self.spans);
         (record.outcome, record.unknown_cause) = self.final_outcome(record);
         record.timing = self.timing();
         self.fill_scenarios(record);
-        record.assertions = commands::reached(&self.judgement.checks);
+        record.assertions = commands::reached(&self.run_verdict.checks);
         record.copies = self.copies();
         record.requests = requests::seen(&self.history, &self.job.setup);
         let refusals =
-            self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
+            self.run_verdict.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
         record.suspicions = log_lines::crash_messages(self.directory, &self.with_known_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
@@ -154,7 +154,7 @@ impl Observed<'_> {
             || self.is_violated(progress::NAME)
             || is_outage && self.successes() > 0;
         let (outcome, cause) = if is_violated { (Outcome::Checked, None) } else { self.outcome() };
-        let mut checks = self.judgement.checks.iter();
+        let mut checks = self.run_verdict.checks.iter();
         match checks.find_map(|it| verdict::withheld(it, self.is_users_limit(it))) {
             Some(why) if !matches!(outcome, Outcome::Failed(_)) => {
                 (Outcome::Unknown(why), Some(UnknownCause::PossibleViolation))
@@ -172,7 +172,7 @@ impl Observed<'_> {
         let reached = situations::reached(
             self.directory,
             &self.history,
-            &self.judgement.faults,
+            &self.run_verdict.faults,
             &self.spans[..self.spans.len().min(record.scenarios.len())],
         );
         record.scenarios.iter_mut().zip(reached).for_each(|(it, reached)| it.situations = reached);
@@ -202,7 +202,7 @@ impl Observed<'_> {
     /// have a quicker host, and their faults may reach an assertion or an invariant.
     fn why_cannot_pass(&self, record: &Record) -> Option<String> {
         let Outcome::Unknown(why) = &record.outcome else { return None };
-        let unknown = Unknown::of(self.judgement)?;
+        let unknown = Unknown::of(self.run_verdict)?;
         let may_need_faults = [commands::NAME, invariants::NAME].contains(&&*unknown.check.name);
         let may_differ = record.timing.rate > 0.0 && (may_need_faults || unknown.is_due_to_host());
         let error = unknown.common_error().map(|it| format!(" (clients got: {})", it.reason));
@@ -246,7 +246,7 @@ impl Observed<'_> {
     }
 
     fn check(&self, name: &str) -> Option<&Report> {
-        self.judgement.checks.iter().find(|check| check.name == name)
+        self.run_verdict.checks.iter().find(|check| check.name == name)
     }
 
     fn is_violated(&self, name: &str) -> bool {
@@ -254,7 +254,7 @@ impl Observed<'_> {
     }
 
     fn successes(&self) -> u64 {
-        self.judgement.operations.values().map(|counts| counts.ok).sum()
+        self.run_verdict.operations.values().map(|counts| counts.ok).sum()
     }
 
     /// Returns the acknowledged writes.
@@ -265,7 +265,7 @@ impl Observed<'_> {
 
     /// Returns the kinds of faults that were all injected, and all had no effect.
     fn pointless(&self) -> BTreeSet<String> {
-        let faults = &self.judgement.faults;
+        let faults = &self.run_verdict.faults;
         let is_pointless = |kind: &String| {
             faults
                 .iter()
@@ -280,7 +280,7 @@ impl Observed<'_> {
         let is_open =
             |check: &&Report| check.verdict != Verdict::Valid && check.name != durable_copies::NAME;
         // Missing evidence decides the search. A cluster that did not recover explains the others.
-        let cause = Unknown::of(self.judgement).map(|unknown| &unknown.check.name);
+        let cause = Unknown::of(self.run_verdict).map(|unknown| &unknown.check.name);
         let rank = |check: &&Report| {
             (
                 check.name != evidence::NAME,
@@ -288,10 +288,10 @@ impl Observed<'_> {
                 Some(&check.name) != cause,
             )
         };
-        let Some(check) = self.judgement.checks.iter().filter(is_open).min_by_key(rank) else {
+        let Some(check) = self.run_verdict.checks.iter().filter(is_open).min_by_key(rank) else {
             return (Outcome::Checked, None);
         };
-        let mut operations = self.judgement.operations.iter();
+        let mut operations = self.run_verdict.operations.iter();
         if operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0) {
             let (name, detail) = match self.gave_up() {
                 true => (recovery::NAME, STALLED),
@@ -301,7 +301,7 @@ impl Observed<'_> {
             return (Outcome::Unknown(why), Some(UnknownCause::Check(name.into())));
         }
         let problem = self.lines(Note::Problem).find_map(|event| FaultLine::of(event).what());
-        let error = self.judgement.failures.first().map(|failure| failure.reason.as_str());
+        let error = self.run_verdict.failures.first().map(|failure| failure.reason.as_str());
         let why = error.or(problem).unwrap_or(&check.detail);
         (Outcome::Failed(format!("no write succeeded: {why}")), None)
     }
@@ -357,7 +357,7 @@ impl Observed<'_> {
             self.lines(Note::Waited).chain(self.lines(Note::RuleStarted)).map(FaultLine::of);
         let waits = waits.filter(|it| it.missed().is_none() && it.event()["file"].is_null());
         let [heal, end] = ["heal", "final-reads"].map(|name| self.history.phase(name));
-        let has_passed = self.judgement.verdict == Verdict::Valid;
+        let has_passed = self.run_verdict.verdict == Verdict::Valid;
         let last = match (heal, end) {
             (Some(heal), Some(end)) if has_passed => Some(end.time.saturating_sub(heal.time)),
             _ => None,
@@ -387,7 +387,7 @@ impl Observed<'_> {
     fn missed(&self, rule: usize, needs: &Needs) -> Option<String> {
         let lines = self.history.nemesis().iter().filter(|event| rule_of(event) == rule);
         let ids: BTreeSet<_> = lines.filter_map(|event| event.fault.as_ref()).collect();
-        let faults = || self.judgement.faults.iter().filter(|fault| ids.contains(&fault.id));
+        let faults = || self.run_verdict.faults.iter().filter(|fault| ids.contains(&fault.id));
         // A crash within a hook makes the hook fail.
         let is_cut_short = |kind: &str| kind == "hook" && needs.crash_point().is_some();
         // A reset may come before the connections of the last one are back, and clients may not

@@ -20,7 +20,7 @@ use crate::shrink::list;
 /// rule that began.
 pub(super) fn sightings(
     job: &Job,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     history: &History,
     spans: &[Range<u64>],
 ) -> Vec<Sighting> {
@@ -30,14 +30,14 @@ pub(super) fn sightings(
         progress::NAME => !job.expects_failover,
         _ => true,
     };
-    let violated = judgement.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
+    let violated = run_verdict.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
     let mut found = BTreeMap::new();
     for (place, check) in violated.filter(counts).enumerate() {
         let unexplained = check.violations.is_empty().then_some(None);
         for violation in check.violations.iter().map(Some).chain(unexplained) {
             let mut sighting = sighting(job, check, violation, spans);
             let alias =
-                judgement.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
+                run_verdict.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
             let former = check.attachments.former_fingerprints.get(&sighting.fingerprint);
             sighting.alias = alias.map(String::from).or_else(|| former.cloned());
             let key = (place, sighting.fingerprint.clone(), sighting.needs.clone());
@@ -46,7 +46,7 @@ pub(super) fn sightings(
     }
     let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
     let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
-    let loss = if may_have_lost { first_loss(history, &judgement.faults) } else { None };
+    let loss = if may_have_lost { first_loss(history, &run_verdict.faults) } else { None };
     let loss = loss.map(|it| Sighting {
         alias: stale_read.and_then(|stale_read| stale_read.alias.clone()),
         ..attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans)

@@ -37,12 +37,12 @@ impl Failure {
 
 /// Returns the violations to look for: the first one, or those that the user names.
 pub fn wanted(
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     stored: &RunVerdict,
     named: Option<&str>,
 ) -> Result<BTreeSet<String>, String> {
-    let known = judgement.fingerprints();
-    let first = judgement.first_fingerprint();
+    let known = run_verdict.fingerprints();
+    let first = run_verdict.first_fingerprint();
     let first = first.ok_or("the run has no violation to reproduce")?;
     let begin = named.unwrap_or(&first);
     let wanted: BTreeSet<_> = known

@@ -59,7 +59,7 @@ impl Runs<'_> {
 
     pub(super) fn shows_violation(&self, run: &Run) -> bool {
         let Some(result) = &run.result else { return false };
-        Reproduction::of(&self.failure.violations, &result.judgement).is_same()
+        Reproduction::of(&self.failure.violations, &result.run_verdict).is_same()
     }
 }
 

@@ -25,19 +25,19 @@ const DECADES: (f64, f64) = (-1.0, 4.0);
 const BUCKETS: u64 = 120;
 
 /// Draws all static charts, with their legend.
-pub(super) fn all(recording: &Recording, judgement: &RunVerdict) -> String {
+pub(super) fn all(recording: &Recording, run_verdict: &RunVerdict) -> String {
     "<p class=\"legend\">Shaded: active faults. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
         .to_string()
-        + &latency(recording, judgement)
-        + &rate(recording, judgement)
-        + &copies::chart(recording, judgement)
-        + &roles(recording, judgement)
+        + &latency(recording, run_verdict)
+        + &rate(recording, run_verdict)
+        + &copies::chart(recording, run_verdict)
+        + &roles(recording, run_verdict)
 }
 
 /// Latency of every operation; what never got an answer is marked above.
-pub(super) fn latency(recording: &Recording, judgement: &RunVerdict) -> String {
+pub(super) fn latency(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
-    chart(title, recording, judgement, LATENCY_HEIGHT, |scale| {
+    chart(title, recording, run_verdict, LATENCY_HEIGHT, |scale| {
         let operations = &recording.operations;
         let (fail, ok) =
             (dots(operations, Outcome::Fail, scale), dots(operations, Outcome::Ok, scale));
@@ -145,7 +145,7 @@ fn bucket(time: u64, width: u64) -> usize {
 }
 
 /// How many operations ended how, per second.
-pub(super) fn rate(recording: &Recording, judgement: &RunVerdict) -> String {
+pub(super) fn rate(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
     let width = bucket_width(recording);
     let mut counts =
@@ -161,7 +161,7 @@ pub(super) fn rate(recording: &Recording, judgement: &RunVerdict) -> String {
     let per_second = |count: u64| count as f64 * 1e9 / width as f64;
     let most = counts.iter().flatten().copied().max().unwrap_or(0).max(1);
     let top = round_up(per_second(most));
-    chart(title, recording, judgement, RATE_HEIGHT, |scale| {
+    chart(title, recording, run_verdict, RATE_HEIGHT, |scale| {
         let y = |rate: f64| TOP + RATE_HEIGHT - rate / top * (RATE_HEIGHT - 14.0);
         let mut curves = String::new();
         for (class, counts) in ["ok", "fails", "infos"].iter().zip(&counts) {
@@ -182,7 +182,7 @@ pub(super) fn rate(recording: &Recording, judgement: &RunVerdict) -> String {
 }
 
 /// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
-fn roles(recording: &Recording, judgement: &RunVerdict) -> String {
+fn roles(recording: &Recording, run_verdict: &RunVerdict) -> String {
     if recording.lanes.is_empty() {
         return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
              observed.</p>\n"
@@ -190,7 +190,7 @@ fn roles(recording: &Recording, judgement: &RunVerdict) -> String {
     }
     let title = "Roles: blue leader (with its term), yellow candidate, pale follower, gap down";
     let height = LANE_HEIGHT * recording.lanes.len() as f64;
-    chart(title, recording, judgement, height, |scale| {
+    chart(title, recording, run_verdict, height, |scale| {
         let mut svg = String::new();
         for (number, lane) in recording.lanes.iter().enumerate() {
             let y = TOP + LANE_HEIGHT * number as f64 + 3.0;

@@ -14,8 +14,8 @@ use super::tables::table;
 /// The most executions that are shown of each command with each status.
 const SHOWN_MAX: usize = 50;
 
-pub(super) fn assertions(judgement: &RunVerdict) -> String {
-    let mut all = Vec::from_iter(commands::reached(&judgement.checks));
+pub(super) fn assertions(run_verdict: &RunVerdict) -> String {
+    let mut all = Vec::from_iter(commands::reached(&run_verdict.checks));
     if all.is_empty() {
         return String::new();
     }

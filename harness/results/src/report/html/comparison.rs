@@ -20,7 +20,7 @@ use crate::old_runs::OldRun;
 /// A run with all that is compared of it.
 struct Side {
     name: String,
-    judgement: RunVerdict,
+    run_verdict: RunVerdict,
     recording: Recording,
 }
 
@@ -29,14 +29,14 @@ pub(crate) fn page(
     runs: [(&OldRun, RunVerdict); 2],
     limits: &InputLimits,
 ) -> anyhow::Result<String> {
-    let [first, second] = runs.map(|(run, judgement)| -> anyhow::Result<_> {
+    let [first, second] = runs.map(|(run, run_verdict)| -> anyhow::Result<_> {
         let recording = Recording::read(&run.path, &(*limits).into())?;
-        Ok(Side { name: run.name(), judgement, recording })
+        Ok(Side { name: run.name(), run_verdict, recording })
     });
     let sides = [first?, second?];
     let mut page = head("Comparison", "form-action 'none'") + "<h1>Two runs compared</h1>\n";
     let (same, different) = checks(&sides);
-    let overall = sides.each_ref().map(|side| verdict(side.judgement.verdict));
+    let overall = sides.each_ref().map(|side| verdict(side.run_verdict.verdict));
     let overall = [vec!["all checks".to_string()], overall.into()].concat();
     page += "<h2>Verdicts</h2>\n";
     page += &columns(&sides, &[vec![overall], different].concat());
@@ -51,7 +51,7 @@ pub(crate) fn page(
     page += &columns(&sides, &gaps(&sides));
     for side in &sides {
         page +=
-            &format!("<h2>{}</h2>\n{}", link(side), charts::all(&side.recording, &side.judgement));
+            &format!("<h2>{}</h2>\n{}", link(side), charts::all(&side.recording, &side.run_verdict));
     }
     Ok(page + "</main></body></html>\n")
 }
@@ -68,13 +68,13 @@ fn columns(sides: &[Side; 2], rows: &[Vec<String>]) -> String {
 
 /// Lists the checks to which both runs gave the same verdict, and the others.
 fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
-    let all = sides.iter().flat_map(|side| &side.judgement.checks);
+    let all = sides.iter().flat_map(|side| &side.run_verdict.checks);
     let names: BTreeSet<_> = all.map(|check| &check.name).collect();
     let (mut same, mut different) = (Vec::new(), Vec::new());
     for name in names {
         let [first, second] = sides
             .each_ref()
-            .map(|side| side.judgement.checks.iter().find(|check| check.name == *name));
+            .map(|side| side.run_verdict.checks.iter().find(|check| check.name == *name));
         let is_same = first.map(|check| check.verdict) == second.map(|check| check.verdict);
         let row = vec![escape(name), cell(first), cell(second)];
         if is_same { same.push(row) } else { different.push(row) }
@@ -95,7 +95,7 @@ fn verdict(verdict: Verdict) -> String {
 
 fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let kinds: BTreeSet<_> =
-        sides.iter().flat_map(|side| side.judgement.operations.keys()).collect();
+        sides.iter().flat_map(|side| side.run_verdict.operations.keys()).collect();
     let mut rows = Vec::new();
     for kind in kinds {
         let sorted = sides.each_ref().map(|side| latencies(&side.recording, kind));
@@ -109,7 +109,7 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
 
 fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let figure = |side: &Side, name: &str| -> Option<u64> {
-        let mut checks = side.judgement.checks.iter();
+        let mut checks = side.run_verdict.checks.iter();
         let figures = &checks.find(|check| check.name == availability::NAME)?.figures;
         match figures.get(name)? {
             Value::Object(times) => times.values().filter_map(Value::as_u64).max(),

@@ -12,8 +12,8 @@ use super::svg::{self, TOP};
 const ROW_HEIGHT: f64 = 20.0;
 
 /// Returns on how many disks a write had to be.
-pub(super) fn expected(judgement: &RunVerdict) -> u64 {
-    let check = judgement.checks.iter().find(|check| check.name == durable_copies::NAME);
+pub(super) fn expected(run_verdict: &RunVerdict) -> u64 {
+    let check = run_verdict.checks.iter().find(|check| check.name == durable_copies::NAME);
     check.and_then(|check| check.figures.get("copies_expected")?.as_u64()).unwrap_or(0)
 }
 
@@ -26,17 +26,17 @@ pub(super) fn shortage(write: &WriteCopies, expected: u64) -> u32 {
 }
 
 /// Draws a row for each number of disks, with a stroke for each write. Empty if no disk shows one.
-pub(super) fn chart(recording: &Recording, judgement: &RunVerdict) -> String {
+pub(super) fn chart(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let CopiesOverTime { disks, writes } = &recording.copies;
     if writes.is_empty() {
         return String::new();
     }
-    let expected = expected(judgement);
+    let expected = expected(run_verdict);
     let title = "Disks on which each write was durable when it was acknowledged; red: too few, \
                  yellow: perhaps too few";
     let height = ROW_HEIGHT * (disks + 1) as f64;
     let top = |copies: usize| TOP + ROW_HEIGHT * (disks - copies) as f64;
-    svg::chart(title, recording, judgement, height, |scale| {
+    svg::chart(title, recording, run_verdict, height, |scale| {
         // Strokes of one pixel are drawn once.
         let mut strokes = [(); 3].map(|()| BTreeSet::new());
         for write in writes {

@@ -82,45 +82,45 @@ pub(super) fn page(
     path: &Path,
     info: Option<&RunInfo>,
     links: &str,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
     let recording = Recording::read(path, options)?;
-    let judgement = &*with_incidents(judgement, &recording.history);
+    let run_verdict = &*with_incidents(run_verdict, &recording.history);
     let log = info.map(|info| {
         MergedLog::of(
             path,
             info,
-            judgement,
+            run_verdict,
             &recording.history,
             &recording.traces,
             LINES_IN_REPORTS,
         )
     });
     let quotes = Quotes { links: links.into(), log: log.unwrap_or_default() };
-    let story = Story::of(judgement, info.map_or(&[], |info| &info.nodes));
+    let story = Story::of(run_verdict, info.map_or(&[], |info| &info.nodes));
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
     let name = info.map_or_else(|| name.as_ref(), |info| info.workload.as_str());
-    let title = format!("{}: {name}", word(judgement.verdict));
+    let title = format!("{}: {name}", word(run_verdict.verdict));
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
-    page += &banner(name, info, judgement);
+    page += &banner(name, info, run_verdict);
     page += &tables::incidents(&story);
-    page += &violation::sections(&recording, judgement, &story, &quotes);
+    page += &violation::sections(&recording, run_verdict, &story, &quotes);
     page += "<h2>What happened</h2>\n";
     page += include_str!("script/timeline.html");
-    page += &format!("<section id=\"static\">{}</section>\n", charts::all(&recording, judgement));
-    page += &tables::operations(&recording, judgement);
+    page += &format!("<section id=\"static\">{}</section>\n", charts::all(&recording, run_verdict));
+    page += &tables::operations(&recording, run_verdict);
     page += &tables::failures(&recording);
     page += &commands::executions(&recording.history);
-    page += &commands::assertions(judgement);
-    page += &tables::faults(judgement);
-    page += &tables::checks(info, judgement);
-    page += &tables::notices(judgement);
+    page += &commands::assertions(run_verdict);
+    page += &tables::faults(run_verdict);
+    page += &tables::checks(info, run_verdict);
+    page += &tables::notices(run_verdict);
     if let Some(info) = info {
         page += &workload(path);
         page += &tables::about(info);
     }
-    let payload = payload::payload(&recording, judgement, &quotes);
+    let payload = payload::payload(&recording, run_verdict, &quotes);
     page += &format!(
         "</main>\n<script type=\"application/octet-stream\" id=\"recording\">{payload}</script>\n<script>{SCRIPT}</script></body></html>\n"
     );
@@ -160,13 +160,13 @@ fn class(verdict: Verdict) -> &'static str {
     }
 }
 
-fn banner(name: &str, info: Option<&RunInfo>, judgement: &RunVerdict) -> String {
-    let (class, word) = (class(judgement.verdict), word(judgement.verdict));
-    let reason = escape(&super::reason(judgement));
+fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
+    let (class, word) = (class(run_verdict.verdict), word(run_verdict.verdict));
+    let reason = escape(&super::reason(run_verdict));
     let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", escape(&text));
-    let remarks: String = super::remarks(judgement).map(remark).collect();
+    let remarks: String = super::remarks(run_verdict).map(remark).collect();
     let about = match info {
-        None => format!("<p>Verdict: {}.</p>", escape(&super::finding(judgement))),
+        None => format!("<p>Verdict: {}.</p>", escape(&super::finding(run_verdict))),
         Some(info) => {
             let planted = info.planted.as_ref().map_or_else(String::new, |bug| {
                 format!("<p>Planted bug: <code>{}</code></p>", escape(bug))
@@ -178,19 +178,19 @@ fn banner(name: &str, info: Option<&RunInfo>, judgement: &RunVerdict) -> String 
     format!(
         "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{reason}</p>{remarks}<p>{}</p>{about}</header>\n",
         escape(name),
-        evidence(judgement),
+        evidence(run_verdict),
     )
 }
 
 /// Says how much the verdict rests on.
-fn evidence(judgement: &RunVerdict) -> String {
+fn evidence(run_verdict: &RunVerdict) -> String {
     let (mut ok, mut all) = (0, 0);
-    for counts in judgement.operations.values() {
+    for counts in run_verdict.operations.values() {
         ok += counts.ok;
         all += counts.ok + counts.fail + counts.info;
     }
-    let effective = judgement.faults.iter().filter(|fault| fault.effective).count();
-    let faults = match judgement.faults.len() {
+    let effective = run_verdict.faults.iter().filter(|fault| fault.effective).count();
+    let faults = match run_verdict.faults.len() {
         0 => String::new(),
         count => format!(" {effective} of {count} faults had an effect."),
     };
@@ -213,7 +213,7 @@ fn workload(run: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{info, judgement};
+    use super::super::tests::{info, run_verdict};
     use super::*;
 
     const HISTORY: &str = r#"{"index":0,"time":100000000,"process":"nemesis","type":"info","f":"phase","value":{"phase":"drive"}}
@@ -235,7 +235,7 @@ mod tests {
             std::fs::write(dir.path().join("trace/n1.1.jsonl"), trace).unwrap();
         }
         let limits = ReadOptions::default();
-        page(dir.path(), Some(&info()), "", &judgement(verdict), &limits).unwrap()
+        page(dir.path(), Some(&info()), "", &run_verdict(verdict), &limits).unwrap()
     }
 
     #[test]
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn traceback_of_a_command_is_preformatted() {
-        let mut failure = judgement(Verdict::Invalid);
+        let mut failure = run_verdict(Verdict::Invalid);
         let lines = ["It failed.", "> Traceback", ">   File <a>", "It is a claim."];
         failure.checks[0].violations[0].explanation = lines.map(String::from).into();
         let story = Story::of(&failure, &[]);

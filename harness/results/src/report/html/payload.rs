@@ -36,16 +36,16 @@ const NAME_CHARS_MAX: usize = 80;
 const FIRST_TEXT: u32 = 1 << 31;
 
 /// Packs the run data for the script.
-pub(super) fn payload(recording: &Recording, judgement: &RunVerdict, quotes: &Quotes) -> String {
+pub(super) fn payload(recording: &Recording, run_verdict: &RunVerdict, quotes: &Quotes) -> String {
     let tick = tick(recording.end);
     let mut columns = Columns { tick, ..Columns::default() };
-    let shown = shown(recording, judgement);
+    let shown = shown(recording, run_verdict);
     let names = operations(recording, shown.clone(), &mut columns);
-    copies(recording, judgement, &shown, &mut columns);
+    copies(recording, run_verdict, &shown, &mut columns);
     let message_names = messages(recording, &mut columns);
     let phases = recording.phases.iter().map(|(name, time)| json!([name, time / tick]));
     let incidents =
-        judgement.incidents.iter().map(|it| [it.began / tick, it.end().min(recording.end) / tick]);
+        run_verdict.incidents.iter().map(|it| [it.began / tick, it.end().min(recording.end) / tick]);
     let header = json!({
         "tick": tick,
         "end": recording.end / tick,
@@ -54,13 +54,13 @@ pub(super) fn payload(recording: &Recording, judgement: &RunVerdict, quotes: &Qu
         "names": names,
         "messageNames": message_names,
         "phases": phases.collect::<Vec<_>>(),
-        "faults": faults(judgement, tick),
+        "faults": faults(run_verdict, tick),
         "incidents": incidents.collect::<Vec<_>>(),
         "logs": quotes.rows(tick),
         "logCaveats": quotes.log.caveats,
         "roles": roles(recording, tick),
         "disks": recording.copies.disks,
-        "violations": violations(recording, judgement, tick),
+        "violations": violations(recording, run_verdict, tick),
         "tables": columns.tables,
     });
     pack(&header, &columns.bytes)
@@ -76,9 +76,9 @@ fn tick(end: u64) -> u64 {
 }
 
 /// Chooses the operations to draw: all, or those around the first violation.
-fn shown(recording: &Recording, judgement: &RunVerdict) -> Range<usize> {
+fn shown(recording: &Recording, run_verdict: &RunVerdict) -> Range<usize> {
     let count = recording.operations.len();
-    let mut violations = judgement.checks.iter().flat_map(|check| &check.violations);
+    let mut violations = run_verdict.checks.iter().flat_map(|check| &check.violations);
     let culprit = violations.find_map(|violation| places(recording, violation).last().copied());
     let first = culprit.unwrap_or(0).saturating_sub(OPERATIONS_MAX / 2);
     let first = first.min(count.saturating_sub(OPERATIONS_MAX));
@@ -125,11 +125,11 @@ fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns)
 /// operation.
 fn copies(
     recording: &Recording,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     shown: &Range<usize>,
     columns: &mut Columns,
 ) {
-    let expected = expected(judgement);
+    let expected = expected(run_verdict);
     let (mut copies, mut shortages) = (vec![0; shown.len()], vec![0; shown.len()]);
     for write in recording.copies.writes.iter().filter(|write| shown.contains(&write.operation)) {
         let row = write.operation - shown.start;
@@ -204,8 +204,8 @@ fn messages(recording: &Recording, columns: &mut Columns) -> Value {
 /// The most different numbers that messages have.
 const MESSAGE_NUMBERS_MAX: usize = 16;
 
-fn faults(judgement: &RunVerdict, tick: u64) -> Vec<Value> {
-    let began = judgement.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
+fn faults(run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
+    let began = run_verdict.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     began
         .map(|(fault, began)| {
             json!({
@@ -230,8 +230,8 @@ fn roles(recording: &Recording, tick: u64) -> Vec<Value> {
     lanes.collect()
 }
 
-fn violations(recording: &Recording, judgement: &RunVerdict, tick: u64) -> Vec<Value> {
-    let of_checks = judgement
+fn violations(recording: &Recording, run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
+    let of_checks = run_verdict
         .checks
         .iter()
         .flat_map(|check| check.violations.iter().map(move |violation| (check, violation)));

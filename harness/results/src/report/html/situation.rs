@@ -17,7 +17,7 @@ const FAULTS_MAX: usize = 6;
 /// Describes the cluster at `time` and the faults since `since`, a sentence each.
 pub(super) fn describe(
     recording: &Recording,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     since: u64,
     time: u64,
 ) -> Vec<String> {
@@ -27,7 +27,7 @@ pub(super) fn describe(
         let ended = fault.ended.unwrap_or(u64::MAX);
         fault.began.is_some_and(|began| began <= time && ended >= since)
     };
-    let faults: Vec<_> = judgement.faults.iter().filter(lasted).collect();
+    let faults: Vec<_> = run_verdict.faults.iter().filter(lasted).collect();
     let skipped = faults.len().saturating_sub(FAULTS_MAX);
     sentences.extend(faults[skipped..].iter().map(|fault| told(fault, time)));
     sentences

@@ -88,7 +88,7 @@ pub(super) fn paths(height: f64, paths: &str) -> String {
 pub(super) fn chart(
     title: &str,
     recording: &Recording,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     height: f64,
     draw: impl FnOnce(&TimeScale) -> String,
 ) -> String {
@@ -97,17 +97,17 @@ pub(super) fn chart(
     format!(
         "<figure><figcaption>{title}</figcaption><svg width=\"100%\" height=\"{:.0}\" role=\"img\" aria-label=\"{title}\">{}{}{}{}</svg></figure>\n",
         bottom + 24.0,
-        bands(judgement, &scale, recording.end, bottom),
+        bands(run_verdict, &scale, recording.end, bottom),
         phases(recording, &scale, bottom),
         draw(&scale),
         scale.axis(bottom),
     )
 }
 
-fn bands(judgement: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> String {
+fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> String {
     let mut svg = String::new();
     let mut labels: Vec<(f64, String)> = Vec::new();
-    for fault in &judgement.faults {
+    for fault in &run_verdict.faults {
         let Some(began) = fault.began else { continue };
         let (from, to) = (scale.x(began), scale.x(fault.ended.unwrap_or(end)));
         let class = if fault.effective { "band" } else { "vacuous" };

@@ -33,7 +33,7 @@ pub(super) fn incidents(story: &Story<'_>) -> String {
     }
 }
 
-pub(super) fn checks(info: Option<&RunInfo>, judgement: &RunVerdict) -> String {
+pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
     let row = |check: skipped::Row| {
         let (class, word) = (class(check.verdict.unwrap_or(Verdict::Unknown)), check.word());
         let name = format!("<span class=\"whole\">{}</span>", escape(&check.name));
@@ -41,13 +41,13 @@ pub(super) fn checks(info: Option<&RunInfo>, judgement: &RunVerdict) -> String {
     };
     let blind = info.and_then(blind_checks);
     let blind = blind.map(|blind| vec!["not checked".into(), "–".into(), escape(&blind)]);
-    let rows: Vec<_> = skipped::rows(judgement).into_iter().map(row).chain(blind).collect();
+    let rows: Vec<_> = skipped::rows(run_verdict).into_iter().map(row).chain(blind).collect();
     format!("<h2>Checks</h2>\n{}", table(&["check", "verdict", "details"], &rows))
 }
 
 /// Lists the kinds of mutants, and how many of each the checks detected.
-pub(super) fn notices(judgement: &RunVerdict) -> String {
-    let found = mutation::scores_in(&judgement.checks);
+pub(super) fn notices(run_verdict: &RunVerdict) -> String {
+    let found = mutation::scores_in(&run_verdict.checks);
     if found.is_empty() {
         return String::new();
     }
@@ -90,9 +90,9 @@ pub(super) fn failures(recording: &Recording) -> String {
 }
 
 /// Lists outcomes and latencies by kind of operation.
-pub(super) fn operations(recording: &Recording, judgement: &RunVerdict) -> String {
+pub(super) fn operations(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let mut rows = Vec::new();
-    for (name, counts) in &judgement.operations {
+    for (name, counts) in &run_verdict.operations {
         let latencies = latencies(recording, name);
         let quantiles = [0.5, 0.9, 0.99, 0.999, 1.0]
             .map(|share| quantile(&latencies, share).map_or_else(|| "–".into(), duration));
@@ -119,11 +119,11 @@ pub(super) fn latencies(recording: &Recording, kind: &str) -> Vec<u64> {
     latencies
 }
 
-pub(super) fn faults(judgement: &RunVerdict) -> String {
-    if had_no_faults(judgement) {
+pub(super) fn faults(run_verdict: &RunVerdict) -> String {
+    if had_no_faults(run_verdict) {
         return format!("<h2>Faults</h2>\n<p>{NO_FAULTS}</p>\n");
     }
-    if judgement.faults.is_empty() {
+    if run_verdict.faults.is_empty() {
         return String::new();
     }
     let row = |fault: &FaultReport| {
@@ -135,7 +135,7 @@ pub(super) fn faults(judgement: &RunVerdict) -> String {
             format!("{vacuous}{}", escape(&fault.effect)),
         ]
     };
-    let rows: Vec<_> = judgement.faults.iter().map(row).collect();
+    let rows: Vec<_> = run_verdict.faults.iter().map(row).collect();
     let table = table(&["fault", "action", "active", "effect"], &rows);
     format!("<h2>Faults</h2>\n{}", collapsed(rows.len(), "faults", table))
 }

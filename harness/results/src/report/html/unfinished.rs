@@ -18,7 +18,7 @@ const SCRIPT: &str = include_str!("script/live.js");
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     let recording = Recording::read(&run.path, &(*limits).into())?;
     let history = &recording.history;
-    let judgement = sanitize::texts(&RunVerdict {
+    let run_verdict = sanitize::texts(&RunVerdict {
         verdict: Verdict::Unknown,
         faults: faults_effective::faults(history).into_iter().map(in_force).collect(),
         operations: history.counts(),
@@ -33,15 +33,15 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
     let name = escape(&run.info.workload);
     let banner = format!(
         "<header class=\"undecided\"><h1>{word} <span>{name}</span></h1><p>{state}</p><p>{}</p></header>\n",
-        evidence(&judgement)
+        evidence(&run_verdict)
     );
     Ok(head(&format!("{word}: {}", run.info.workload), &policy)
         + &banner
         + "<h2>So far</h2>\n"
-        + &charts::all(&recording, &judgement)
-        + &tables::operations(&recording, &judgement)
+        + &charts::all(&recording, &run_verdict)
+        + &tables::operations(&recording, &run_verdict)
         + &tables::failures(&recording)
-        + &tables::faults(&judgement)
+        + &tables::faults(&run_verdict)
         + &format!("</main>{script}</body></html>\n"))
 }
 

@@ -28,16 +28,16 @@ const LABELLED: f64 = 9.0;
 /// Formats the first violation of each kind, and then all others.
 pub(super) fn sections(
     recording: &Recording,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     story: &Story<'_>,
     quotes: &Quotes,
 ) -> String {
-    let all = judgement.checks.iter().flat_map(|check| &check.violations);
+    let all = run_verdict.checks.iter().flat_map(|check| &check.violations);
     let (mut firsts, mut others) = (vec![String::new(); story.entries.len()], Vec::new());
     for (number, violation) in (1..).zip(all) {
         let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
         let entry = place.map(|place| &story.entries[place]);
-        let mut html = section(recording, judgement, quotes, number, violation, entry);
+        let mut html = section(recording, run_verdict, quotes, number, violation, entry);
         if place.is_none_or(|place| place >= OPEN_MAX) {
             html = format!(
                 "<details><summary>{}</summary>{html}</details>\n",
@@ -64,13 +64,13 @@ pub(super) fn sections(
 
 fn section(
     recording: &Recording,
-    judgement: &RunVerdict,
+    run_verdict: &RunVerdict,
     quotes: &Quotes,
     number: usize,
     violation: &Violation,
     entry: Option<&Entry<'_>>,
 ) -> String {
-    let mut crashes = judgement.checks.iter().filter(|check| Class::of(check) == Class::Crash);
+    let mut crashes = run_verdict.checks.iter().filter(|check| Class::of(check) == Class::Crash);
     let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
     let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
     let steps = String::from_iter(parts.iter().map(|it| explanation(it, recording, quotes)));
@@ -81,7 +81,7 @@ fn section(
     let situation = violation.time.map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
-        let told = situation::describe(recording, judgement, since, time);
+        let told = situation::describe(recording, run_verdict, since, time);
         list(&format!("The cluster at {} s", seconds(time)), &told)
     });
     format!(

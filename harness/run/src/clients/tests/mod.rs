@@ -22,9 +22,9 @@ const USERS_FILE: &str = "file: ../toy-js/system.yaml";
 /// Expects a verdict for each server, in several seeds.
 fn expect(verdict: Verdict, workload: &Workload, servers: &[Quirk]) {
     for (quirk, seed) in servers.iter().flat_map(|quirk| (1..=3).map(move |seed| (*quirk, seed))) {
-        let judgement = ToyRun::new(workload, quirk, seed).check();
-        let details: Vec<_> = judgement.checks.iter().map(|check| &check.detail).collect();
-        assert_eq!(judgement.verdict, verdict, "{quirk:?}, seed {seed}: {details:?}");
+        let run_verdict = ToyRun::new(workload, quirk, seed).check();
+        let details: Vec<_> = run_verdict.checks.iter().map(|check| &check.detail).collect();
+        assert_eq!(run_verdict.verdict, verdict, "{quirk:?}, seed {seed}: {details:?}");
     }
 }
 

@@ -121,7 +121,7 @@ impl Observed<'_> {
     fn ended_in_outage(&self) -> bool {
         let last_try =
             self.history.views().rfind(|it| Access::in_run(it.f(), it.key().is_some()).may_write());
-        let faults = self.judgement.faults.iter().filter_map(|fault| fault.ended);
+        let faults = self.run_verdict.faults.iter().filter_map(|fault| fault.ended);
         let silence = self.write_times().chain(faults).max().zip(last_try);
         self.history.is_interrupted()
             && silence.is_some_and(|(from, last)| self.is_long(&(from..last.invoked_time())))
@@ -181,7 +181,7 @@ impl Observed<'_> {
     }
 
     fn warning(&self, kind: WarningKind) -> Option<&Warning> {
-        self.judgement.warnings.iter().find(|warning| warning.kind == kind)
+        self.run_verdict.warnings.iter().find(|warning| warning.kind == kind)
     }
 
     /// Says whether the cluster returned when a wait had ended, and with it the faults.
@@ -249,7 +249,7 @@ impl Observed<'_> {
         }
 
         // A check that fails says more.
-        if self.judgement.verdict == Verdict::Invalid {
+        if self.run_verdict.verdict == Verdict::Invalid {
             return None;
         }
         let mut between = self.lines(Note::NoRecovery).map(FaultLine::of);

@@ -63,7 +63,7 @@ pub mod coverage;
 #[doc(hidden)]
 pub mod fingerprint;
 #[doc(hidden)]
-pub mod judge;
+pub mod analysis;
 #[doc(hidden)]
 pub mod mutation;
 #[doc(hidden)]
@@ -80,6 +80,9 @@ pub use checker_base::{
     history, input, models, nemesis, report, sort, specification, trace, verdict,
 };
 
+#[doc(hidden)]
+pub use analysis as judge;
+pub use settings::AnalysisOptions as JudgeOptions;
 pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
 };
@@ -88,8 +91,8 @@ pub use history::{
     Process, Recorder, View,
 };
 pub use input::InputLimits;
-pub use judge::{
-    Analysis, Error as CheckError, JudgeOptions, Judged, Limits, Settings, analyze, check,
+pub use analysis::{
+    Analysis, Error as CheckError, AnalysisOptions, Judged, Limits, Settings, analyze, check,
     check_object, fits,
 };
 pub use models::{InitialValues, Model};

@@ -15,8 +15,8 @@ use crate::properties;
 
 /// How to check a history. Start with the default, and assign to its fields.
 ///
-/// The fields of [`JudgeOptions`] are fields of the settings too: `model`, `consistency`, `limits`,
-/// `certify` and others.
+/// The fields of [`AnalysisOptions`] are fields of the settings too: `model`, `consistency`,
+/// `limits`, `certify` and others.
 ///
 /// ```
 /// let mut settings = checker::Settings::default();
@@ -29,7 +29,7 @@ use crate::properties;
 pub struct Settings {
     /// Holds the other fields: `settings.base.model` is `settings.model`. Each of its `options`
     /// applies unless [`Settings::options`] sets the same one.
-    pub base: JudgeOptions,
+    pub base: AnalysisOptions,
     /// The options of the checks of a history file. A run directory has its own.
     pub options: CheckOptions,
     /// The names that a history file has for fields.
@@ -58,8 +58,8 @@ impl Settings {
     }
 }
 
-impl From<JudgeOptions> for Settings {
-    fn from(mut base: JudgeOptions) -> Self {
+impl From<AnalysisOptions> for Settings {
+    fn from(mut base: AnalysisOptions) -> Self {
         Self {
             options: std::mem::take(&mut base.options).into(),
             base,
@@ -69,22 +69,22 @@ impl From<JudgeOptions> for Settings {
 }
 
 impl Deref for Settings {
-    type Target = JudgeOptions;
+    type Target = AnalysisOptions;
 
-    fn deref(&self) -> &JudgeOptions {
+    fn deref(&self) -> &AnalysisOptions {
         &self.base
     }
 }
 
 impl DerefMut for Settings {
-    fn deref_mut(&mut self) -> &mut JudgeOptions {
+    fn deref_mut(&mut self) -> &mut AnalysisOptions {
         &mut self.base
     }
 }
 
 /// The main fields of [`Settings`]. Set them there.
 #[derive(Clone, Debug, Default)]
-pub struct JudgeOptions {
+pub struct AnalysisOptions {
     /// The model of a bare history, guessed from its operations if missing. A run names its own.
     pub model: Option<Model>,
     /// The objects of [`Model::Described`], which a run has in a file of its own.
@@ -103,6 +103,6 @@ pub struct JudgeOptions {
     pub measure_power: bool,
 }
 
-/// The name of [`JudgeOptions`] in commit aaf388e.
+/// The name of [`AnalysisOptions`] in commit aaf388e.
 #[deprecated(note = "renamed to `JudgeOptions`")]
-pub type Question = JudgeOptions;
+pub type Question = AnalysisOptions;

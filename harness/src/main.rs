@@ -1,7 +1,7 @@
 //! Faultline: fault injection for replicated systems, with verdicts that can be checked.
 //!
 //! `faultline run` starts a cluster of real processes, breaks it on purpose, records what clients
-//! saw, and judges the history. See `docs/ARCHITECTURE.md`.
+//! saw, and checks the history. See `docs/ARCHITECTURE.md`.
 
 mod cli;
 mod doctor;

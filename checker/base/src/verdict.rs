@@ -10,9 +10,9 @@ use strum::EnumMessage;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// The property holds for the whole history, and there was something to judge.
+    /// The property holds for the whole history, and there was something to check.
     Valid,
-    /// Undecided: a limit was reached, or there was nothing to judge.
+    /// Undecided: a limit was reached, or there was nothing to check.
     Unknown,
     /// The property is violated.
     Invalid,
@@ -115,7 +115,7 @@ pub struct CheckReport {
     pub name: String,
     /// The verdict.
     pub verdict: Verdict,
-    /// What was judged, or why nothing could be, in one line.
+    /// What was checked, or why nothing could be, in one line.
     pub detail: String,
     /// The violations of an invalid verdict, the most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -9,7 +9,7 @@ use crate::services::{Broker, Leases, Logs, Replicas};
 use crate::simulate::{Load, simulate};
 use crate::systems::{Collection, Registers, Text, Transactions};
 
-/// A history, and the model by which it is judged.
+/// A history, and the model by which it is checked.
 #[derive(Clone, Copy, Debug)]
 pub struct Case {
     /// Its name on the command line and in the table.
@@ -160,7 +160,7 @@ const fn collection(name: &'static str, model: Model, object: Object, seconds: f
     Case { name, model, object, load, target: Target::Check(seconds), is_valid: true }
 }
 
-/// A case that only the general search can judge.
+/// A case that only the general search can check.
 const fn searched(name: &'static str, model: Model, object: Object, info: f64) -> Case {
     let load = Load { operations: 100_000, clients: 10, info, seed: 7 };
     Case { name, model, object, load, target: Target::None, is_valid: true }

@@ -1,4 +1,4 @@
-//! The benchmark of the checker: histories from seeds, judged by this project and, where it has
+//! The benchmark of the checker: histories from seeds, checked by this project and, where it has
 //! such an object, by the peer from crates.io, on the same files in the same run.
 //!
 //! ```console
@@ -30,7 +30,7 @@ use checker::online;
 use clap::{Parser, Subcommand};
 
 use self::cases::{Case, Target};
-use self::measure::{Judge, judge_here, measure};
+use self::measure::{Judge, check_here, measure};
 use self::measured::Measured;
 use self::plot::Series;
 
@@ -132,8 +132,8 @@ fn main() -> Result<()> {
         }
         Command::Judge { name, path, peer } => {
             let case = Case::named(&name).ok_or("no case of this name")?;
-            let judge = if peer { Judge::Peer } else { Judge::Ours };
-            serde_json::to_writer(io::stdout(), &judge_here(judge, case, &path)?)?;
+            let run_checker = if peer { Judge::Peer } else { Judge::Ours };
+            serde_json::to_writer(io::stdout(), &check_here(run_checker, case, &path)?)?;
             Ok(())
         }
     }
@@ -204,7 +204,7 @@ fn row(case: &Case, ours: &Measured, peer: Option<&Measured>) -> String {
     )
 }
 
-/// Formats how many times longer another judge took. Returns an empty text if there is no time.
+/// Formats how many times longer another check took. Returns an empty text if there is no time.
 fn ratio(other: f64, ours: f64) -> String {
     match other / ours.max(1e-6) {
         0.0 => String::new(),
@@ -223,14 +223,14 @@ fn stream() -> Result<()> {
             lines.map(serde_json::from_slice).collect::<std::result::Result<_, _>>()?;
         let (mut best, mut live) = (f64::MAX, 0);
         for _ in 0..3 {
-            let mut judge = online::Registers::new();
+            let mut run_checker = online::Registers::new();
             let began = Instant::now();
             for (number, event) in events.iter().enumerate() {
-                if judge.push(event)?.is_some() {
+                if run_checker.push(event)?.is_some() {
                     return Err("a valid history was convicted".into());
                 }
                 if number % 1024 == 0 {
-                    live = live.max(judge.live());
+                    live = live.max(run_checker.live());
                 }
             }
             best = best.min(began.elapsed().as_secs_f64());

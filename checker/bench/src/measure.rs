@@ -1,4 +1,4 @@
-//! Runs the benchmark. Each history is judged in its own process, so that memory is measured from
+//! Runs the benchmark. Each history is checked in its own process, so that memory is measured from
 //! zero and may run out.
 
 use std::path::Path;
@@ -12,9 +12,9 @@ use crate::cases::Case;
 use crate::measured::{Measured, cpu_seconds, peak_bytes};
 use crate::peer;
 
-/// The program that judges a history.
+/// The program that checks a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Judge {
+pub enum Checker {
     /// This project.
     Ours,
     /// porcupine-rs.
@@ -24,18 +24,18 @@ pub enum Judge {
 /// The memory limit of the peer, in bytes of address space.
 const PEER_MEMORY_BYTES: u64 = 8 << 30;
 
-/// Judges a file in child processes. Returns the best of all runs, separately for each number,
+/// Checks a file in child processes. Returns the best of all runs, separately for each number,
 /// because other work on the machine disturbs them at different times.
-pub fn measure(judge: Judge, case: &Case, path: &Path, runs: usize) -> Measured {
-    let results = (0..runs).map(|_| in_child(judge, case, path));
+pub fn measure(run_checker: Checker, case: &Case, path: &Path, runs: usize) -> Measured {
+    let results = (0..runs).map(|_| in_child(run_checker, case, path));
     results.reduce(Measured::best_of).expect("there is at least one run")
 }
 
-fn in_child(judge: Judge, case: &Case, path: &Path) -> Measured {
+fn in_child(run_checker: Checker, case: &Case, path: &Path) -> Measured {
     let own = std::env::current_exe().expect("the name of this program is known");
     let mut child = Command::new(own);
     child.args(["judge", case.name]).arg(path);
-    if judge == Judge::Peer {
+    if run_checker == Checker::Peer {
         child.arg("--peer");
     }
     match child.output() {
@@ -51,19 +51,19 @@ fn in_child(judge: Judge, case: &Case, path: &Path) -> Measured {
     }
 }
 
-/// Judges a file in this process.
-pub fn judge_here(
-    judge: Judge,
+/// Checks a file in this process.
+pub fn check_here(
+    run_checker: Checker,
     case: &Case,
     path: &Path,
 ) -> Result<Measured, Box<dyn std::error::Error>> {
-    match judge {
-        Judge::Ours => ours(case, path),
-        Judge::Peer => {
+    match run_checker {
+        Checker::Ours => ours(case, path),
+        Checker::Peer => {
             let limit = Some(PEER_MEMORY_BYTES);
             let limit = rustix::process::Rlimit { current: limit, maximum: limit };
             rustix::process::setrlimit(rustix::process::Resource::As, limit)?;
-            let (verdict, check) = peer::judge(path)?;
+            let (verdict, check) = peer::run_checker(path)?;
             let (cpu, peak_bytes) = (cpu_seconds(), peak_bytes());
             Ok(Measured { verdict: verdict.into(), check, cpu, peak_bytes, ..Measured::default() })
         }

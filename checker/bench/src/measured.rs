@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The measurements of one judge on one history.
+/// The measurements of one checker on one history.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Measured {
     /// The verdict, or the reason why there is none.

@@ -50,7 +50,7 @@ impl Model for CasRegister {
 }
 
 /// Returns the verdict on a file, and the time of the check in seconds.
-pub fn judge(path: &Path) -> Result<(&'static str, f64), Box<dyn std::error::Error>> {
+pub fn run_checker(path: &Path) -> Result<(&'static str, f64), Box<dyn std::error::Error>> {
     let history = History::read(path)?;
     let read = history.function("read");
     let cas = history.function("cas");

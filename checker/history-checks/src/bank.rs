@@ -26,12 +26,12 @@ const NEGATIVE: &str = "negative balance";
 const NO_BALANCE: &str = "account without a balance";
 const UNEXPECTED: &str = "unexpected account";
 
-/// Judges every bank of a history. `total` is the expected sum of all balances.
+/// Checks every bank of a history. `total` is the expected sum of all balances.
 pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> Report {
     let objects = Objects::of(history);
     let mut banks = Banks::new(history, negative_balances);
     for number in 0..objects.len() {
-        banks.judge(&objects.get(number), total.map(i128::from));
+        banks.evaluate(&objects.get(number), total.map(i128::from));
     }
     if banks.reads == 0 {
         banks.doubts.push("no read of the accounts succeeded".into());
@@ -81,7 +81,7 @@ impl<'a> Banks<'a> {
         }
     }
 
-    fn judge(&mut self, object: &Object<'_>, total: Option<i128>) {
+    fn evaluate(&mut self, object: &Object<'_>, total: Option<i128>) {
         let history = self.history;
         let read = history.function("read");
         let reads = object.iter().filter(|(_, operation)| {
@@ -117,7 +117,7 @@ impl<'a> Banks<'a> {
         self.totals.push(reference.total.to_string());
     }
 
-    /// Judges the balances of a read and returns their sum, unless one is missing.
+    /// Checks the balances of a read and returns their sum, unless one is missing.
     fn read(
         &mut self,
         view: View<'a>,
@@ -135,7 +135,7 @@ impl<'a> Banks<'a> {
             match self.history.values().as_integer(balance).map(i128::from) {
                 Some(amount) => {
                     sum += amount;
-                    self.judge_balance(view, name, amount);
+                    self.check_balance(view, name, amount);
                 }
                 None if is_other_number(self.history.values().shape(balance)) => {
                     whole = false;
@@ -155,7 +155,7 @@ impl<'a> Banks<'a> {
         whole.then_some(sum)
     }
 
-    fn judge_balance(&mut self, view: View<'a>, name: Option<ValueId>, amount: i128) {
+    fn check_balance(&mut self, view: View<'a>, name: Option<ValueId>, amount: i128) {
         if amount >= 0 || self.negative_balances {
             return;
         }

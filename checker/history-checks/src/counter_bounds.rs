@@ -23,7 +23,7 @@ pub const NAME: &str = "counter-bounds";
 /// A violation lists the adds one by one up to this number.
 const LISTED_ADDS_MAX: usize = 8;
 
-/// Judges every counter of a history.
+/// Checks every counter of a history.
 pub fn check(history: &History) -> Report {
     let objects = Objects::of(history);
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());

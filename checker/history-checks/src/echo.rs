@@ -11,7 +11,7 @@ use serde_json::json;
 /// Name of the check.
 pub const NAME: &str = "echo";
 
-/// Judges a history of `echo`.
+/// Checks a history of `echo`.
 pub fn check(history: &History) -> Report {
     let echo = history.function("echo");
     let is_answered = |place: &usize| {

@@ -22,12 +22,12 @@ const RANGES_MAX: usize = 1024;
 /// A violation lists so many additions of unknown outcome.
 const LISTED_ADDS_MAX: usize = 8;
 
-/// Judges every counter of a history.
+/// Checks every counter of a history.
 pub fn check(history: &History) -> Report {
     check_with(history, &Options::default())
 }
 
-/// Judges every counter of a history as the options say.
+/// Checks every counter of a history as the options say.
 pub fn check_with(history: &History, options: &Options) -> Report {
     let (objects, quiet) = (Objects::of(history), QuietTime::of(history, options.slow_host));
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
@@ -37,7 +37,7 @@ pub fn check_with(history: &History, options: &Options) -> Report {
         adds += counter.adds;
         uncertain += counter.uncertain.len();
         reads += counter.reads.len();
-        counter.judge(&mut findings);
+        counter.evaluate(&mut findings);
         doubts.extend(counter.doubt.map(|doubt| at_key(&counter.key) + &doubt));
     }
     if objects.is_empty() {
@@ -172,7 +172,7 @@ impl<'a> Counter<'a> {
         number.map(i128::from)
     }
 
-    fn judge(&self, findings: &mut Findings) {
+    fn evaluate(&self, findings: &mut Findings) {
         if self.has_odd_add {
             return;
         }

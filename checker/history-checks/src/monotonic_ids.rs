@@ -15,7 +15,7 @@ use super::growing::{COMPARABLE, Received, not_grown, precedes, ranked};
 /// Name of the check.
 pub const NAME: &str = "monotonic-ids";
 
-/// Judges a history of `generate`. With keys, identifiers must grow within each key.
+/// Checks a history of `generate`. With keys, identifiers must grow within each key.
 pub fn check(history: &History) -> Report {
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut acknowledged, mut is_ordered) = (0, false);

@@ -1,7 +1,7 @@
 //! Total queue: every acknowledged element is dequeued by the end, and no element is dequeued that
 //! was never enqueued.
 //!
-//! After Jepsen's `total-queue`. The order is not judged. An element that is dequeued more often
+//! After Jepsen's `total-queue`. The order is not checked. An element that is dequeued more often
 //! than it was enqueued is reported, but is no violation: queues with *at least once* delivery may
 //! redeliver.
 //!
@@ -26,12 +26,12 @@ pub const NAME: &str = "total-queue";
 /// No operation.
 const NONE: u32 = u32::MAX;
 
-/// Judges every queue of a history.
+/// Checks every queue of a history.
 pub fn check(history: &History) -> Report {
     report(history, true)
 }
 
-/// Judges a history that is still being recorded. A missing element may still be dequeued.
+/// Checks a history that is still being recorded. A missing element may still be dequeued.
 pub fn check_so_far(history: &History) -> Report {
     report(history, false)
 }
@@ -41,7 +41,7 @@ fn report(history: &History, end: bool) -> Report {
     let objects = Objects::of(history);
     let mut totals = Totals::default();
     for number in 0..objects.len() {
-        Queue::of(history, &objects.get(number)).judge(end, &mut totals);
+        Queue::of(history, &objects.get(number)).evaluate(end, &mut totals);
     }
     if objects.is_empty() {
         totals.doubts.push("no queue was used".into());
@@ -203,7 +203,7 @@ impl<'a> Queue<'a> {
     }
 
     /// Adds the findings on this queue.
-    fn judge(&self, end: bool, totals: &mut Totals) {
+    fn evaluate(&self, end: bool, totals: &mut Totals) {
         let (mut lost, mut copies, mut unseen) = (Vec::new(), 0, 0);
         for (number, element) in self.elements.iter().enumerate() {
             totals.attempts += element.attempts as usize;

@@ -14,7 +14,7 @@ use super::elements::Elements;
 /// Name of the check.
 pub const NAME: &str = "unique-ids";
 
-/// Judges a history of `generate`. With keys, identifiers must be unique within each key.
+/// Checks a history of `generate`. With keys, identifiers must be unique within each key.
 pub fn check(history: &History) -> Report {
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut attempted, mut acknowledged) = (0, 0);

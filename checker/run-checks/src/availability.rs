@@ -42,14 +42,14 @@ pub fn check(history: &History, options: &Options) -> Report {
         limits.doubts.push("no operation succeeded".into());
     }
     for (name, tracker) in gaps.limited() {
-        limits.judge_gaps(history, name, tracker);
+        limits.check_gaps(history, name, tracker);
     }
     if let Some(limit) = options.recovery_max {
-        recoveries.iter().for_each(|recovery| limits.judge_recovery(history, recovery, limit));
+        recoveries.iter().for_each(|recovery| limits.check_recovery(history, recovery, limit));
     }
     let share = successes(history);
     if let Some(least) = options.success_share_min {
-        limits.judge_successes(history, share, least);
+        limits.check_successes(history, share, least);
     }
     let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
@@ -96,7 +96,7 @@ struct Limits {
 }
 
 impl Limits {
-    fn judge_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
+    fn check_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
         let Some(limit) = tracker.limit else { return };
         for gap in &tracker.too_long {
             match self.host.excuse_outage(gap.from, gap.to, limit) {
@@ -112,7 +112,7 @@ impl Limits {
         }
     }
 
-    fn judge_successes(&mut self, history: &History, share: f64, least: f64) {
+    fn check_successes(&mut self, history: &History, share: f64, least: f64) {
         if share >= least {
             return;
         }
@@ -160,7 +160,7 @@ impl Limits {
         });
     }
 
-    fn judge_recovery(&mut self, history: &History, recovery: &Recovery, limit: u64) {
+    fn check_recovery(&mut self, history: &History, recovery: &Recovery, limit: u64) {
         match recovery.is_in_time(history, limit) {
             Ok(true) => {}
             Ok(false) => {

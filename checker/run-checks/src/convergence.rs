@@ -35,7 +35,8 @@ struct Logs {
     waited_ns: u64,
     /// False if it is unknown how long the nodes may take.
     #[serde(default = "yes")]
-    judged: bool,
+    #[serde(rename = "judged")]
+checked: bool,
 }
 
 fn yes() -> bool {
@@ -48,11 +49,11 @@ struct LogEnds {
     commit: u64,
 }
 
-/// Judges a history. Returns nothing if the harness did not ask for the logs.
+/// Checks a history. Returns nothing if the harness did not ask for the logs.
 pub fn check(history: &History, host: &Host) -> Option<Report> {
     let line = history.nemesis().iter().rfind(|event| event.f == "logs")?;
     Some(match serde_json::from_value(line.value.clone()) {
-        Ok(logs) => judge(history, host, line, logs),
+        Ok(logs) => evaluate(history, host, line, logs),
         Err(_) => unknown("the line with the logs is malformed"),
     })
 }
@@ -61,8 +62,8 @@ fn unknown(why: &str) -> Report {
     Report::new(NAME, Verdict::Unknown, why)
 }
 
-fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> Report {
-    let Logs { leader, nodes, waited_ns, judged } = logs;
+fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report {
+    let Logs { leader, nodes, waited_ns, checked } = logs;
     let started = line.time.saturating_sub(waited_ns);
     let silent = |what: &str| {
         host.mostly_slow(started, line.time)
@@ -87,7 +88,7 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> Report {
     if let Some(why) = no_majority(history, heal) {
         return unknown(&why);
     }
-    if !judged {
+    if !checked {
         let waited = waited_ns as f64 / 1e9;
         if let Some((node, _)) = behind.iter().find(|(_, log)| log.is_none()) {
             return silent(&format!(
@@ -247,7 +248,7 @@ mod tests {
 
     #[test]
     fn slow_host_excuses_a_member_that_is_behind() {
-        let judged = |slow: u64| {
+        let checked = |slow: u64| {
             let noises = [noise(1, slow, 1), noise(2, slow, 1)];
             let mut events: Vec<_> =
                 noises.iter().map(|(time, line)| (*time, line.as_str())).collect();
@@ -258,7 +259,7 @@ mod tests {
             let history = recorded(&events);
             check(&history, &Host::of(&history, Some(75_000_000))).unwrap().verdict
         };
-        assert_eq!(judged(80), Verdict::Unknown);
-        assert_eq!(judged(1), Verdict::Invalid);
+        assert_eq!(checked(80), Verdict::Unknown);
+        assert_eq!(checked(1), Verdict::Invalid);
     }
 }

@@ -301,9 +301,9 @@ mod tests {
         let told = check(&late, 0);
         assert_eq!(told.verdict, Verdict::Valid);
         assert_eq!(told.figures["writes_by_copies"], json!({ "1": 1, "2": 1 }));
-        let judged = check(&late, 2);
-        assert_eq!((judged.verdict, judged.violations.len()), (Verdict::Invalid, 1));
-        let [.., n1, n2, n3] = &judged.violations[0].explanation[..] else { panic!() };
+        let checked = check(&late, 2);
+        assert_eq!((checked.verdict, checked.violations.len()), (Verdict::Invalid, 1));
+        let [.., n1, n2, n3] = &checked.violations[0].explanation[..] else { panic!() };
         assert!(n1.starts_with("It was durable on n1") && n2.contains("too late"), "{n1} {n2}");
         assert_eq!(n3, "On n3 it was written and never synced.");
         assert_eq!(check(&late, 1).verdict, Verdict::Valid);

@@ -33,12 +33,12 @@ pub struct RuleExpectation {
     pub at_least: u64,
 }
 
-/// Judges a history whose rules may fire as often as they like.
+/// Checks a history whose rules may fire as often as they like.
 pub fn check(history: &History) -> Report {
     check_rules(history, &[])
 }
 
-/// Judges a history. `rules` says how often each rule of the fault schedule must have fired.
+/// Checks a history. `rules` says how often each rule of the fault schedule must have fired.
 pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut report = confirm(history, rules);
     report.attachments.damaged_files = damaged_files(history);

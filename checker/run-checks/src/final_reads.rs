@@ -87,8 +87,8 @@ mod tests {
 
     use super::*;
 
-    /// Judges a history with one operation, in which the final reads of `k` begin at 5.
-    fn judge(begin: u64, key: Option<&str>, f: &str, outcome: &str, result: Value) -> Verdict {
+    /// Checks a history with one operation, in which the final reads of `k` begin at 5.
+    fn evaluate(begin: u64, key: Option<&str>, f: &str, outcome: &str, result: Value) -> Verdict {
         let event = |index: u64, time: u64, process: Value, event_type: &str, f: &str| json!({ "index": index, "time": time, "process": process, "type": event_type, "f": f, "value": null });
         let mut phase = event(1, 5, "nemesis".into(), "info", "phase");
         phase["value"] = json!({ "phase": "final-reads" });
@@ -108,17 +108,17 @@ mod tests {
 
     #[test]
     fn every_key_must_be_read_successfully_after_the_heal() {
-        let judge = |begin, key, outcome| judge(begin, Some(key), "read", outcome, json!(1));
-        assert_eq!(judge(5, "k", "ok"), Verdict::Valid);
-        assert_eq!(judge(0, "k", "ok"), Verdict::Unknown);
-        assert_eq!(judge(5, "k", "fail"), Verdict::Unknown);
-        assert_eq!(judge(5, "other", "ok"), Verdict::Unknown);
+        let evaluate = |begin, key, outcome| evaluate(begin, Some(key), "read", outcome, json!(1));
+        assert_eq!(evaluate(5, "k", "ok"), Verdict::Valid);
+        assert_eq!(evaluate(0, "k", "ok"), Verdict::Unknown);
+        assert_eq!(evaluate(5, "k", "fail"), Verdict::Unknown);
+        assert_eq!(evaluate(5, "other", "ok"), Verdict::Unknown);
         assert_eq!(check(&History::default(), &[]).verdict, Verdict::Unknown);
     }
 
     #[test]
     fn each_node_that_the_phase_names_must_be_read() {
-        let judge = |nodes: Value| {
+        let evaluate = |nodes: Value| {
             let phase = json!({ "phase": "final-reads", "nodes": nodes });
             let event = |index: u64, process: Value, event_type: &str, f: &str, value: Value| json!({ "index": index, "time": index, "process": process, "type": event_type, "f": f, "value": value, "key": "k", "node": "n1" });
             let events = [
@@ -129,23 +129,23 @@ mod tests {
             let events = events.into_iter().map(|event| serde_json::from_value(event).unwrap());
             check(&History::pair(events.collect()).unwrap(), &["k".to_string()])
         };
-        assert_eq!(judge(json!(["n1"])).verdict, Verdict::Valid);
-        assert_eq!(judge(json!(["n1", "n2"])).detail, "not read after the heal: k on n2");
+        assert_eq!(evaluate(json!(["n1"])).verdict, Verdict::Valid);
+        assert_eq!(evaluate(json!(["n1", "n2"])).detail, "not read after the heal: k on n2");
     }
 
     #[test]
     fn each_kind_of_object_has_its_own_final_read() {
-        let judge = |key, f, result| judge(5, key, f, "ok", result);
+        let evaluate = |key, f, result| evaluate(5, key, f, "ok", result);
         let k = Some("k");
-        assert_eq!(judge(k, "contains", json!([1, true])), Verdict::Valid);
-        assert_eq!(judge(k, "acquire", json!(7)), Verdict::Valid);
-        assert_eq!(judge(k, "write", json!(7)), Verdict::Unknown);
-        assert_eq!(judge(k, "dequeue", json!(7)), Verdict::Unknown, "there may be more");
-        assert_eq!(judge(k, "dequeue", Value::Null), Verdict::Valid);
-        assert_eq!(judge(k, "poll", json!([[0, 7]])), Verdict::Unknown, "there may be more");
-        assert_eq!(judge(k, "poll", json!([])), Verdict::Valid);
-        assert_eq!(judge(None, "txn", json!([["r", "k", [1]]])), Verdict::Valid);
-        assert_eq!(judge(None, "txn", json!([["append", "k", 1]])), Verdict::Unknown);
-        assert_eq!(judge(None, "txn", json!([["r", "j", [1]]])), Verdict::Unknown);
+        assert_eq!(evaluate(k, "contains", json!([1, true])), Verdict::Valid);
+        assert_eq!(evaluate(k, "acquire", json!(7)), Verdict::Valid);
+        assert_eq!(evaluate(k, "write", json!(7)), Verdict::Unknown);
+        assert_eq!(evaluate(k, "dequeue", json!(7)), Verdict::Unknown, "there may be more");
+        assert_eq!(evaluate(k, "dequeue", Value::Null), Verdict::Valid);
+        assert_eq!(evaluate(k, "poll", json!([[0, 7]])), Verdict::Unknown, "there may be more");
+        assert_eq!(evaluate(k, "poll", json!([])), Verdict::Valid);
+        assert_eq!(evaluate(None, "txn", json!([["r", "k", [1]]])), Verdict::Valid);
+        assert_eq!(evaluate(None, "txn", json!([["append", "k", 1]])), Verdict::Unknown);
+        assert_eq!(evaluate(None, "txn", json!([["r", "j", [1]]])), Verdict::Unknown);
     }
 }

@@ -105,11 +105,11 @@ mod tests {
             Event { node: Some(node.into()), ..nemesis("log-match", &line) }
         };
         let panic = |node: &str| printed(node, "panic: crc mismatch");
-        let judged = |events| check(&of_nemesis(events)).unwrap();
-        assert_eq!(judged(vec![damage.clone(), panic("n2")]).verdict, Verdict::Valid);
+        let checked = |events| check(&of_nemesis(events)).unwrap();
+        assert_eq!(checked(vec![damage.clone(), panic("n2")]).verdict, Verdict::Valid);
         let race = printed("n2", "WARNING: DATA RACE");
-        assert_eq!(judged(vec![damage.clone(), race]).verdict, Verdict::Invalid);
-        let both = judged(vec![damage, panic("n2"), panic("n1")]);
+        assert_eq!(checked(vec![damage.clone(), race]).verdict, Verdict::Invalid);
+        let both = checked(vec![damage, panic("n2"), panic("n1")]);
         assert_eq!((both.verdict, both.violations.len()), (Verdict::Invalid, 1));
     }
 }

@@ -45,7 +45,7 @@ pub struct ProgressLimit {
     pub premise: Premise,
 }
 
-/// Judges a run, or says why there was nothing to judge.
+/// Checks a run, or says why there was nothing to check.
 pub fn check(
     history: &History,
     limit: ProgressLimit,

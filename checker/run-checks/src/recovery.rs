@@ -50,12 +50,12 @@ fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> R
         true => waits.into_iter().partition(|wait| wait.served.is_some() || wait.asked.is_none()),
         false => (waits, vec![]),
     };
-    let judged: Vec<_> = waits.iter().map(|wait| wait.judge(history, within, host)).collect();
-    let worst = judged.into_iter().max_by_key(|report| report.verdict);
+    let checked: Vec<_> = waits.iter().map(|wait| wait.evaluate(history, within, host)).collect();
+    let worst = checked.into_iter().max_by_key(|report| report.verdict);
     match worst {
         Some(report) if report.verdict != Verdict::Valid => report,
         _ => match Wait::of_unreadable_key(history, heal, within) {
-            Some(wait) => wait.judge(history, within, host),
+            Some(wait) => wait.evaluate(history, within, host),
             None => recovered(&waits, &not_awaited),
         },
     }
@@ -181,7 +181,7 @@ impl<'a> Wait<'a> {
         Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
     }
 
-    fn judge(&self, history: &History, within: Duration, host: &Host) -> Report {
+    fn evaluate(&self, history: &History, within: Duration, host: &Host) -> Report {
         if self.asked.is_none() || self.served.is_some() && self.length() <= within {
             return Report::new(NAME, Verdict::Valid, "");
         }

@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn lost_completion_makes_a_run_incomplete() {
-        let judged = |completion: &str| {
+        let checked = |completion: &str| {
             let history = recorded(&[
                 (0, r#"nemesis info phase {"phase":"drive"}"#),
                 (1, "0 invoke read null"),
@@ -84,8 +84,8 @@ mod tests {
             ]);
             check(&history)
         };
-        assert_eq!(judged("0 info read null").verdict, Verdict::Valid);
-        let lost = judged("1 invoke read null");
+        assert_eq!(checked("0 info read null").verdict, Verdict::Valid);
+        let lost = checked("1 invoke read null");
         assert_eq!(lost.verdict, Verdict::Unknown);
         assert!(lost.detail.contains("2 operations without completion"), "{}", lost.detail);
     }

@@ -32,7 +32,7 @@ pub struct Certificate {
     pub format: u32,
     /// The version of the program that wrote the certificate.
     pub faultline: String,
-    /// The model by which the history was judged.
+    /// The model by which the history was checked.
     pub model: String,
     /// The consistency model: `linearizable`, `strict-serializable`, `snapshot-isolation`, …
     pub consistency: String,
@@ -327,7 +327,7 @@ fn check_object(model: Model, consistency: &str, object: &CustomObject) -> Resul
     Ok(())
 }
 
-/// Refuses another consistency model than the one by which an object is judged.
+/// Refuses another consistency model than the one by which an object is checked.
 fn check_consistency(model: Model, consistency: &str) -> Result<(), Refusal> {
     if model.family() == Family::Object && consistency != consistency_of(model) {
         let reason = format!("the consistency model {consistency} does not apply to a {model}");

@@ -13,7 +13,7 @@ use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 
 use super::Task;
-use super::plan::JudgePlan;
+use super::plan::CheckPlan;
 use crate::mutation::Spent;
 use crate::settings::Settings;
 
@@ -44,7 +44,7 @@ pub(crate) struct Input<'a> {
 
 /// What a run directory has beside its history.
 pub(crate) struct Run {
-    pub(crate) plan: JudgePlan,
+    pub(crate) plan: CheckPlan,
     pub(crate) demands: Demands,
     pub(crate) skipped: Skipped,
     pub(crate) traces: Vec<Trace>,

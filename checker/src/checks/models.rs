@@ -45,7 +45,7 @@ impl Check for Linearizable {
     fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Input { prepared, model, ref limits, .. } = *input;
         let certify = input.settings.certify;
-        let (report, proofs) = linearizability::judge(prepared, model, limits, certify);
+        let (report, proofs) = linearizability::evaluate(prepared, model, limits, certify);
         Ok(Output { proofs: certify.then_some(proofs), ..report.into() })
     }
 

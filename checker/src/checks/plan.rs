@@ -8,15 +8,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::properties;
 
-/// How to judge a run: the object `judge` of `run.json`.
+/// How to check a run: the object `judge` of `run.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct JudgePlan {
+pub struct CheckPlan {
     /// The name of the model.
     pub model: String,
     /// The names of the checks.
     pub checks: Vec<String>,
-    /// The names of checks that count only if they find something to judge.
+    /// The names of checks that count only if they find something to check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub optional_checks: Vec<String>,
     /// The keys that must be read after the heal.

@@ -10,18 +10,18 @@ use checker_run_checks::consensus::raft;
 use checker_run_checks::skipped_checks;
 
 use super::input::{Input, Run};
-use super::plan::JudgePlan;
+use super::plan::CheckPlan;
 use super::table::{CHECKS, When};
 use super::{Check, Error, Output, Reads, Task};
-use crate::settings::{JudgeOptions, Settings};
+use crate::settings::{AnalysisOptions, Settings};
 
-impl JudgePlan {
+impl CheckPlan {
     /// The models by which the history is checked, and the consistency that transactions must have.
     ///
     /// # Errors
     ///
     /// If the model is not one of this version.
-    pub fn models(&self, settings: &JudgeOptions) -> Result<(Vec<Model>, Consistency), String> {
+    pub fn models(&self, settings: &AnalysisOptions) -> Result<(Vec<Model>, Consistency), String> {
         let model = self.model.parse()?;
         let mut models = Vec::new();
         let mut consistency = settings.consistency;
@@ -70,7 +70,7 @@ pub(crate) fn of_history(model: Model, consistency: Consistency) -> Vec<Task<'st
 }
 
 /// Lists the checks that the plan of a run names. Its history has this model.
-pub(crate) fn of_plan(plan: &JudgePlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
+pub(crate) fn of_plan(plan: &CheckPlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
     plan.checks.iter().map(|name| named(name, of_model(model, consistency))).collect()
 }
 

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::runs::Always;
 use super::table::{CHECKS, When};
 use super::*;
-use crate::judge::check_object;
+use crate::analysis::check_object;
 use crate::mutation;
 use crate::settings::Settings;
 

@@ -214,7 +214,7 @@ fn anomalies_are_noticed_and_a_checker_that_accepts_everything_notices_none() {
 }
 
 #[test]
-fn anomaly_is_judged_from_a_checkpoint_as_from_the_beginning() {
+fn anomaly_is_checked_from_a_checkpoint_as_from_the_beginning() {
     for model in MODELS {
         let history = recorded(model, 200, 3);
         let order = orders(&history, model, &Limits::default()).remove(&ValueId::NIL).unwrap();

@@ -1,5 +1,5 @@
-//! Explains a violation that the online judge found. It builds a small history from the operations
-//! in memory, and uses the explanation of the offline judge.
+//! Explains a violation that the online checker found. It builds a small history from the
+//! operations in memory, and uses the explanation of the offline checker.
 
 use checker_algorithms::linearizability;
 use checker_base::history::{Event, EventType, History, NEVER, Outcome, Process};

@@ -1,27 +1,27 @@
-//! Judges a history while it is being written.
+//! Checks a history while it is being written.
 //!
-//! [`Judge`] takes a history event by event. A violation that it finds holds for the whole history,
-//! but only the offline judge can find a history valid. There are two ways:
+//! [`Checker`] takes a history event by event. A violation that it finds holds for the whole
+//! history, but only the offline checker can find a history valid. There are two ways:
 //!
-//! * [`Registers`], with and without cas, are judged at every event if no value repeats while it
+//! * [`Registers`], with and without cas, are checked at every event if no value repeats while it
 //!   may still be read. The reads determine the order of the values, so it is enough to keep
 //!   *blocks* of operations (`blocks.rs`). Values that can no longer be read without a violation
 //!   are forgotten. So memory depends on the open operations, the unobserved *info* writes, and a
 //!   fixed number of operations per key for explanations.
-//!   Mismatches of failed cas are left to the offline judge.
-//! * Everything else is judged by the offline judge, again and again, on the events so far
+//!   Mismatches of failed cas are left to the offline checker.
+//! * Everything else is checked by the offline checker, again and again, on the events so far
 //!   (`prefix.rs`). That takes memory in proportion to the history, and at most a quarter of the
 //!   time.
 //!
-//! [`Followed`] reports what neither way could judge.
+//! [`Followed`] reports what neither way could check.
 //!
-//! The traces of a run's nodes are judged in the second way (`traces.rs`).
+//! The traces of a run's nodes are checked in the second way (`traces.rs`).
 
 mod blocks;
 mod explain;
 mod followed;
 mod interner;
-mod judge;
+mod checker;
 mod open_operations;
 mod prefix;
 mod register;
@@ -33,5 +33,5 @@ mod traces;
 mod oracle;
 
 pub use followed::Followed;
-pub use judge::Judge;
+pub use self::checker::{Checker, Checker as Judge};
 pub use registers::Registers;

@@ -1,4 +1,4 @@
-//! Tests the online judge against an oracle that tries every order of every prefix.
+//! Tests the online checker against an oracle that tries every order of every prefix.
 //!
 //! `FAULTLINE_CASES=<n>` sets the number of histories.
 
@@ -256,12 +256,12 @@ struct Tally {
     left: u64,
 }
 
-/// Judges a history online until a violation, and compares each prefix with the oracle.
+/// Checks a history online until a violation, and compares each prefix with the oracle.
 fn check(events: &[Event], remembered: usize, tally: &mut Tally) {
-    let mut judge = Registers::remembering(remembered);
+    let mut evaluate = Registers::remembering(remembered);
     for (place, event) in events.iter().enumerate() {
-        let violation = judge.push(event).unwrap();
-        if !judge.followed().left.is_empty() {
+        let violation = evaluate.push(event).unwrap();
+        if !evaluate.followed().left.is_empty() {
             assert_eq!(violation, None);
             tally.left += 1;
             return;
@@ -298,7 +298,7 @@ fn violation_is_reported_at_the_first_prefix_without_a_linearization() {
         let mut random = Random(seed << 20);
         let shape = Shape::draw(&mut random);
         let events = history(&mut random, &shape);
-        // The judge forgets as early as possible, a little later, or never.
+        // The checker forgets as early as possible, a little later, or never.
         check(&events, [0, 1, 1_000][seed as usize % 3], &mut tally);
     }
     let Tally { valid, invalid, left } = tally;

@@ -1,6 +1,6 @@
-//! Judges a growing history with the offline judge, again and again.
+//! Checks a growing history with the offline checker, again and again.
 //!
-//! The offline judge assumes that an operation without a completion may take effect or not, and
+//! The offline checker assumes that an operation without a completion may take effect or not, and
 //! that is true of every operation that is open when the prefix ends. So a violation in a prefix is
 //! one in the whole history. Checks that depend on the end of the history, such as lost elements,
 //! wait for it, and so do objects that need only be sequential.
@@ -18,20 +18,21 @@ use crate::checks::{self, Input};
 use crate::prepare;
 use crate::settings::Settings;
 
-/// The time limit of a search on one prefix. The offline judge has more time for the whole history.
+/// The time limit of a search on one prefix. The offline checker has more time for the whole
+/// history.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The history so far.
 #[derive(Debug)]
 pub(super) struct Prefix {
     growing: HistoryBuilder,
-    /// The models by which the history is judged. Without any, the model is guessed.
+    /// The models by which the history is checked. Without any, the model is guessed.
     models: Vec<Model>,
     settings: Settings,
     throttle: Throttle,
     /// Whether an operation has completed since the last look.
     is_new: bool,
-    /// The reason why the history is no longer judged.
+    /// The reason why the history is no longer checked.
     left: Option<String>,
 }
 
@@ -55,7 +56,7 @@ impl Prefix {
         self.growing.push(event.clone())
     }
 
-    /// Judges the history so far, if there is something new and the last look is long enough ago.
+    /// Checks the history so far, if there is something new and the last look is long enough ago.
     /// Returns the first check that found a violation.
     pub(super) fn look(&mut self) -> Option<Report> {
         let is_due = self.is_new && self.left.is_none() && self.throttle.is_due();
@@ -71,13 +72,13 @@ impl Prefix {
         })
     }
 
-    /// Returns the reason why the history is no longer judged.
+    /// Returns the reason why the history is no longer checked.
     pub(super) fn left(&self) -> Option<&str> {
         self.left.as_deref()
     }
 }
 
-/// Returns the first check that found a violation. Fails if the history cannot be judged.
+/// Returns the first check that found a violation. Fails if the history cannot be checked.
 fn convict(
     growing: &HistoryBuilder,
     models: &[Model],
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_operation_stops_online_judging_with_a_reason() {
+    fn unknown_operation_stops_online_checking_with_a_reason() {
         let mut prefix = Prefix::new(vec![Model::Queue], &Settings::default());
         let mut events = events("0 invoke write 1\n0 ok write 1");
         prefix.push(&events.next().unwrap()).unwrap();

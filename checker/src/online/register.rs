@@ -1,4 +1,4 @@
-//! Judges one register event by event.
+//! Checks one register event by event.
 //!
 //! Every value that may still be read is kept with its writer. A value belongs to a block
 //! (`blocks.rs`) once its write has completed or an operation has observed it. A successful cas
@@ -33,7 +33,7 @@ pub(super) struct Register {
     has_forgotten: bool,
 }
 
-/// A value was written again while it may still be read. The register can no longer be judged,
+/// A value was written again while it may still be read. The register can no longer be checked,
 /// because each read could have observed either write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RepeatedValue;

@@ -1,4 +1,4 @@
-//! Judges all registers of a history event by event.
+//! Checks all registers of a history event by event.
 
 use std::collections::{HashMap, HashSet};
 
@@ -20,7 +20,7 @@ use super::register::Register;
 /// How many values and blocks of each key are kept for explanations.
 const REMEMBERED: usize = 256;
 
-/// Judges registers event by event (see the [module](super)).
+/// Checks registers event by event (see the [module](super)).
 #[derive(Debug)]
 pub struct Registers {
     keys: HashMap<Value, usize, FxBuildHasher>,
@@ -34,7 +34,7 @@ pub struct Registers {
     events: u64,
     time: u64,
     remembered: usize,
-    /// The reason why no register is judged any more.
+    /// The reason why no register is checked any more.
     foreign_operation: Option<String>,
 }
 
@@ -48,7 +48,7 @@ struct Object {
 #[derive(Debug)]
 enum State {
     Followed(Box<Register>),
-    /// The register is no longer judged, for this reason.
+    /// The register is no longer checked, for this reason.
     Left(String),
     /// A violation has been reported. Its consequences are not reported again.
     Convicted,
@@ -58,7 +58,7 @@ enum State {
 struct OpenOperation {
     object: usize,
     operation: Operation,
-    /// None if the register is not judged.
+    /// None if the register is not checked.
     ticket: Option<Ticket>,
 }
 
@@ -69,12 +69,12 @@ impl Default for Registers {
 }
 
 impl Registers {
-    /// Creates a judge for a history that begins with the next event.
+    /// Creates a checker for a history that begins with the next event.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Creates a judge that keeps this many values and blocks of each key for explanations.
+    /// Creates a checker that keeps this many values and blocks of each key for explanations.
     pub(super) fn remembering(remembered: usize) -> Self {
         Self {
             keys: HashMap::default(),
@@ -104,7 +104,7 @@ impl Registers {
         self.take(event).map_err(|reason| Malformed { line, reason })
     }
 
-    /// Returns how far the history has been judged.
+    /// Returns how far the history has been checked.
     pub fn followed(&self) -> Followed {
         let left = self.objects.iter().filter_map(|object| match &object.state {
             State::Left(reason) => Some((text(&object.key), reason.clone())),
@@ -118,7 +118,7 @@ impl Registers {
         self.events
     }
 
-    /// Whether any key is no longer judged.
+    /// Whether any key is no longer checked.
     pub(super) fn has_left(&self) -> bool {
         self.objects.iter().any(|object| matches!(object.state, State::Left(_)))
     }
@@ -193,7 +193,7 @@ impl Registers {
         }
         let is_own = self.objects[object].key == *event.key.as_ref().unwrap_or(&Value::Null);
         let Some(ticket) = ticket.filter(|_| is_own) else {
-            // Of a register that is not judged, only the key is known.
+            // Of a register that is not checked, only the key is known.
             return if is_own { Ok(None) } else { Err(another(process)) };
         };
         if operation.f() != event.f {
@@ -215,15 +215,15 @@ impl Registers {
                 format!("a {f} completed with a different value than it was invoked with"),
             );
         }
-        let violation = self.judge(object, &operation, ticket);
+        let violation = self.evaluate(object, &operation, ticket);
         if self.names.is_sweep_due() {
             self.sweep_names();
         }
         Ok(violation)
     }
 
-    /// Processes the completion of an operation, if its register is still judged.
-    fn judge(&mut self, object: usize, operation: &Operation, ticket: Ticket) -> Option<Violation> {
+    /// Processes the completion of an operation, if its register is still checked.
+    fn evaluate(&mut self, object: usize, operation: &Operation, ticket: Ticket) -> Option<Violation> {
         let Object { key, state } = &mut self.objects[object];
         let State::Followed(register) = state else { return None };
         let impossible = register.end(operation, ticket, self.events).err()?;
@@ -258,7 +258,7 @@ impl Registers {
         self.objects.len() - 1
     }
 
-    /// Stops judging all registers, because an unknown operation may change any of them.
+    /// Stops checking all registers, because an unknown operation may change any of them.
     fn leave_all(&mut self, f: &str) {
         self.foreign_operation.get_or_insert_with(|| format!("registers have no operation `{f}`"));
         for object in 0..self.objects.len() {
@@ -326,32 +326,32 @@ mod tests {
 
     use super::*;
 
-    /// Judges lines of `process type f value`.
-    fn follow(judge: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
+    /// Checks lines of `process type f value`.
+    fn follow(evaluate: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
         let lines = lines.lines().map(str::trim).filter(|line| !line.is_empty());
-        lines.filter_map(|line| judge.push(&event(judge, line)).unwrap()).collect()
+        lines.filter_map(|line| evaluate.push(&event(evaluate, line)).unwrap()).collect()
     }
 
     /// Builds the next event from `process type f value`.
-    fn event(judge: &Registers, line: &str) -> Event {
+    fn event(evaluate: &Registers, line: &str) -> Event {
         let words: Vec<_> = line.splitn(4, ' ').collect();
         let value = words.get(3).map_or("null", |value| *value);
         let process: u64 = words[0].parse().unwrap();
         let value: Value = serde_json::from_str(value).unwrap();
-        let (index, time) = (judge.events, judge.events * 1_000_000);
+        let (index, time) = (evaluate.events, evaluate.events * 1_000_000);
         let event = json!({
             "index": index, "time": time, "process": process, "type": words[1], "f": words[2], "key": "k", "value": value, "node": "n1",
         });
         serde_json::from_value(event).unwrap()
     }
 
-    fn left(judge: &Registers) -> String {
-        judge.followed().left.iter().map(|(key, reason)| format!("{key}: {reason}")).collect()
+    fn left(evaluate: &Registers) -> String {
+        evaluate.followed().left.iter().map(|(key, reason)| format!("{key}: {reason}")).collect()
     }
 
     #[test]
     fn memory_is_bounded_by_open_operations() {
-        let mut judge = Registers::remembering(0);
+        let mut evaluate = Registers::remembering(0);
         for number in 0..3_000_u64 {
             // Writes and cas alternate, with an unobserved info write from time to time.
             let (a, b) = (3 * number + 1, 3 * number + 2);
@@ -359,23 +359,23 @@ mod tests {
                 "0 invoke write \"{a}\"\n1 invoke read\n0 ok write \"{a}\"\n0 invoke cas [\"{a}\",{b}]\n1 ok read \"{a}\"\n\
                  0 ok cas [\"{a}\",{b}]\n0 invoke write \"x{a}\"\n0 fail write \"x{a}\""
             );
-            assert_eq!(follow(&mut judge, &text), []);
-            assert!(judge.live() <= 4, "{}", judge.live());
+            assert_eq!(follow(&mut evaluate, &text), []);
+            assert!(evaluate.live() <= 4, "{}", evaluate.live());
         }
-        let State::Followed(register) = &judge.objects[0].state else { panic!("followed") };
+        let State::Followed(register) = &evaluate.objects[0].state else { panic!("followed") };
         assert!(register.held() < 20, "{}", register.held());
-        assert!(judge.names.held() < 4_200, "{}", judge.names.held());
+        assert!(evaluate.names.held() < 4_200, "{}", evaluate.names.held());
     }
 
     #[test]
     fn value_may_repeat_when_it_can_no_longer_be_read() {
-        let mut judge = Registers::new();
+        let mut evaluate = Registers::new();
         let again = "0 invoke write 1\n0 fail write 1\n0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2
             0 invoke write 1\n0 ok write 1\n0 invoke read\n0 ok read 1";
-        assert_eq!(follow(&mut judge, again), []);
-        assert_eq!(left(&judge), "");
-        follow(&mut judge, "0 invoke write 1");
-        assert_eq!(left(&judge), "key k: a value is written twice (1)");
+        assert_eq!(follow(&mut evaluate, again), []);
+        assert_eq!(left(&evaluate), "");
+        follow(&mut evaluate, "0 invoke write 1");
+        assert_eq!(left(&evaluate), "key k: a value is written twice (1)");
     }
 
     #[test]
@@ -386,32 +386,32 @@ mod tests {
             ("0 invoke read\n0 ok write 3", "a different operation"),
             ("0 invoke write 1\n0 info write 1\n0 invoke read", "used again"),
         ] {
-            let mut judge = Registers::new();
+            let mut evaluate = Registers::new();
             let (before, last) = lines.rsplit_once('\n').unwrap_or(("", lines));
-            assert_eq!(follow(&mut judge, before), []);
-            let malformed = judge.push(&event(&judge, last)).unwrap_err();
+            assert_eq!(follow(&mut evaluate, before), []);
+            let malformed = evaluate.push(&event(&evaluate, last)).unwrap_err();
             assert!(malformed.reason.contains(reason), "{malformed:?}");
         }
-        let mut judge = Registers::new();
-        follow(&mut judge, "0 invoke read\n0 ok read");
-        let early = Event { time: 0, ..event(&judge, "0 invoke read") };
-        let malformed = judge.push(&early).unwrap_err();
+        let mut evaluate = Registers::new();
+        follow(&mut evaluate, "0 invoke read\n0 ok read");
+        let early = Event { time: 0, ..event(&evaluate, "0 invoke read") };
+        let malformed = evaluate.push(&early).unwrap_err();
         assert!(malformed.reason.contains("time runs backwards"), "{malformed:?}");
     }
 
     #[test]
-    fn other_objects_are_left_to_the_offline_judge() {
-        let mut judge = Registers::new();
+    fn other_objects_are_left_to_the_offline_check() {
+        let mut evaluate = Registers::new();
         let violations = follow(
-            &mut judge,
+            &mut evaluate,
             "0 invoke read\n1 invoke add 1\n0 ok read 7\n2 invoke read\n2 ok read 8",
         );
         assert_eq!(violations, []);
-        assert_eq!(left(&judge), "key k: registers have no operation `add`");
-        let mut judge = Registers::new();
-        follow(&mut judge, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
+        assert_eq!(left(&evaluate), "key k: registers have no operation `add`");
+        let mut evaluate = Registers::new();
+        follow(&mut evaluate, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
         assert_eq!(
-            left(&judge),
+            left(&evaluate),
             "key k: a write completed with a different value than it was invoked with"
         );
     }

@@ -1,4 +1,4 @@
-//! Judges the traces of a running cluster again and again, by the Raft properties that a run asks
+//! Checks the traces of a running cluster again and again, by the Raft properties that a run asks
 //! for.
 //!
 //! Files are read one after another while they are being written. So one reading may contain an
@@ -27,7 +27,7 @@ pub(super) struct Traces {
 }
 
 impl Traces {
-    /// Prepares to judge the traces in a directory, which need not exist yet. Ignores all checks
+    /// Prepares to check the traces in a directory, which need not exist yet. Ignores all checks
     /// but those of Raft.
     pub(super) fn new(directory: &Path, checks: &[String]) -> Self {
         let is_of_raft = |name: &&String| raft::INVARIANTS.iter().any(|(known, _)| known == *name);
@@ -36,7 +36,7 @@ impl Traces {
         Self { directory: directory.to_path_buf(), checks, throttle, suspected }
     }
 
-    /// Reads and judges the traces, if there are any checks and the last look is long enough ago.
+    /// Reads and checks the traces, if there are any checks and the last look is long enough ago.
     /// Returns the first check that found the same violation twice.
     ///
     /// # Errors

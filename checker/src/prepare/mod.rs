@@ -49,7 +49,7 @@ pub(crate) fn for_model<'a>(
     Ok(prepared)
 }
 
-/// Returns a history as a model judges it, or the first thing that the model cannot read.
+/// Returns a history as a model checks it, or the first thing that the model cannot read.
 pub(crate) fn meant<'a>(
     history: &'a History,
     model: Model,

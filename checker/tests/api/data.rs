@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use checker::history::{History, Tuples};
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use serde_json::Value;
@@ -61,13 +61,13 @@ fn model(row: &Value) -> Option<Model> {
     ours.parse().ok()
 }
 
-/// Judges a history.
+/// Checks a history.
 fn verdict(path: &Path, model: Model) -> Verdict {
     if model == Model::MultiRegister {
         let history = with_initial_values(path);
         return checker::check(&history, model).verdict;
     }
-    judge(path, &JudgeOptions { model: Some(model), ..JudgeOptions::default() })
+    judge(path, &AnalysisOptions { model: Some(model), ..AnalysisOptions::default() })
         .unwrap()
         .judgement
         .checks[0]
@@ -113,9 +113,9 @@ const DIFFERENT: [(&str, Verdict, &str); 5] = [
 ];
 
 #[test]
-fn every_history_of_a_model_that_is_judged_has_its_verdict() {
+fn every_history_of_a_model_that_is_checked_has_its_verdict() {
     let Some(data) = shared_data("peers") else { return };
-    let (mut judged, mut skipped) = (BTreeMap::<_, usize>::new(), Vec::new());
+    let (mut checked, mut skipped) = (BTreeMap::<_, usize>::new(), Vec::new());
     let mut wrong = Vec::new();
     for Recording { path, name, row } in index(&data) {
         let Some(expected) = row["expect"].as_bool() else {
@@ -133,24 +133,24 @@ fn every_history_of_a_model_that_is_judged_has_its_verdict() {
         if verdict != expected {
             wrong.push(format!("{name}: {verdict:?}, not {expected:?} {why}"));
         }
-        *judged.entry(model.name()).or_default() += 1;
+        *checked.entry(model.name()).or_default() += 1;
     }
-    println!("judged {judged:?}\nskipped for want of a model: {skipped:#?}");
+    println!("judged {checked:?}\nskipped for want of a model: {skipped:#?}");
     assert!(wrong.is_empty(), "{wrong:#?}");
-    assert!(judged["cas-register"] >= 80, "{judged:?}");
+    assert!(checked["cas-register"] >= 80, "{checked:?}");
 }
 
 #[test]
 fn the_systems_that_were_recorded_for_this_project_have_their_verdicts() {
     let Some(data) = shared_data("systems") else { return };
-    let mut judged = 0;
+    let mut checked = 0;
     for entry in std::fs::read_dir(data).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
         let expected = if name.contains(".invalid.") { Verdict::Invalid } else { Verdict::Valid };
         let model = if name.starts_with("redis-set") { Model::SetFull } else { Model::CasRegister };
         assert_eq!(verdict(&path, model), expected, "{name}");
-        judged += 1;
+        checked += 1;
     }
-    assert!(judged >= 4);
+    assert!(checked >= 4);
 }

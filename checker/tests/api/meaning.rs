@@ -1,13 +1,13 @@
-//! Histories as people write them, judged as intended: the answer of a server in the place of an
+//! Histories as people write them, checked as intended: the answer of a server in the place of an
 //! argument, other names of operations, objects that do not begin empty.
 
 use std::path::Path;
 
 use checker::certificate::{Certificate, Fingerprint};
 use checker::history::{Event, Format, History, Tuples};
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::models::InitialValues;
-use checker::online::Judge;
+use checker::online::Checker;
 use checker::properties::Options;
 use checker::{Model, Verdict};
 
@@ -26,37 +26,37 @@ fn lines(operations: &str) -> String {
     operations.lines().enumerate().map(event).collect()
 }
 
-/// Judges a history like `faultline check`. Returns the verdict, or the error.
-fn judged(text: &str, options: &JudgeOptions) -> Result<Verdict, String> {
+/// Checks a history like `faultline check`. Returns the verdict, or the error.
+fn checked(text: &str, options: &AnalysisOptions) -> Result<Verdict, String> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history");
     std::fs::write(&path, text).unwrap();
-    let judged = judge(&path, options).map_err(|error| error.to_string())?;
-    Ok(judged.judgement.checks[0].verdict)
+    let checked = judge(&path, options).map_err(|error| error.to_string())?;
+    Ok(checked.judgement.checks[0].verdict)
 }
 
-fn of_model(model: Model) -> JudgeOptions {
-    JudgeOptions { model: Some(model), ..JudgeOptions::default() }
+fn of_model(model: Model) -> AnalysisOptions {
+    AnalysisOptions { model: Some(model), ..AnalysisOptions::default() }
 }
 
-fn beginning(states: &[&str]) -> JudgeOptions {
+fn beginning(states: &[&str]) -> AnalysisOptions {
     let mut initial = InitialValues::default();
     states.iter().for_each(|state| initial.add(state).unwrap());
     let options = Options { initial, ..Options::default() };
-    JudgeOptions { options, ..JudgeOptions::default() }
+    AnalysisOptions { options, ..AnalysisOptions::default() }
 }
 
 /// Expects that a history is refused in line 2, with both values.
 fn is_refused(model: Option<Model>, operations: &str, values: [&str; 2]) {
-    let options = JudgeOptions { model, ..JudgeOptions::default() };
+    let options = AnalysisOptions { model, ..AnalysisOptions::default() };
     let text = lines(operations);
-    let reason = judged(&text, &options).unwrap_err();
+    let reason = checked(&text, &options).unwrap_err();
     assert!(values.iter().all(|value| reason.contains(value)), "{reason}");
     assert!(reason.contains("line 2"), "{reason}");
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, Path::new("h")).unwrap();
     let model = model.unwrap_or_else(|| Model::guess(&history));
     assert_eq!(checker::check(&history, model).verdict, Verdict::Unknown, "{operations}");
-    let mut online = Judge::new(&[model], &options);
+    let mut online = Checker::new(&[model], &options);
     for line in text.lines() {
         assert_eq!(online.push(&Event::parse(line.as_bytes()).unwrap()), Ok(None), "{operations}");
     }
@@ -92,7 +92,7 @@ txn [["r","x",null]] [["r","x",2]]"#,
 fn no_certificate_proves_what_an_answer_hides() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
-    let certify = JudgeOptions { certify: true, ..of_model(Model::Register) };
+    let certify = AnalysisOptions { certify: true, ..of_model(Model::Register) };
     std::fs::write(&path, lines("write 1 1\nread null 1")).unwrap();
     let mut certificate = judge(&path, &certify).unwrap().certificate.unwrap();
     std::fs::write(&path, lines("write 1 2\nread null 2")).unwrap();
@@ -121,20 +121,20 @@ fn conversion_keeps_argument_and_answer() {
 #[test]
 fn deleted_register_is_empty() {
     let read = |answer| format!("write 1 1\ndelete null null\nread null {answer}");
-    assert_eq!(judged(&lines(&read("null")), &JudgeOptions::default()), Ok(Verdict::Valid));
-    assert_eq!(judged(&lines(&read("1")), &JudgeOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(&read("null")), &AnalysisOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(&read("1")), &AnalysisOptions::default()), Ok(Verdict::Invalid));
     let counted = "write 1 1\ndelete null 1\nread null null";
-    assert_eq!(judged(&lines(counted), &JudgeOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(counted), &AnalysisOptions::default()), Ok(Verdict::Valid));
     let text = "put \"a\" \"a\"\ndel null null\nget null \"a\"";
-    assert_eq!(judged(&lines(text), &JudgeOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(text), &AnalysisOptions::default()), Ok(Verdict::Invalid));
 }
 
 #[test]
 fn broadcast_that_no_later_read_has_is_lost() {
     let lost = "broadcast 0 0\nbroadcast 1 1\nread null [1]";
-    assert_eq!(judged(&lines(lost), &JudgeOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(lost), &AnalysisOptions::default()), Ok(Verdict::Invalid));
     let whole = "broadcast 0 0\nbroadcast 1 1\nread null [1,0]";
-    assert_eq!(judged(&lines(whole), &JudgeOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(whole), &AnalysisOptions::default()), Ok(Verdict::Valid));
 }
 
 #[test]
@@ -146,23 +146,23 @@ write [["w",2,1]] [["w",2,1]]
 read [["r",1,null],["r",2,null]] [["r",1,1],["r",2,{second}]]"#
         )
     };
-    assert_eq!(judged(&lines(&text("null")), &JudgeOptions::default()), Ok(Verdict::Invalid));
-    assert_eq!(judged(&lines(&text("1")), &JudgeOptions::default()), Ok(Verdict::Valid));
+    assert_eq!(checked(&lines(&text("null")), &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&lines(&text("1")), &AnalysisOptions::default()), Ok(Verdict::Valid));
 }
 
 #[test]
 fn register_may_begin_with_a_value() {
     let text = lines("read null 0\nwrite 31 31\nread null 31");
-    assert_eq!(judged(&text, &JudgeOptions::default()), Ok(Verdict::Invalid));
-    assert_eq!(judged(&text, &beginning(&["0"])), Ok(Verdict::Valid));
-    assert_eq!(judged(&text, &beginning(&["1"])), Ok(Verdict::Invalid));
-    assert!(judged(&text, &beginning(&["x=0"])).unwrap_err().contains("give the value alone"));
+    assert_eq!(checked(&text, &AnalysisOptions::default()), Ok(Verdict::Invalid));
+    assert_eq!(checked(&text, &beginning(&["0"])), Ok(Verdict::Valid));
+    assert_eq!(checked(&text, &beginning(&["1"])), Ok(Verdict::Invalid));
+    assert!(checked(&text, &beginning(&["x=0"])).unwrap_err().contains("give the value alone"));
 }
 
 #[test]
-fn register_that_begins_with_a_value_is_judged_while_it_is_written() {
+fn register_that_begins_with_a_value_is_checked_while_it_is_written() {
     let found = |answer: &str| {
-        let mut online = Judge::new(&[Model::Register], &beginning(&["0"]));
+        let mut online = Checker::new(&[Model::Register], &beginning(&["0"]));
         for line in lines(&format!("read null {answer}")).lines() {
             online.push(&Event::parse(line.as_bytes()).unwrap()).unwrap();
         }
@@ -181,31 +181,31 @@ txn [["r","y",null],["r","x",null]] [["r","y",1],["r","x",0]]"#,
     );
     for consistency in ["serializable", "snapshot-isolation", "strict-serializable"] {
         let consistency = consistency.parse().unwrap();
-        let options = JudgeOptions { consistency, ..beginning(&["x=0"]) };
-        assert_eq!(judged(&text, &options), Ok(Verdict::Invalid), "{consistency}");
+        let options = AnalysisOptions { consistency, ..beginning(&["x=0"]) };
+        assert_eq!(checked(&text, &options), Ok(Verdict::Invalid), "{consistency}");
     }
 }
 
 #[test]
 fn operation_that_no_model_has_is_named_with_what_is_readable() {
-    let reason = judged(&lines("frobnicate 1 1"), &of_model(Model::Register)).unwrap_err();
+    let reason = checked(&lines("frobnicate 1 1"), &of_model(Model::Register)).unwrap_err();
     for part in
         ["`frobnicate`", "read, write", "also get, put, set, delete", "rename the operation"]
     {
         assert!(reason.contains(part), "{reason}");
     }
-    let reason = judged(&lines("enqueue 1 1"), &of_model(Model::Register)).unwrap_err();
+    let reason = checked(&lines("enqueue 1 1"), &of_model(Model::Register)).unwrap_err();
     assert!(reason.contains("try --model queue or total-queue"), "{reason}");
     // Each has a model, but no model has both.
     let both = lines("write 1 1\nenqueue 1 1");
-    let reason = judged(&both, &of_model(Model::Register)).unwrap_err();
+    let reason = checked(&both, &of_model(Model::Register)).unwrap_err();
     assert!(reason.contains("--model FILE"), "{reason}");
 }
 
 #[test]
 fn worker_that_keeps_its_number_is_advised_to_take_another() {
     let text = lines("add 1 1\nadd 2 2").replacen("\"ok\"", "\"info\"", 1);
-    let reason = judged(&text, &JudgeOptions::default()).unwrap_err();
+    let reason = checked(&text, &AnalysisOptions::default()).unwrap_err();
     assert!(reason.contains("line 3") && reason.contains("a new process number after"), "{reason}");
 }
 
@@ -213,11 +213,11 @@ fn worker_that_keeps_its_number_is_advised_to_take_another() {
 fn of_sessions(lines: &[&str]) -> [Verdict; 2] {
     let text = format!("client,op,value,start_ms,end_ms\n{}\n", lines.join("\n"));
     [Model::MonotonicReads, Model::SessionGuarantees]
-        .map(|model| judged(&text, &of_model(model)).unwrap())
+        .map(|model| checked(&text, &of_model(model)).unwrap())
 }
 
 #[test]
-fn sessions_are_judged_where_the_operations_of_a_client_touch() {
+fn sessions_are_checked_where_the_operations_of_a_client_touch() {
     let [first, second] = ["0,write,1,1,2", "0,write,2,4,5"];
     let is_broken = |reads: [&str; 2]| {
         let mut lines = [first, second, reads[0], reads[1]];
@@ -248,16 +248,16 @@ fn transactions_of_a_session_are_in_order_where_they_touch() {
     };
     for consistency in ["strong-session-serializable", "strong-session-snapshot-isolation"] {
         let consistency = consistency.parse().unwrap();
-        let options = JudgeOptions { consistency, certify: true, ..JudgeOptions::default() };
-        assert_eq!(judged(&text(2), &options), Ok(Verdict::Valid), "{consistency}");
+        let options = AnalysisOptions { consistency, certify: true, ..AnalysisOptions::default() };
+        assert_eq!(checked(&text(2), &options), Ok(Verdict::Valid), "{consistency}");
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("history.csv");
         std::fs::write(&path, text(1)).unwrap();
-        let judged = judge(&path, &options).unwrap();
-        let checks = &judged.judgement.checks;
+        let checked = judge(&path, &options).unwrap();
+        let checks = &checked.judgement.checks;
         assert_eq!(checks[0].verdict, Verdict::Invalid, "{consistency}: {checks:#?}");
         let history = History::read(&path).unwrap();
-        let certificate = judged.certificate.unwrap();
+        let certificate = checked.certificate.unwrap();
         certificate.verify(&history, &certificate.history.file).unwrap();
     }
 }
@@ -289,7 +289,7 @@ txn [["r","x",null],["{write}","y",1]] {answer}
 txn [["r","x",null],["r","y",null]] [["r","x",{read}],["r","y",{read}]]"#
             ))
         };
-        let verdict = |answer: &str| judged(&text(answer), &of_model(model));
+        let verdict = |answer: &str| checked(&text(answer), &of_model(model));
         assert_eq!(verdict("null"), Ok(Verdict::Valid), "{model}");
         let nothing = format!(r#"[["r","x",null],["{write}","y",1]]"#);
         assert_eq!(verdict(&nothing), Ok(Verdict::Invalid), "{model}");

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use checker::certificate::verify_all;
 use checker::history::History;
-use checker::judge::{self, JudgeOptions, Limits};
+use checker::analysis::{self, AnalysisOptions, Limits};
 use checker::linearizability::check_with_proofs;
 use checker::models::Model;
 use checker::verdict::{Judgement, Verdict};
@@ -30,21 +30,21 @@ fn history(text: &str) -> tempfile::NamedTempFile {
     file
 }
 
-fn judge(model: &str, text: &str) -> Judgement {
+fn evaluate(model: &str, text: &str) -> Judgement {
     let model = Model::from_str(model).unwrap();
-    let question = JudgeOptions { model: Some(model), ..JudgeOptions::default() };
-    judge::judge(history(text).path(), &question).unwrap().judgement
+    let question = AnalysisOptions { model: Some(model), ..AnalysisOptions::default() };
+    analysis::judge(history(text).path(), &question).unwrap().judgement
 }
 
 fn check_valid(model: &str, text: &str) {
-    let result = judge(model, text);
+    let result = evaluate(model, text);
     assert_eq!(result.verdict, Verdict::Valid, "{model} {text}: {:#?}", result.checks);
 }
 
 /// Expects a violation by this operation, with these words in the explanation and this number of
 /// operations.
 fn check_invalid(model: &str, text: &str, culprit: &str, words: &str, count: usize) {
-    let result = judge(model, text);
+    let result = evaluate(model, text);
     assert_eq!(result.verdict, Verdict::Invalid, "{model} {text}: {:#?}", result.checks);
     let violation = &result.checks[0].violations[0];
     let claim = format!("got ok for {culprit}");
@@ -77,16 +77,16 @@ fn counter_read_returns_a_possible_sum() {
     let twos = alone(0, "add", "2", "2") + &alone(0, "add", "2", "2");
     check_valid("counter", &(twos.clone() + &alone(2, "read", "null", "4")));
     let odd = twos + &alone(2, "read", "null", "5");
-    assert_eq!(judge("counter", &odd).verdict, Verdict::Invalid);
+    assert_eq!(evaluate("counter", &odd).verdict, Verdict::Invalid);
     let between = "0 invoke add 2;".to_string() + &alone(2, "read", "null", "1");
-    assert_eq!(judge("counter", &between).verdict, Verdict::Invalid);
+    assert_eq!(evaluate("counter", &between).verdict, Verdict::Invalid);
 }
 
 #[test]
 fn read_of_an_element_never_added_is_a_violation() {
     for (model, f) in [("list", "append"), ("set", "add")] {
         let text = alone(0, f, "1", "1") + &alone(1, "read", "null", "[1,9]");
-        let result = judge(model, &text);
+        let result = evaluate(model, &text);
         assert_eq!(result.verdict, Verdict::Invalid, "{model}: {:#?}", result.checks);
         let violation = &result.checks[0].violations[0];
         assert!(violation.summary.ends_with("got ok for read -> [1,9]"), "{}", violation.summary);
@@ -101,7 +101,7 @@ fn nothing_is_proved_where_no_operation_succeeded() {
         let value = if f == "txn" { r#"[["r","x",null]]"# } else { "null" };
         for end in ["fail", "info"] {
             let text = format!("0 invoke {f} {value}; 1 invoke {f} {value}; 1 {end} {f} {value}");
-            let check = &judge(model.name(), &text).checks[0];
+            let check = &evaluate(model.name(), &text).checks[0];
             assert_eq!(check.verdict, Verdict::Unknown, "{model} {end}: {}", check.detail);
         }
     }
@@ -110,13 +110,13 @@ fn nothing_is_proved_where_no_operation_succeeded() {
 #[test]
 fn failed_cas_can_be_a_violation_where_no_operation_succeeded() {
     let text = "0 invoke cas [null,1]; 0 fail cas [null,1]";
-    assert_eq!(judge("cas-register", text).verdict, Verdict::Unknown);
+    assert_eq!(evaluate("cas-register", text).verdict, Verdict::Unknown);
     let history = std::fs::read_to_string(history(text).path()).unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
     let mismatch = history.replace(r#""type":"fail""#, r#""error":"mismatch","type":"fail""#);
     std::fs::write(file.path(), mismatch).unwrap();
-    let judged = judge::judge(file.path(), &JudgeOptions::default()).unwrap();
-    assert_eq!(judged.judgement.verdict, Verdict::Invalid);
+    let checked = analysis::judge(file.path(), &AnalysisOptions::default()).unwrap();
+    assert_eq!(checked.judgement.verdict, Verdict::Invalid);
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn text_consists_of_the_last_put_and_later_appends() {
 
 /// Checks the name of a violation.
 fn check_kind(model: &str, text: &str, kind: &str) {
-    let result = judge(model, text);
+    let result = evaluate(model, text);
     assert_eq!(result.verdict, Verdict::Invalid, "{model} {text}: {:#?}", result.checks);
     let summary = &result.checks[0].violations[0].summary;
     assert!(summary.contains(&format!(": {kind} at ")), "{text}: {summary}");
@@ -166,7 +166,7 @@ fn check_kind(model: &str, text: &str, kind: &str) {
 fn counter_that_is_too_high_was_counted_twice_or_never_added() {
     let too_high = |adds: String| adds + &alone(2, "read", "null", "9");
     let (one, two) = (alone(0, "add", "1", "1"), alone(1, "add", "2", "2"));
-    // Equal steps and different ones are judged by different algorithms.
+    // Equal steps and different ones are checked by different algorithms.
     check_kind("counter", &too_high(one.clone()), "counted twice or never added (at most 1)");
     check_kind(
         "counter",
@@ -241,7 +241,7 @@ fn wrong_text_is_explained_by_the_operations_that_contradict_it() {
             r#"of the text just before: "a"."#,
         ),
     ] {
-        let result = judge("kv", &text);
+        let result = evaluate("kv", &text);
         assert_eq!(result.verdict, Verdict::Invalid, "{text}");
         let violation = &result.checks[0].violations[0];
         assert!(violation.summary.contains(kind), "{text}: {}", violation.summary);
@@ -380,7 +380,7 @@ fn transactions_on_several_registers_are_atomic() {
 
 #[test]
 fn values_of_the_wrong_type_are_undecided() {
-    let result = judge("counter", &alone(0, "add", r#""x""#, r#""x""#));
+    let result = evaluate("counter", &alone(0, "add", r#""x""#, r#""x""#));
     assert_eq!(result.verdict, Verdict::Unknown);
     let detail = &result.checks[0].detail;
     assert!(detail.contains("the `add` of line 1 needs an integer"), "{detail}");
@@ -415,7 +415,7 @@ fn result_that_all_later_ones_contradict_is_accused() {
 #[test]
 fn burst_of_stale_reads_is_not_blamed_on_the_read_before() {
     let reads = [1, 0, 0].map(|sum| alone(2, "read", "null", &sum.to_string()));
-    let result = judge("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
+    let result = evaluate("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
     let summary = &result.checks[0].violations[0].summary;
     assert!(summary.contains(" at 0.004 s: process 2 on n1 got ok for read -> 0"), "{summary}");
 }

@@ -1,5 +1,5 @@
-//! Compares the online judge with the offline judge. Both must report the same violations in the
-//! same words.
+//! Compares the online checker with the offline checker. Both must report the same violations in
+//! the same words.
 
 use checker::history::{Event, History};
 use checker::linearizability::{self, Limits};
@@ -27,12 +27,12 @@ fn events(lines: &str) -> Vec<Event> {
 
 /// Returns the first violation and the index of its event.
 fn follow(events: &[Event]) -> Option<(usize, Violation)> {
-    let mut judge = Registers::new();
+    let mut evaluate = Registers::new();
     let found = events.iter().enumerate().find_map(|(place, event)| {
-        let violation = judge.push(event).unwrap()?;
+        let violation = evaluate.push(event).unwrap()?;
         Some((place, violation))
     });
-    assert_eq!(judge.followed().left, []);
+    assert_eq!(evaluate.followed().left, []);
     found
 }
 
@@ -44,7 +44,7 @@ fn whole(events: &[Event]) -> Option<Violation> {
     report.violations.into_iter().next()
 }
 
-/// Expects a violation at the last line, which both judges explain alike.
+/// Expects a violation at the last line, which both checks explain alike.
 fn check(lines: &str, summary: &str) {
     let events = events(lines);
     let (place, online) = follow(&events).expect("a violation");
@@ -62,7 +62,7 @@ fn check(lines: &str, summary: &str) {
 }
 
 #[test]
-fn both_judges_explain_a_stale_read_alike() {
+fn both_checks_explain_a_stale_read_alike() {
     check(
         "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n1 invoke read\n1 ok read 2\n2 invoke read\n2 ok read 1",
         "key k1: stale read at 0.070 s: process 2 on n3 got ok for read -> 1",
@@ -75,7 +75,7 @@ fn both_judges_explain_a_stale_read_alike() {
 }
 
 #[test]
-fn both_judges_explain_a_read_of_the_initial_value_alike() {
+fn both_checks_explain_a_read_of_the_initial_value_alike() {
     check(
         "0 invoke write 1\n0 ok write 1\n1 invoke read\n1 ok read",
         "key k1: stale read at 0.030 s: process 1 on n2 got ok for read -> null",
@@ -83,7 +83,7 @@ fn both_judges_explain_a_read_of_the_initial_value_alike() {
 }
 
 #[test]
-fn both_judges_explain_unwritten_values_alike() {
+fn both_checks_explain_unwritten_values_alike() {
     check(
         "0 invoke write 1\n0 fail write 1\n1 invoke read\n1 ok read 1",
         "key k1: aborted read at 0.030 s: process 1 on n2 got ok for read -> 1",
@@ -100,7 +100,7 @@ fn both_judges_explain_unwritten_values_alike() {
 }
 
 #[test]
-fn both_judges_explain_replacement_by_cas_alike() {
+fn both_checks_explain_replacement_by_cas_alike() {
     check(
         "0 invoke write 1\n0 ok write 1\n1 invoke cas [1,2]\n1 ok cas [1,2]\n2 invoke read\n2 ok read 2\n0 invoke read\n0 ok read 1",
         "key k1: stale read at 0.070 s: process 0 on n1 got ok for read -> 1",
@@ -140,7 +140,7 @@ fn each_key_is_reported_once() {
         events.iter_mut().for_each(|event| event.key = Some(key.into()));
         events
     };
-    let mut judge = Registers::new();
+    let mut evaluate = Registers::new();
     let mut all = of_key("a", "0 invoke write 1\n0 ok write 1");
     all.extend(of_key("b", "1 invoke read\n1 ok read 1\n1 invoke read\n1 ok read 2"));
     all.extend(of_key("a", "2 invoke read\n2 ok read 1"));
@@ -148,7 +148,7 @@ fn each_key_is_reported_once() {
         event.time = place as u64;
     }
     let violations: Vec<_> =
-        all.iter().filter_map(|event| judge.push(event).unwrap()).map(|v| v.key).collect();
+        all.iter().filter_map(|event| evaluate.push(event).unwrap()).map(|v| v.key).collect();
     assert_eq!(violations, [Some("b".to_string())]);
 }
 

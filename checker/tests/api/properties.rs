@@ -11,7 +11,7 @@ mod delivery_simulated;
 mod echo;
 mod eventual_counter;
 mod incidents;
-mod judged;
+mod checked;
 mod latency;
 mod lease;
 mod long_fork;

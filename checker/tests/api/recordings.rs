@@ -1,9 +1,9 @@
-//! Histories in the forms in which people have them, and how each must be judged.
+//! Histories in the forms in which people have them, and how each must be checked.
 
 use std::path::Path;
 
 use checker::history::{Format, History, Tuples};
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 
 const FILES: [(&str, Verdict); 13] = [
@@ -23,11 +23,11 @@ const FILES: [(&str, Verdict); 13] = [
 ];
 
 #[test]
-fn every_form_is_judged_as_intended() {
+fn every_form_is_checked_as_intended() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     for (name, expected) in FILES {
-        let judged = judge(&directory.join(name), &JudgeOptions::default());
-        let result = judged.unwrap_or_else(|error| panic!("{error}")).judgement;
+        let checked = judge(&directory.join(name), &AnalysisOptions::default());
+        let result = checked.unwrap_or_else(|error| panic!("{error}")).judgement;
         assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
     }
 }
@@ -328,7 +328,7 @@ fn files_that_cannot_be_read_say_what_to_do() {
     }
 }
 
-/// Judges a history as a register, or as another model.
+/// Checks a history as a register, or as another model.
 fn verdict(text: &str, model: checker::Model) -> Verdict {
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, Path::new("history"));
     checker::check(&history.unwrap_or_else(|error| panic!("{text}: {error}")), model).verdict
@@ -388,11 +388,11 @@ fn result_without_an_end_is_refused() {
 
 #[test]
 fn value_that_may_be_truncated_neither_fails_nor_passes() {
-    let judged = |text: &str| {
+    let checked = |text: &str| {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("history");
         std::fs::write(&path, text).unwrap();
-        judge(&path, &JudgeOptions::default()).unwrap().judgement.verdict
+        judge(&path, &AnalysisOptions::default()).unwrap().judgement.verdict
     };
     let log = |written: &str, read: &str| {
         format!(
@@ -414,7 +414,7 @@ fn value_that_may_be_truncated_neither_fails_nor_passes() {
         // The write of 2 may be what is missing.
         ("op,value,start,end\nwrite,1,1,2\nread,2,3,4\nwri".into(), Unknown),
     ] {
-        assert_eq!(judged(&text), expected, "{text}");
+        assert_eq!(checked(&text), expected, "{text}");
     }
 }
 

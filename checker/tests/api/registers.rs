@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use checker::judge::{self, JudgeOptions, Limits};
+use checker::analysis::{self, AnalysisOptions, Limits};
 use checker::verdict::{Judgement, Verdict};
 
 use crate::shared_data::shared_data;
@@ -25,16 +25,16 @@ fn history(text: &str) -> String {
     lines
 }
 
-fn judge(text: &str, limits: &Limits) -> Judgement {
+fn evaluate(text: &str, limits: &Limits) -> Judgement {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    let question = JudgeOptions { limits: *limits, ..JudgeOptions::default() };
-    judge::judge(file.path(), &question).unwrap().judgement
+    let question = AnalysisOptions { limits: *limits, ..AnalysisOptions::default() };
+    analysis::judge(file.path(), &question).unwrap().judgement
 }
 
 /// Expects a violation with this name and these words in the explanation.
 fn check_invalid(text: &str, kind: &str, words: &str) {
-    let result = judge(&history(text), &Limits::default());
+    let result = evaluate(&history(text), &Limits::default());
     assert_eq!(result.verdict, Verdict::Invalid, "{text}");
     let violation = &result.checks[0].violations[0];
     assert!(violation.summary.starts_with(&format!("key k: {kind} at ")), "{}", violation.summary);
@@ -44,7 +44,7 @@ fn check_invalid(text: &str, kind: &str, words: &str) {
 }
 
 fn check_valid(text: &str) {
-    let result = judge(&history(text), &Limits::default());
+    let result = evaluate(&history(text), &Limits::default());
     assert_eq!(result.verdict, Verdict::Valid, "{text}: {:#?}", result.checks);
 }
 
@@ -100,7 +100,7 @@ fn stale_read_has_one_name_also_among_concurrent_writes() {
     ] {
         let text = format!("{writes}{first_read}{last}");
         check_invalid(&text, "stale read", "one of them saw a value that had been replaced");
-        let result = judge(&history(&text), &Limits::default());
+        let result = evaluate(&history(&text), &Limits::default());
         let former = result.checks[0].figures["former_fingerprints"].to_string();
         assert!(former.contains("impossible result"), "{former}");
     }
@@ -133,7 +133,7 @@ fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     check_invalid(&format!("{replaced}{old}{old}"), "stale read", hint);
     for text in [format!("{replaced}{old}{new}"), format!("{replaced}{new}{old}")] {
         check_invalid(&text, "stale read", "overwritten by process 0 on n1: write 2");
-        let result = judge(&history(&text), &Limits::default());
+        let result = evaluate(&history(&text), &Limits::default());
         let explanation = &result.checks[0].violations[0].explanation;
         assert!(!explanation.iter().any(|step| step.contains("may be lost")), "{explanation:?}");
     }
@@ -148,7 +148,7 @@ fn hostile_keys_and_values_cannot_forge_a_line_of_the_report() {
         .replace("VALUE", hostile)
         .replace(r#""key":"k""#, &format!(r#""key":{hostile}"#));
     let result =
-        judge(&text.replace(r#""node":"n1""#, &format!(r#""node":{hostile}"#)), &Limits::default());
+        evaluate(&text.replace(r#""node":"n1""#, &format!(r#""node":{hostile}"#)), &Limits::default());
     assert_eq!(result.verdict, Verdict::Invalid);
     let violation = &result.checks[0].violations[0];
     let operations = violation.operations.iter().flat_map(|operation| {
@@ -211,12 +211,12 @@ fn exceeded_limit_is_undecided_and_named() {
         text += &format!("{process} ok read {}\n", process % 4);
     }
     let text = history(&text);
-    assert_eq!(judge(&text, &Limits::default()).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&text, &Limits::default()).verdict, Verdict::Valid);
     let none = Limits { time: Duration::ZERO, ..Limits::default() };
-    let result = judge(&text, &none);
+    let result = evaluate(&text, &none);
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(result.checks[0].detail.contains("time limit"), "{}", result.checks[0].detail);
-    let result = judge(&text, &Limits { memory_bytes: 1, ..Limits::default() });
+    let result = evaluate(&text, &Limits { memory_bytes: 1, ..Limits::default() });
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(result.checks[0].detail.contains("memory limit"), "{}", result.checks[0].detail);
 }
@@ -230,7 +230,7 @@ fn violation_names_its_key() {
     let bad = bad
         .replace("\"time\":0,", "\"time\":2000000,")
         .replace("\"time\":1000000", "\"time\":3000000");
-    let result = judge(&(good + &bad), &Limits::default());
+    let result = evaluate(&(good + &bad), &Limits::default());
     let violations = &result.checks[0].violations;
     assert_eq!(violations.len(), 1);
     assert_eq!(violations[0].key.as_deref(), Some("other"));
@@ -242,7 +242,7 @@ fn violation_names_its_key() {
 #[test]
 fn histories_of_etcd_get_their_known_verdicts() {
     let Some(directory) = shared_data("systems") else { return };
-    let mut judged = 0;
+    let mut checked = 0;
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
@@ -250,11 +250,11 @@ fn histories_of_etcd_get_their_known_verdicts() {
             continue;
         }
         let expected = if name.contains(".valid.") { Verdict::Valid } else { Verdict::Invalid };
-        let result = judge::judge(&path, &JudgeOptions::default()).unwrap().judgement;
+        let result = analysis::judge(&path, &AnalysisOptions::default()).unwrap().judgement;
         assert_eq!(result.verdict, expected, "{name}: {:#?}", result.checks);
-        judged += 1;
+        checked += 1;
     }
-    assert_eq!(judged, 4);
+    assert_eq!(checked, 4);
 }
 
 /// A read of 4 shows that 4 was written before 10, although the two writes overlap. A later read of
@@ -267,7 +267,7 @@ const STALE_THEN_CORRECT: &str = "4 invoke write 4\n3 invoke read null\n3 ok rea
 fn correct_read_after_a_stale_one_is_not_accused() {
     let another_fault = "0 invoke write 2\n0 ok write 2\n0 invoke write 3\n0 ok write 3\n2 invoke read null\n2 ok read 2";
     for text in [STALE_THEN_CORRECT, &format!("{STALE_THEN_CORRECT}{another_fault}")] {
-        let result = judge(&history(text), &Limits::default());
+        let result = evaluate(&history(text), &Limits::default());
         let summary = &result.checks[0].violations[0].summary;
         assert_eq!(summary, "key k: stale read at 0.007 s: process 7 on n1 got ok for read -> 4");
         let listed = result.checks[0].violations[0].operations.iter();
@@ -280,7 +280,7 @@ fn correct_read_after_a_stale_one_is_not_accused() {
 fn read_that_all_later_ones_contradict_is_accused() {
     let writes = "0 invoke write 1\n1 invoke write 2\n0 ok write 1\n1 ok write 2\n";
     let reads = [1, 2, 2].map(|value| format!("2 invoke read null\n2 ok read {value}\n"));
-    let result = judge(&history(&format!("{writes}{}", reads.concat())), &Limits::default());
+    let result = evaluate(&history(&format!("{writes}{}", reads.concat())), &Limits::default());
     let violation = &result.checks[0].violations[0];
     assert!(violation.summary.ends_with("got ok for read -> 1"), "{violation:#?}");
 }

@@ -163,7 +163,7 @@ struct Client {
 }
 
 #[test]
-fn program_of_that_time_records_and_judges() {
+fn program_of_that_time_records_and_checks() {
     let mut recorder = Recorder::new();
     let client = Client { open: Some(recorder.invoke(0, "write", json!(1))) };
     recorder.ok(client.open.unwrap(), json!(1));
@@ -172,8 +172,8 @@ fn program_of_that_time_records_and_judges() {
     recorder.history().write(format, &mut file.as_file()).unwrap();
 
     let question = Question { certify: true, ..Question::default() };
-    let judged = judge(file.path(), &question).unwrap();
-    assert_eq!(judged.judgement.verdict, Verdict::Valid);
+    let checked = judge(file.path(), &question).unwrap();
+    assert_eq!(checked.judgement.verdict, Verdict::Valid);
     assert_eq!(History::read_with(file.path(), Tuples::Detect).unwrap().operations().len(), 1);
 }
 
@@ -185,6 +185,6 @@ fn program_of_8c82c0e_catches_panics_of_a_check() {
 
     let options =
         JudgeOptions { model: Some(Model::Register), certify: true, ..Default::default() };
-    let judged = std::panic::catch_unwind(|| judge("no-history.jsonl".as_ref(), &options).is_ok());
-    assert!(matches!(judged, Ok(false)));
+    let checked = std::panic::catch_unwind(|| judge("no-history.jsonl".as_ref(), &options).is_ok());
+    assert!(matches!(checked, Ok(false)));
 }

@@ -4,7 +4,7 @@
 
 use checker::certificate::{Dependency, Edge, ObjectProof, Proof, Refusal, verify_all};
 use checker::history::{Event, History, ValueId};
-use checker::judge::Limits;
+use checker::analysis::Limits;
 use checker::models::Model;
 use checker::transactions::{self, Consistency};
 use checker::verdict::Verdict;

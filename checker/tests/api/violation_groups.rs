@@ -29,7 +29,7 @@ fn groups(
     };
     let check = Report::from(check);
     let with_proof = |group: ViolationGroup| (group.clone(), check.violations[group.proof].clone());
-    checker::judge::violation_groups(&check, &[]).into_iter().map(with_proof).collect()
+    checker::analysis::violation_groups(&check, &[]).into_iter().map(with_proof).collect()
 }
 
 #[test]

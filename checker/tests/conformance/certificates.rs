@@ -5,7 +5,7 @@ use checker::certificate::{
     Certificate, Dependency, EdgeDocument, ObjectDocument, ProofDocument, Refusal, VerifyLimits,
 };
 use checker::history::History;
-use checker::judge::Settings;
+use checker::analysis::Settings;
 use checker::models::Family;
 use serde_json::Value;
 
@@ -76,8 +76,8 @@ impl Certified {
     fn of(subject: &dyn Subject, file: &File, (case, is_valid): (Case, bool)) -> Option<Self> {
         let mut settings = settings(subject, &case);
         settings.certify = true;
-        let judged = file.analyze(&json_lines(&case), &settings).ok()?.judged;
-        let written = serde_json::to_string(&judged.certificate?).unwrap();
+        let checked = file.analyze(&json_lines(&case), &settings).ok()?.judged;
+        let written = serde_json::to_string(&checked.certificate?).unwrap();
         let certificate = serde_json::from_str(&written).unwrap();
         let history = History::read(file.path()).unwrap();
         Some(Self { case, is_valid, settings, history, certificate })

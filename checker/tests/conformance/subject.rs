@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use checker::judge::{Analysis, Settings, analyze};
+use checker::analysis::{Analysis, Settings, analyze};
 use checker::{CheckReport, Model};
 use serde_json::Value;
 use tempfile::TempDir;

@@ -1,4 +1,4 @@
-//! The last read of every node. Eventually consistent objects are judged by them: each node must
+//! The last read of every node. Eventually consistent objects are checked by them: each node must
 //! know everything in the end, however late it learned it.
 //!
 //! In a run, these are the reads after the heal. Other histories mark them with the field `final`,

@@ -44,7 +44,7 @@ use self::verifier::{Verifier, refuse, too_large};
 /// The claim of a certificate about a history.
 #[derive(Clone, Copy, Debug)]
 pub struct Claim<'a> {
-    /// The model by which the history is judged.
+    /// The model by which the history is checked.
     pub model: Model,
     /// The consistency model by Elle's name: `strict-serializable`, `serializable`, …;
     /// `linearizable` for objects.
@@ -64,7 +64,7 @@ pub struct Accepted {
     pub unproved: usize,
 }
 
-/// Returns the default consistency model by which a model is judged.
+/// Returns the default consistency model by which a model is checked.
 pub fn consistency_of(model: Model) -> &'static str {
     match model.family() {
         Family::Object if model != Model::MultiRegister => "linearizable",

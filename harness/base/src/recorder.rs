@@ -82,7 +82,7 @@ struct State {
     unsupported: BTreeSet<(String, String)>,
     /// The first failed write. Nothing is recorded afterwards, and the run ends.
     failed: Option<std::io::Error>,
-    /// The online judge, if there is one.
+    /// The online checker, if there is one.
     feed: Option<Feed>,
     /// The planted bug of the recorder, if any.
     sabotage: Option<Sabotage>,
@@ -261,12 +261,12 @@ impl Recorder {
         self.lock().unsupported.iter().map(|(_, what)| what.clone()).collect()
     }
 
-    /// Passes every event from now on to an online judge.
+    /// Passes every event from now on to an online checker.
     pub fn feed(&self, feed: Feed) {
         self.lock().feed = Some(feed);
     }
 
-    /// Stops passing events to the online judge.
+    /// Stops passing events to the online checker.
     pub fn take_feed(&self) -> Option<Feed> {
         self.lock().feed.take()
     }

@@ -18,7 +18,7 @@ use crate::bounded_file::{RECORDED_MIB_MAX, read_text};
 use crate::lock::Lock;
 use crate::output_file;
 
-/// The content of `run.json`: how to judge and how to repeat the run.
+/// The content of `run.json`: how to check and how to repeat the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RunInfo {
     /// Version of the format.
@@ -60,7 +60,8 @@ pub directory: Option<PathBuf>,
     /// The planted bug, if any.
     pub planted: Option<String>,
     /// The plan for the checker.
-    pub judge: Value,
+    #[serde(rename = "judge")]
+pub evaluate: Value,
     /// What the workload asks of the checks beyond that plan. Older runs do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub demands: Option<Demands>,
@@ -70,7 +71,7 @@ pub directory: Option<PathBuf>,
     /// The checks that the workload leaves out. Their results are shown, and do not count.
     #[serde(default, skip_serializing_if = "Skipped::is_empty")]
     pub skipped: Skipped,
-    /// The situations that the run reached (`checker::coverage`). Empty until it is judged.
+    /// The situations that the run reached (`checker::coverage`). Empty until it is checked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub coverage: BTreeSet<String>,
 }
@@ -85,8 +86,8 @@ impl RunInfo {
     }
 
     /// Whether each rule of the workload had to take effect. Commit aaf388e did not ask for that.
-    pub fn judges_rules(&self) -> bool {
-        !self.judge["expect"]["faults"].is_null()
+    pub fn checks_rules(&self) -> bool {
+        !self.evaluate["expect"]["faults"].is_null()
     }
 
     /// Whether the nodes were simulated. Only then the run had no program.
@@ -116,7 +117,7 @@ impl RunInfo {
             images: BTreeMap::new(),
             directory: None,
             planted: None,
-            judge: serde_json::json!({}),
+            evaluate: serde_json::json!({}),
             demands: None,
             blind_checks: vec![],
             skipped: Skipped::default(),

@@ -49,18 +49,18 @@ enum Route {
     Bare,
     Relay,
     /// The packet relay during a fault that inspects every datagram and affects none.
-    Judging,
+    Checking,
 }
 
 impl Route {
-    const ALL: [Self; 4] = [Self::Direct, Self::Bare, Self::Relay, Self::Judging];
+    const ALL: [Self; 4] = [Self::Direct, Self::Bare, Self::Relay, Self::Checking];
 
     fn name(self) -> &'static str {
         match self {
             Self::Direct => "direct",
             Self::Bare => "bare forwarder",
             Self::Relay => "packet relay",
-            Self::Judging => "packet relay, every datagram inspected",
+            Self::Checking => "packet relay, every datagram inspected",
         }
     }
 }
@@ -319,7 +319,7 @@ async fn forward(
     let network = PacketRelays::open(&[("client".into(), "server".into())], 1)?;
     network.set_address("client", client);
     network.set_address("server", server);
-    if route == Route::Judging {
+    if route == Route::Checking {
         inspect_all(&network, "client", "server");
     }
     Ok((network.entrance("client", "server"), Some(network)))

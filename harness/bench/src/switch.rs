@@ -31,17 +31,17 @@ enum Path {
     Bridge,
     Switch,
     /// The switch during a fault that inspects every packet and affects none.
-    Judging,
+    Checking,
 }
 
 impl Path {
-    const ALL: [Self; 3] = [Self::Bridge, Self::Switch, Self::Judging];
+    const ALL: [Self; 3] = [Self::Bridge, Self::Switch, Self::Checking];
 
     fn name(self) -> &'static str {
         match self {
             Self::Bridge => "kernel bridge",
             Self::Switch => "switch",
-            Self::Judging => "switch, every packet inspected",
+            Self::Checking => "switch, every packet inspected",
         }
     }
 }
@@ -124,7 +124,7 @@ impl Joined {
         }
         enter_network_namespace()?;
         let switch = Switch::open(&["n1".into(), "n2".into()], 1)?;
-        if path == Path::Judging {
+        if path == Path::Checking {
             inspect_all(&switch, "n1", "n2");
         }
         let [client, server] = ["n1", "n2"].map(|end| (switch.namespace(end), switch.address(end)));

@@ -51,7 +51,7 @@ impl<T: Clone> Mesh<T> {
         let (from, to) = link;
         let link = &mut self.links[from * self.ends.len() + to];
         if link.is_idle() {
-            link.pass_unjudged(1);
+            link.pass_unchecked(1);
             return Ok(Arrival::WHOLE);
         }
         let passage = link.offer(item, now, || content.clone())?;

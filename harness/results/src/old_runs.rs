@@ -87,11 +87,11 @@ fn old_run(entry: &DirEntry) -> Option<OldRun> {
 
 fn verdict(path: &Path) -> Option<Verdict> {
     #[derive(Deserialize)]
-    struct Judged {
+    struct Stored {
         verdict: Verdict,
     }
-    let judged: Judged = serde_json::from_str(&read_text(path, RECORDED_MIB_MAX).ok()?).ok()?;
-    Some(judged.verdict)
+    let stored: Stored = serde_json::from_str(&read_text(path, RECORDED_MIB_MAX).ok()?).ok()?;
+    Some(stored.verdict)
 }
 
 /// Returns the size of all files in a directory. Links are not followed.

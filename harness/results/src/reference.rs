@@ -425,7 +425,7 @@ mod tests {
     #[test]
     fn every_check_is_explained() {
         let explained = Group::Checks.names();
-        for name in checker::judge::check_names() {
+        for name in checker::analysis::check_names() {
             assert!(
                 explained.iter().any(|it| it == name),
                 "{name} needs a line in `STANDING_CHECKS` of {}, or in harness/spec/src/check.rs \

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 
 /// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.

@@ -1,6 +1,6 @@
 //! What happened in a run, as every report presents it: its incidents, and its violations by kind.
 
-use checker::judge::{Class, RunVerdict};
+use checker::analysis::{Class, RunVerdict};
 use checker::properties::incidents::Incident;
 use checker::report::{STALE_READ, Violation, ViolationGroup};
 use checker::sort::SharedSort;
@@ -42,7 +42,7 @@ impl<'a> Story<'a> {
     pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
         let mut entries = Vec::new();
         for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
-            let mut groups = checker::judge::violation_groups(check, nodes);
+            let mut groups = checker::analysis::violation_groups(check, nodes);
             // The operation that ends an outage says nothing about its cause.
             if Class::of(check) == Class::Outage {
                 groups.iter_mut().for_each(|group| group.nodes.clear());

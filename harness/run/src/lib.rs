@@ -15,4 +15,4 @@ pub mod simulation;
 mod suite;
 mod watch;
 
-pub use self::run::{Finished, Held, Options, Simulated, judge_run, run, simulate};
+pub use self::run::{Finished, Held, Options, Simulated, check_run, run, simulate};

@@ -1,17 +1,17 @@
-//! Judges a run while it goes on (`--fail-fast`). The recorder passes every event to the online
-//! judge, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
+//! Checks a run while it goes on (`--fail-fast`). The recorder passes every event to the online
+//! check, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
 //! event, are checked several times a second.
 //!
-//! The judge never delays the recorder. If the queue of events is full, the judge has fallen
+//! The checker never delays the recorder. If the queue of events is full, the checker has fallen
 //! behind, gets no more events and says so. A violation stops the run, and the whole run directory
-//! is judged as for every run.
+//! is checked as for every run.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use checker::history::Event;
-use checker::online::{Followed, Judge};
+use checker::online::{Followed, Checker};
 use checker::verdict::CheckReport;
 use faultline_base::console::err;
 use faultline_base::recorder::Feed;
@@ -23,31 +23,31 @@ const QUEUE_MAX: usize = 65_536;
 /// The pause between two checks of everything that is not evaluated at every event.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// The online judge of a run.
+/// The online checker of a run.
 #[derive(Debug)]
 pub(crate) struct Watch {
     thread: JoinHandle<Ended>,
 }
 
-/// The result of the online judge.
+/// The result of the online checker.
 #[derive(Debug)]
 struct Ended {
     /// The check that found the first violation.
     report: Option<CheckReport>,
     followed: Followed,
-    /// The error that ended the judge, if any.
+    /// The error that ended the checker, if any.
     failed: Option<String>,
 }
 
 impl Watch {
-    /// Starts the judge. It reports the first violation at once, and cancels `stop`.
-    pub(crate) fn start(judge: Judge, stop: CancellationToken) -> (Self, Feed) {
+    /// Starts the checker. It reports the first violation at once, and cancels `stop`.
+    pub(crate) fn start(evaluate: Checker, stop: CancellationToken) -> (Self, Feed) {
         let (feed, events) = Feed::new(QUEUE_MAX);
-        let thread = std::thread::spawn(move || watch(judge, &events, &stop));
+        let thread = std::thread::spawn(move || watch(evaluate, &events, &stop));
         (Self { thread }, feed)
     }
 
-    /// Waits until all events are judged. Reports what could not be followed, and returns whether
+    /// Waits until all events are checked. Reports what could not be followed, and returns whether
     /// there was a violation.
     pub(crate) fn finish(self, feed: Feed) -> bool {
         let behind_at = feed.close();
@@ -68,8 +68,8 @@ impl Watch {
     }
 }
 
-fn watch(mut judge: Judge, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
-    let (report, failed) = match first_violation(&mut judge, events) {
+fn watch(mut evaluate: Checker, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
+    let (report, failed) = match first_violation(&mut evaluate, events) {
         Ok(report) => (report, None),
         Err(reason) => (None, Some(reason)),
     };
@@ -82,19 +82,19 @@ fn watch(mut judge: Judge, events: &Receiver<Event>, stop: &CancellationToken) -
         );
         stop.cancel();
     }
-    Ended { report, followed: judge.followed(), failed }
+    Ended { report, followed: evaluate.followed(), failed }
 }
 
-/// Judges events until the first violation or the last event.
+/// Checks events until the first violation or the last event.
 fn first_violation(
-    judge: &mut Judge,
+    evaluate: &mut Checker,
     events: &Receiver<Event>,
 ) -> Result<Option<CheckReport>, String> {
     let mut looked = Instant::now();
     loop {
         let is_last = match events.recv_timeout(LOOK.saturating_sub(looked.elapsed())) {
             Ok(event) => {
-                let report = judge.push(&event).map_err(|malformed| malformed.reason)?;
+                let report = evaluate.push(&event).map_err(|malformed| malformed.reason)?;
                 if report.is_some() {
                     return Ok(report);
                 }
@@ -104,7 +104,7 @@ fn first_violation(
             Err(RecvTimeoutError::Disconnected) => true,
         };
         if is_last || looked.elapsed() >= LOOK {
-            let report = judge.look().map_err(|error| error.to_string())?;
+            let report = evaluate.look().map_err(|error| error.to_string())?;
             if report.is_some() || is_last {
                 return Ok(report);
             }
@@ -116,7 +116,7 @@ fn first_violation(
 #[cfg(test)]
 mod tests {
     use checker::history::{EventType, Process};
-    use checker::judge::JudgeOptions;
+    use checker::analysis::AnalysisOptions;
     use checker::models::Model;
 
     use super::*;
@@ -141,7 +141,7 @@ mod tests {
     fn violation_stops_the_run_and_full_queue_ends_the_feed() {
         let stop = CancellationToken::new();
         let (watch, mut feed) =
-            Watch::start(Judge::new(&[Model::Register], &JudgeOptions::default()), stop.clone());
+            Watch::start(Checker::new(&[Model::Register], &AnalysisOptions::default()), stop.clone());
         feed.push(event(0, EventType::Invoke, 0));
         feed.push(event(1, EventType::Ok, 7));
         assert!(watch.finish(feed));

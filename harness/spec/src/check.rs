@@ -129,7 +129,7 @@ impl Check {
 
     /// Returns the default checks of nodes. Every run has something to check for them.
     pub(crate) fn of_nodes() -> Vec<Self> {
-        Self::with(|check| check.judges_nodes() && check.subject() != Subject::RareTraces)
+        Self::with(|check| check.checks_nodes() && check.subject() != Subject::RareTraces)
     }
 
     /// Returns the default checks of nodes that count only if they find something to check.
@@ -152,7 +152,7 @@ impl Check {
     }
 
     /// Whether the check examines what nodes report about themselves, and not what clients saw.
-    pub fn judges_nodes(self) -> bool {
+    pub fn checks_nodes(self) -> bool {
         self.needs_traces() || matches!(self.subject(), Subject::Terms | Subject::Digests)
     }
 

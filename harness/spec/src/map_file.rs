@@ -25,7 +25,7 @@ pub fn load(path: &Path) -> Result<Mapping, String> {
 /// Drafts a map for a history. If the history has a verdict without a map, the draft gives the same
 /// one, or is marked as unfinished.
 pub fn draft(history: &Path, settings: &Settings) -> Result<String, String> {
-    let draft = Draft::of(history, &settings.input_limits, &checker::judge::is_model_field);
+    let draft = Draft::of(history, &settings.input_limits, &checker::analysis::is_model_field);
     let mut draft = draft.map_err(|error| error.to_string())?;
     let verdict = |settings: &Settings| {
         objects::analyze(history, settings).ok().map(|it| it.judged.judgement.verdict)

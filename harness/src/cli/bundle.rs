@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::{check_of, without_signature};
 use checker::verdict::ExitCode;
 use clap::Args;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker::history::mapping::{self, DRAFT_HINT};
 use checker::input::located;
-use checker::judge::{JudgeOptions, Judged, Limits, RunVerdict, Settings};
+use checker::analysis::{AnalysisOptions, Judged, Limits, RunVerdict, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
 use checker::verdict::ExitCode;
@@ -18,7 +18,7 @@ use faultline_spec::{map_file, objects};
 
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
-use super::judge_arguments::JudgeArguments;
+use super::model_arguments::ModelArguments;
 use super::output::{ReportOutput, WarningArguments};
 use super::{Exit, run_failed, usage, usage_in_lines};
 
@@ -29,7 +29,7 @@ pub(super) struct CheckArguments {
     /// A run directory, or a history file in any supported format (docs/histories.md)
     path: PathBuf,
     #[command(flatten)]
-    judging: JudgeArguments,
+    checking: ModelArguments,
     /// Print a draft of a file for --map instead of a verdict
     #[arg(long, conflicts_with_all = ["map", "fields", "follow", "json", "certificate", "report"])]
     draft_map: bool,
@@ -90,10 +90,10 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
 /// Finds options that contradict each other.
 fn contradiction(arguments: &CheckArguments) -> Option<String> {
     let CheckArguments { path, certificate, report, .. } = arguments;
-    if let Some(reason) = arguments.judging.contradiction(path) {
+    if let Some(reason) = arguments.checking.contradiction(path) {
         return Some(reason);
     }
-    if arguments.follow && arguments.judging.fields.are_given() {
+    if arguments.follow && arguments.checking.fields.are_given() {
         return Some(
             "--follow reads Faultline's own JSON lines only, so it takes no --field or --map"
                 .into(),
@@ -114,8 +114,8 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
     if let Some(reason) = contradiction(arguments) {
         return Err(usage(reason));
     }
-    let mut settings = arguments.judging.settings().map_err(usage_in_lines)?;
-    settings.base = JudgeOptions {
+    let mut settings = arguments.checking.settings().map_err(usage_in_lines)?;
+    settings.base = AnalysisOptions {
         limits: arguments.limits.limits(),
         input_limits: arguments.input_limits.limits(),
         certify: arguments.certificate.is_some(),
@@ -147,12 +147,12 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("one line of each shape was read as follows\n  {lines}"));
     }
-    let judged = &analysis.judged;
-    if judged.judgement.operations.is_empty() {
+    let checked = &analysis.judged;
+    if checked.judgement.operations.is_empty() {
         let path = arguments.path.display();
         err!("faultline: there is no operation in {path}, so the verdict is unknown");
-    } else if arguments.judging.model.is_none() && !arguments.path.is_dir() {
-        let model = judged.model;
+    } else if arguments.checking.model.is_none() && !arguments.path.is_dir() {
+        let model = checked.model;
         arguments
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
@@ -162,17 +162,17 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         report::deny_warnings(&mut verdict);
     }
     show(arguments, &verdict);
-    arguments.judging.advise(&analysis);
-    if judged.model.family() != Family::Transactions && arguments.drawings.is_some() {
-        let model = judged.model;
+    arguments.checking.advise(&analysis);
+    if checked.model.family() != Family::Transactions && arguments.drawings.is_some() {
+        let model = checked.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_beside(arguments, &settings, judged, &verdict)
+    write_beside(arguments, &settings, checked, &verdict)
 }
 
 /// Offers a draft for a file in no native format.
 fn with_hint(arguments: &CheckArguments, error: String) -> String {
-    let helps = !arguments.judging.fields.has_map()
+    let helps = !arguments.checking.fields.has_map()
         && !error.contains(DRAFT_HINT)
         && error.contains(": line ")
         && mapping::may_need_map(&arguments.path, &arguments.input_limits.limits());
@@ -183,7 +183,7 @@ fn with_hint(arguments: &CheckArguments, error: String) -> String {
 fn write_beside(
     arguments: &CheckArguments,
     settings: &Settings,
-    judged: &Judged,
+    checked: &Judged,
     verdict: &RunVerdict,
 ) -> Exit {
     if let Some(file) = &arguments.report {
@@ -191,13 +191,13 @@ fn write_beside(
             .map_err(run_failed)?;
     }
     if let Some(directory) = &arguments.drawings {
-        draw(directory, &judged.drawings).map_err(|error| {
+        draw(directory, &checked.drawings).map_err(|error| {
             run_failed(format!("cannot write drawings to {}: {error}", directory.display()))
         })?;
     }
     if let Some(path) = &arguments.certificate {
-        let Some(certificate) = &judged.certificate else {
-            let reason = format!("no certificate: the {} checker produces no proofs", judged.model);
+        let Some(certificate) = &checked.certificate else {
+            let reason = format!("no certificate: the {} checker produces no proofs", checked.model);
             return Err(usage(reason));
         };
         if !certificate.is_complete() {

@@ -42,7 +42,7 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     let mut record = stored(&run).map_err(run_failed)?;
     warnings.apply(&mut record).map_err(run_failed)?;
     output.show(&record);
-    if let Outcome::Judged { run_verdict, .. } = &record.outcome
+    if let Outcome::Checked { run_verdict, .. } = &record.outcome
         && record.exit_code() == ExitCode::Undecided
         && run_verdict.faults.iter().any(|fault| !fault.effective)
     {
@@ -62,7 +62,7 @@ fn stored(run: &Path) -> anyhow::Result<RunRecord> {
         command: info.command.clone(),
         started: info.started.clone(),
         took: ended.duration_since(humantime::parse_rfc3339(&info.started)?).unwrap_or_default(),
-        outcome: Outcome::Judged { directory: run.into(), info: info.into(), run_verdict },
+        outcome: Outcome::Checked { directory: run.into(), info: info.into(), run_verdict },
         earlier: Vec::new(),
         denies_warnings: false,
         reproduction: None,

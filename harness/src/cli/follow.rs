@@ -1,4 +1,4 @@
-//! `faultline check --follow PATH`: judges a history while it is being written.
+//! `faultline check --follow PATH`: checks a history while it is being written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
-use checker::judge::{self, JudgePlan, RunVerdict, Settings};
-use checker::online::Judge;
+use checker::analysis::{self, CheckPlan, RunVerdict, Settings};
+use checker::online::Checker;
 use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
 use faultline_base::console::err;
 use faultline_spec::objects;
@@ -27,8 +27,8 @@ const READ_BYTES: usize = 1 << 20;
 pub(super) enum FollowOutcome {
     /// The first violation was found. The verdict contains nothing else.
     Violation(Box<RunVerdict>),
-    /// The history is complete, or the user pressed Ctrl-C. Now all of it must be judged.
-    JudgeAll,
+    /// The history is complete, or the user pressed Ctrl-C. Now all of it must be checked.
+    CheckAll,
 }
 
 /// Follows the history at `path`, which may be a run directory, until its end, its first violation,
@@ -36,7 +36,7 @@ pub(super) enum FollowOutcome {
 pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOutcome> {
     let history = if path.is_dir() { &path.join("history.jsonl") } else { path };
     if located(history).extension().is_some_and(|name| name == "gz") {
-        return Ok(FollowOutcome::JudgeAll); // Only a finished run is packed.
+        return Ok(FollowOutcome::CheckAll); // Only a finished run is packed.
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -59,7 +59,7 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
                 () = tokio::time::sleep(POLL) => {}
                 _ = tokio::signal::ctrl_c() => {
                     follower.print("interrupted: checking the history so far");
-                    return Ok(FollowOutcome::JudgeAll);
+                    return Ok(FollowOutcome::CheckAll);
                 }
             }
         }
@@ -72,9 +72,9 @@ fn is_refuted(path: &Path, settings: &Settings) -> bool {
     let mut settings = settings.clone();
     (settings.base.measure_power, settings.base.certify) = (false, false);
     !path.is_dir()
-        && match judge::analyze(path, &settings) {
+        && match analysis::analyze(path, &settings) {
             Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,
-            Err(error) => matches!(error, judge::Error::Operation { .. }),
+            Err(error) => matches!(error, analysis::Error::Operation { .. }),
         }
 }
 
@@ -82,7 +82,7 @@ struct Follower {
     /// Whether events are checked as they come.
     is_checking: bool,
     lines: Lines,
-    judge: Judge,
+    evaluate: Checker,
     /// The keys for which the user was notified that they are not followed.
     reported: BTreeSet<String>,
     /// The time of the last event, in nanoseconds.
@@ -95,24 +95,24 @@ struct Follower {
 
 impl Follower {
     fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
-        let (judge, history) = match path.is_dir() {
+        let (evaluate, history) = match path.is_dir() {
             true => {
-                let plan = JudgePlan::read(path)?;
+                let plan = CheckPlan::read(path)?;
                 let options = objects::with_object(path, options)?;
-                let judge = Judge::with_demands(
+                let evaluate = Checker::with_demands(
                     &plan,
-                    &judge::read_demands(path)?,
+                    &analysis::read_demands(path)?,
                     &path.join("trace"),
                     &options,
                 );
-                (judge.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
+                (evaluate.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
             }
-            false => (Judge::with_settings(options.model.as_slice(), options), path.to_path_buf()),
+            false => (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf()),
         };
         Ok(Self {
             is_checking: true,
             lines: Lines::open(history, options.input_limits.line_bytes)?,
-            judge,
+            evaluate,
             reported: BTreeSet::new(),
             time: 0,
             counts: BTreeMap::new(),
@@ -121,22 +121,22 @@ impl Follower {
         })
     }
 
-    /// Judges everything that has been written since the last call.
+    /// Checks everything that has been written since the last call.
     fn catch_up(&mut self) -> anyhow::Result<Option<FollowOutcome>> {
         while let Some(event) = self.lines.next()? {
             let is_end = event.f == "phase" && event.value["phase"] == "end";
             self.time = event.time;
             self.count(&event);
-            let taken = if self.is_checking { self.judge.push(&event) } else { Ok(None) };
+            let taken = if self.is_checking { self.evaluate.push(&event) } else { Ok(None) };
             if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))? {
                 return Ok(Some(self.convict(report)));
             }
             if is_end {
                 self.bar.finish_and_clear();
-                return Ok(Some(FollowOutcome::JudgeAll));
+                return Ok(Some(FollowOutcome::CheckAll));
             }
         }
-        let report = if self.is_checking { self.judge.look()? } else { None };
+        let report = if self.is_checking { self.evaluate.look()? } else { None };
         Ok(report.map(|report| self.convict(report)))
     }
 
@@ -160,7 +160,7 @@ impl Follower {
             return;
         }
         self.shown = Instant::now();
-        let followed = self.judge.followed();
+        let followed = self.evaluate.followed();
         for (key, reason) in &followed.left {
             if self.reported.insert(key.clone()) {
                 let message =
@@ -171,7 +171,7 @@ impl Follower {
         let mut line =
             format!("followed to {:.1} s: {} lines", self.time as f64 / 1e9, self.lines.count);
         if followed.keys > 0 {
-            let (keys, live) = (followed.keys, self.judge.live());
+            let (keys, live) = (followed.keys, self.evaluate.live());
             line += &format!(", {keys} keys, {live} values still possible");
         }
         line += "; no violation so far";
@@ -278,7 +278,7 @@ mod tests {
     use std::io::Write;
 
     use checker::input::InputLimits;
-    use checker::judge::JudgeOptions;
+    use checker::analysis::AnalysisOptions;
 
     use super::*;
 
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn incomplete_line_is_not_judged() {
+    fn incomplete_line_is_not_checked() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let mut follower = Follower::open(file.path(), &Settings::default()).unwrap();
         write(&file, &format!("{}\n\n{}\n{}\n{}", LINES[0], LINES[1], LINES[2], &LINES[3][..40]));
@@ -370,7 +370,7 @@ mod tests {
         let error = follower.catch_up().err().unwrap().to_string();
         assert!(error.contains("line 2: not a history event"), "{error}");
         let limits = InputLimits { line_bytes: 100, ..InputLimits::default() };
-        let options = JudgeOptions { input_limits: limits, ..JudgeOptions::default() };
+        let options = AnalysisOptions { input_limits: limits, ..AnalysisOptions::default() };
         let mut limited = Follower::open(file.path(), &options.into()).unwrap();
         write(&file, &"x".repeat(200));
         let error = limited.catch_up().err().unwrap().to_string();

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use checker::judge::{JudgeOptions, RunVerdict};
+use checker::analysis::{AnalysisOptions, RunVerdict};
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{counted, err, out};
@@ -106,7 +106,7 @@ impl LogsArguments {
             None => matches!(self.around, Some(Moment::Violation)),
         };
         if is_outdated
-            && let Ok(analysis) = objects::analyze(&self.run, &JudgeOptions::default().into())
+            && let Ok(analysis) = objects::analyze(&self.run, &AnalysisOptions::default().into())
             && analysis.run_verdict().verdict == Verdict::Invalid
         {
             return Ok(Some(analysis.run_verdict().clone()));

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::judge::Limits;
+use checker::analysis::Limits;
 use clap::{Args, ValueEnum};
 use faultline_base::bounded_file;
 use faultline_base::console::{err, out};

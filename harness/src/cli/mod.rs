@@ -27,7 +27,7 @@ mod groups;
 mod guard;
 mod input_limits;
 mod intercept;
-mod judge_arguments;
+mod model_arguments;
 mod keeper;
 mod kv;
 mod links;

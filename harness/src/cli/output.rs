@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::ops::Deref;
 use std::path::Path;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::Warning;
 use checker::verdict::ExitCode;
 use clap::Args;
@@ -123,7 +123,7 @@ impl ReportOutput {
                 out!("{}", run.line(&screen));
                 warn(run.warnings());
             }
-            Outcome::Judged { directory, info, run_verdict } => {
+            Outcome::Checked { directory, info, run_verdict } => {
                 self.report(Some(info), Some(directory), run_verdict);
                 if run.is_flaky() {
                     out!("\n{}", run.line(&screen));

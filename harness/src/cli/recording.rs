@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use checker::input::located;
-use checker::judge::{JudgeOptions, RunVerdict};
+use checker::analysis::{AnalysisOptions, RunVerdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::run_directory::RunInfo;
 use faultline_results::stored::read_verdict;
@@ -136,7 +136,7 @@ impl Recording {
         limits: &LimitArguments,
     ) -> Result<RunVerdict, String> {
         if located(&self.dir.join("history.jsonl")).exists() {
-            return judge_now(&self.dir, limits);
+            return check_now(&self.dir, limits);
         }
         let mut run_verdict = self.run_verdict.clone();
         run_verdict.checks.iter_mut().for_each(|check| check.violations.clear());
@@ -193,17 +193,17 @@ fn workload(
     }
 }
 
-/// Returns the verdict of a run, or judges it now if it was killed before it was judged.
+/// Returns the verdict of a run, or checks it now if it was killed before it was checked.
 pub(super) fn run_verdict(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     match read_verdict(dir).map_err(|error| format!("{error:#}"))? {
         Some(run_verdict) => Ok(run_verdict),
-        None => judge_now(dir, limits),
+        None => check_now(dir, limits),
     }
 }
 
-/// Judges a run directory with this version.
-fn judge_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
-    let options = JudgeOptions { limits: limits.limits(), ..JudgeOptions::default() };
+/// Checks a run directory with this version.
+fn check_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
+    let options = AnalysisOptions { limits: limits.limits(), ..AnalysisOptions::default() };
     objects::analyze(dir, &options.into())
         .map(|it| it.run_verdict().clone())
         .map_err(|error| error.to_string())

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use checker::history::{History, Stage};
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::nemesis::FaultLine;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
@@ -109,7 +109,7 @@ async fn replay_all(
         arguments.output.show(&run);
         code = code.merge(run.exit_code());
         done += 1;
-        if let Outcome::Judged { directory, run_verdict: now, .. } = &run.outcome {
+        if let Outcome::Checked { directory, run_verdict: now, .. } = &run.outcome {
             let is_other = matches!(run.reproduction, Some(Reproduction::Other(_)));
             same += u64::from(came_back(run_verdict, now));
             others += u64::from(is_other);
@@ -157,7 +157,7 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         simulated: false,
         schedule: (!recording.workload.is_reactive()).then(|| recording.schedule.clone()),
         prepared: None,
-        rules_must_strike: recording.info.judges_rules(),
+        rules_must_strike: recording.info.checks_rules(),
         sabotage: None,
     }
 }

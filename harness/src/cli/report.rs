@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use checker::judge::{JudgeOptions, RunVerdict};
+use checker::analysis::{AnalysisOptions, RunVerdict};
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::out;
@@ -16,7 +16,7 @@ use faultline_spec::objects;
 use super::campaign::{KnownArguments, SlowHostArguments, warn_of_unmatched};
 use super::check::LimitArguments;
 use super::input_limits::InputLimitArguments;
-use super::judge_arguments::JudgeArguments;
+use super::model_arguments::ModelArguments;
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a report.
@@ -35,7 +35,7 @@ pub(super) struct ReportArguments {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     #[command(flatten)]
-    judging: JudgeArguments,
+    checking: ModelArguments,
     #[command(flatten)]
     known: KnownArguments,
     #[command(flatten)]
@@ -58,8 +58,8 @@ pub(super) fn report(arguments: &ReportArguments) -> Exit {
 
 /// Writes all reports of a campaign again.
 fn campaign(arguments: &ReportArguments) -> Exit {
-    let ReportArguments { path: directory, out, junit, judging, known, .. } = arguments;
-    if out.is_some() || junit.is_some() || judging.are_given() {
+    let ReportArguments { path: directory, out, junit, checking, known, .. } = arguments;
+    if out.is_some() || junit.is_some() || checking.are_given() {
         let reason = "a campaign has its own verdicts and report location: omit --out, --junit, \
             --model, --options and --initial";
         return Err(usage(reason));
@@ -75,10 +75,10 @@ fn campaign(arguments: &ReportArguments) -> Exit {
     Ok(ExitCode::Valid)
 }
 
-/// Returns the verdict of a run as it was, and judges a history file.
+/// Returns the verdict of a run as it was, and checks a history file.
 fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
-    let ReportArguments { path, out, junit, judging, .. } = arguments;
-    if let Some(reason) = judging.contradiction(path) {
+    let ReportArguments { path, out, junit, checking, .. } = arguments;
+    if let Some(reason) = checking.contradiction(path) {
         return Err(reason);
     }
     if path.is_dir() {
@@ -93,15 +93,15 @@ fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
     if out.iter().chain(junit).any(|file| output_file::is_same(file, path)) {
         return Err(format!("{} is the history: the report would overwrite it", path.display()));
     }
-    let mut settings = judging.settings()?;
-    settings.base = JudgeOptions {
+    let mut settings = checking.settings()?;
+    settings.base = AnalysisOptions {
         limits: arguments.limits.limits(),
         input_limits: arguments.input_limits.limits(),
         measure_power: true,
         ..settings.base
     };
     let analysis = objects::analyze(path, &settings).map_err(|error| sanitize::line(&error))?;
-    judging.advise(&analysis);
+    checking.advise(&analysis);
     Ok(analysis.run_verdict().clone())
 }
 
@@ -116,7 +116,7 @@ fn write(arguments: &ReportArguments, run_verdict: &RunVerdict) -> anyhow::Resul
         return Ok(path.join("report.html"));
     }
     let file = out.clone().unwrap_or_else(|| beside(path));
-    let options = arguments.judging.fields.read_options(arguments.input_limits.limits());
+    let options = arguments.checking.fields.read_options(arguments.input_limits.limits());
     report::write_page(path, run_verdict, &options.map_err(anyhow::Error::msg)?, &file)?;
     Ok(file)
 }

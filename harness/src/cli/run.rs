@@ -7,7 +7,7 @@ use std::sync::mpsc::Sender;
 use std::time::{Instant, SystemTime};
 
 use anyhow::Context;
-use checker::judge::Limits;
+use checker::analysis::Limits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::err;
@@ -263,7 +263,7 @@ pub(super) async fn perform(
     let shortage = outcome.as_ref().err().and_then(|it| it.downcast_ref()).map(Shortage::resource);
     let outcome = match outcome.and_then(|finished| store(finished, options)) {
         Ok(Finished { directory, info, run_verdict }) => {
-            Outcome::Judged { directory: directory.path().into(), info: info.into(), run_verdict }
+            Outcome::Checked { directory: directory.path().into(), info: info.into(), run_verdict }
         }
         Err(error) => {
             explain_failure(&error, &options.command);

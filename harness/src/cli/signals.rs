@@ -16,7 +16,7 @@ pub(super) fn interrupt_in_background() -> std::io::Result<CancellationToken> {
 }
 
 /// Interrupts the run on the first SIGINT, SIGTERM or SIGHUP: faults are healed and the history so
-/// far is judged. The second signal ends the harness at once. The kernel ends the nodes with it.
+/// far is checked. The second signal ends the harness at once. The kernel ends the nodes with it.
 pub(super) fn interrupt_on_signals() -> CancellationToken {
     let interrupt = CancellationToken::new();
     let (token, Some(mut signals)) = (interrupt.clone(), Signals::new()) else { return interrupt };

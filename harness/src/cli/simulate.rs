@@ -153,7 +153,7 @@ impl SimulateArguments {
             denies_warnings: false,
             reproduction: None,
             shortage: None,
-            outcome: Outcome::Judged {
+            outcome: Outcome::Checked {
                 directory: directory.path().into(),
                 info: info.into(),
                 run_verdict,
@@ -216,7 +216,7 @@ struct Summary<'a> {
     violated: BTreeMap<String, (u64, u64)>,
     /// The time that passed in the simulations.
     virtual_time: Duration,
-    /// The processor time that the simulations took, without judging them.
+    /// The processor time that the simulations took, without checking them.
     recording: Duration,
     took: Duration,
     /// The last run whose directory was kept.

@@ -9,7 +9,7 @@ use checker::certificate::{
     Accepted, Certificate, Failure, Fingerprint, Limit, Refusal, VerifyLimits,
 };
 use checker::history::History;
-use checker::judge::fits;
+use checker::analysis::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{counted, out};

@@ -107,7 +107,7 @@ fn reports_cover_all_runs_of_a_command() {
         assert!(place.path().join("runs/latest").join(name).exists(), "{name}");
     }
 
-    // A packed run can be judged and replayed all the same.
+    // A packed run can be checked and replayed all the same.
     assert_eq!(output(&["--packed", "--quiet"]).status.code(), Some(0));
     assert!(!place.path().join("runs/latest/history.jsonl").exists());
     check(&place, &["check", "runs/latest", "--quiet"], 0, &["PASS  runs/latest"]);

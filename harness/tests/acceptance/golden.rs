@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use checker::fingerprint::{fingerprints, first_fingerprint};
-use checker::judge::{RunVerdict, Unknown};
+use checker::analysis::{RunVerdict, Unknown};
 use checker::verdict::Judgement;
 
 use crate::support::{Place, repository, text};

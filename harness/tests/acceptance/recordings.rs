@@ -1,4 +1,4 @@
-//! Histories without a run: judged, certified, verified, converted, drawn.
+//! Histories without a run: checked, certified, verified, converted, drawn.
 
 use std::io::Write;
 use std::process::Stdio;
@@ -52,7 +52,7 @@ fn initial_values_are_given_or_suggested() {
 }
 
 #[test]
-fn answer_in_the_place_of_an_argument_is_neither_judged_nor_proved() {
+fn answer_in_the_place_of_an_argument_is_neither_checked_nor_proved() {
     let place = Place::new();
     let right = history(&[(0, "write", "1", "1"), (0, "read", "null", "1")]);
     place.file("h.jsonl", &right);
@@ -105,7 +105,7 @@ fn a_certificate_proves_its_verdict_and_nothing_else() {
 }
 
 #[test]
-fn every_family_of_models_is_judged_from_the_command_line() {
+fn every_family_of_models_is_checked_from_the_command_line() {
     let place = Place::new();
     place.file(
         "queue.jsonl",
@@ -145,7 +145,7 @@ fn every_family_of_models_is_judged_from_the_command_line() {
     place
         .file("ids.jsonl", &history(&[(0, "generate", "null", "7"), (1, "generate", "null", "7")]));
     check(&place, &["check", "ids.jsonl"], 1, &["checked as unique-ids"]);
-    // Refused before anything is judged: a found violation must not hide behind bad usage.
+    // Refused before anything is checked: a found violation must not hide behind bad usage.
     let certified = ["check", "ids.jsonl", "--certificate", "c.json"];
     check(
         &place,

@@ -117,7 +117,7 @@ fn what_is_tried_again_within_a_session_happens_once_unless_sessions_are_ignored
 }
 
 #[test]
-fn transactions_are_judged_by_their_dependencies_and_read_back() {
+fn transactions_are_checked_by_their_dependencies_and_read_back() {
     let place = Place::new();
     let workload = "system: { kind: raft, nodes: 3 }\nclients: { count: 6, rate: 150/s }\n\
                     workload: { kind: list-append, keys: 12 }\nduration: 3s\n\
@@ -159,7 +159,7 @@ fn two_runs_at_once_do_not_disturb_each_other_and_the_worst_code_wins() {
 }
 
 #[test]
-fn an_interrupted_run_heals_judges_what_it_has_and_is_no_pass() {
+fn an_interrupted_run_heals_checks_what_it_has_and_is_no_pass() {
     for stop in [Signal::INT, Signal::TERM] {
         let place = Place::new();
         let pause = "[{ at: 500ms, for: 50s, all_of: [pause: { node: any }] }]";
@@ -215,7 +215,7 @@ fn a_second_signal_and_sigkill_leave_no_process_behind_not_even_a_paused_one() {
         if twice {
             assert_eq!(run.status.code(), Some(3), "{}", text(&run));
         } else {
-            // What was recorded up to that instant can be judged, and does not pass.
+            // What was recorded up to that instant can be checked, and does not pass.
             check(&place, &["check", "runs/latest"], 3, &["truncated"]);
         }
     }

@@ -68,13 +68,13 @@ const OVERDRAWN: &str = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"
 "#;
 
 #[test]
-fn history_is_judged_by_a_file_and_the_verdict_has_a_proof() {
+fn history_is_checked_by_a_file_and_the_verdict_has_a_proof() {
     let place = Place::new();
     place.file("history.jsonl", OVERDRAWN);
     let account = repository("workloads/objects/account.yaml");
-    let judge = ["check", "history.jsonl", "--model", &account];
+    let evaluate = ["check", "history.jsonl", "--model", &account];
     let words = ["FAIL  linearizable", "balance: 10", "`state.balance >= argument`"];
-    check(&place, &[&judge[..], &["--certificate", "proof.json"]].concat(), 1, &words);
+    check(&place, &[&evaluate[..], &["--certificate", "proof.json"]].concat(), 1, &words);
     let words = ["proved: invalid", "assuming the object definition in the certificate"];
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &words);
     let refused = OVERDRAWN.replace(
@@ -82,10 +82,10 @@ fn history_is_judged_by_a_file_and_the_verdict_has_a_proof() {
         r#""process":1,"type":"fail","f":"withdraw","error":"mismatch""#,
     );
     place.file("history.jsonl", &refused);
-    check(&place, &[&judge[..], &["--certificate", "proof.json"]].concat(), 0, &[]);
+    check(&place, &[&evaluate[..], &["--certificate", "proof.json"]].concat(), 0, &[]);
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &["proved: valid"]);
     place.file("history.jsonl", &OVERDRAWN.replace("withdraw", "steal"));
-    check(&place, &judge, 2, &["line 3: the object file defines no operation `steal`"]);
+    check(&place, &evaluate, 2, &["line 3: the object file defines no operation `steal`"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Messages between the nodes of etcd and Consul: faults target them, and rules of Raft judge them.
+//! Messages between the nodes of etcd and Consul: faults target them, and rules of Raft check them.
 
 use serde_json::Value;
 

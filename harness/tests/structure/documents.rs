@@ -62,7 +62,7 @@ fn files_that_the_documents_name_exist() {
 fn manual_has_every_check() {
     let pages = ["run-checks", "history-checks", "checks", "raft-invariants"];
     let manual = pages.map(|page| read(&format!("docs/{page}.md"))).concat();
-    for name in checker::judge::check_names() {
+    for name in checker::analysis::check_names() {
         let is_there = manual.contains(&format!("`{name}`"));
         assert!(is_there, "{name} needs a section in docs/run-checks.md or docs/history-checks.md");
     }

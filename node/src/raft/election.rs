@@ -136,7 +136,7 @@ impl Raft {
         // A repeated request of the same candidate gets the same reply.
         let free = self.hard_state.vote.is_none_or(|vote| vote == candidate);
         let up_to_date = self.is_up_to_date(last_index, last_term);
-        // A repairing node cannot judge whether a log has every entry that it once acknowledged.
+        // A repairing node cannot check whether a log has every entry that it once acknowledged.
         let granted = free && up_to_date && !self.is_repairing();
         if granted && self.hard_state.vote != Some(candidate) {
             self.set_hard_state(HardState { term: self.term(), vote: Some(candidate) });

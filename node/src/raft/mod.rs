@@ -122,7 +122,7 @@
 //! If storage finds that the end of the log is lost, the node starts with
 //! [`Durable::damaged_up_to`], the highest index that it may have acknowledged. Until it has
 //! committed that index again, it neither votes nor campaigns, and its acknowledgements do not
-//! count. It cannot judge which logs have the entries that it once acknowledged.
+//! count. It cannot check which logs have the entries that it once acknowledged.
 //!
 //! # Time and randomness
 //!

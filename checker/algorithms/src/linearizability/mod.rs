@@ -1,7 +1,7 @@
 //! Checks linearizability: is there one order of the operations that respects real time and
 //! explains every result?
 //!
-//! Keys are independent objects, so each is judged alone, several in parallel.
+//! Keys are independent objects, so each is checked alone, several in parallel.
 //! Registers and collections with unique values have fast algorithms (`register/`, `collections/`).
 //! Everything else is searched by its sequential specification (`search/`). `judge.rs` chooses
 //! among them, `blame.rs` finds the operation at fault, and `summary.rs` writes the report.
@@ -19,7 +19,7 @@ mod decision;
 mod delta_debugging;
 mod explain_counter;
 mod explain_lock;
-mod judge;
+mod checker;
 mod linearizations;
 mod minimal;
 #[cfg(test)]
@@ -44,40 +44,40 @@ pub use self::budget::Limits;
 use self::budget::{Budget, Exhausted};
 pub(crate) use self::decision::{Decision, Refutation};
 pub use self::delta_debugging::{Core, minimize};
-use self::judge::Judge;
+use self::checker::Checker;
 pub use self::register::explain_register;
 use self::summary::Summary;
 
 /// The name of the check.
 pub const NAME: &str = "linearizable";
 
-/// Judges every object of a history. The model must have all operations of the history. A history
+/// Checks every object of a history. The model must have all operations of the history. A history
 /// without a successful operation is never valid.
 pub fn check(history: &History, model: Model, limits: &Limits) -> CheckReport {
-    judge(history, model, limits, false).0.into()
+    evaluate(history, model, limits, false).0.into()
 }
 
-/// Judges every object of a history, and returns a proof for each.
+/// Checks every object of a history, and returns a proof for each.
 pub fn check_with_proofs(
     history: &History,
     model: Model,
     limits: &Limits,
 ) -> (CheckReport, Vec<ObjectProof>) {
-    let (report, proofs) = judge(history, model, limits, true);
+    let (report, proofs) = evaluate(history, model, limits, true);
     (report.into(), proofs)
 }
 
 /// Whether an object of a history is certainly not linearizable, as far as a search of so many
 /// steps can determine. Quicker than [`check`], because it explains nothing.
 pub fn is_violated(history: &History, model: Model, steps: u64) -> bool {
-    let judge = Judge::new(history, model);
+    let evaluate = Checker::new(history, model);
     let budget = Budget::new(&Limits::default()).with_steps(steps);
     let objects = Objects::of(history);
-    (0..objects.len()).any(|number| judge.test(&objects.get(number), &budget) == Some(false))
+    (0..objects.len()).any(|number| evaluate.test(&objects.get(number), &budget) == Some(false))
 }
 
 /// Checks every object of a history. Valid objects get a proof only `with_order`.
-pub fn judge(
+pub fn evaluate(
     history: &History,
     model: Model,
     limits: &Limits,
@@ -85,7 +85,7 @@ pub fn judge(
 ) -> (Report, Vec<ObjectProof>) {
     // The limits hold for all objects together.
     let budget = Budget::new(limits);
-    let checker = Judge::new(history, model);
+    let checker = Checker::new(history, model);
 
     // Most histories are valid. A quick test can show that for registers, but gives no proof.
     if !with_order && let Some(objects) = checker.all_are_valid() {
@@ -93,7 +93,7 @@ pub fn judge(
     }
 
     // A history is linearizable exactly if each of its objects is (Herlihy and Wing).
-    let summary = decide_each(history, |object| checker.judge(object, &budget, with_order));
+    let summary = decide_each(history, |object| checker.evaluate(object, &budget, with_order));
     let (mut report, proofs) = summary.conclude(history);
 
     // One violation of each object decides the verdict. The count shows how common they are.
@@ -101,7 +101,7 @@ pub fn judge(
     (report, proofs)
 }
 
-/// Judges every object of a history by a specification from outside the crate, and returns a proof
+/// Checks every object of a history by a specification from outside the crate, and returns a proof
 /// for each if they are asked for.
 pub fn check_custom<S: Specification + Sync + ?Sized>(
     history: &History,
@@ -112,7 +112,7 @@ pub fn check_custom<S: Specification + Sync + ?Sized>(
 ) -> (Report, Vec<ObjectProof>) {
     let budget = Budget::new(limits);
     let search = search::CustomSearch::new(history, specification, consistency);
-    let summary = decide_each(history, |object| search.judge(object, &budget, with_proofs));
+    let summary = decide_each(history, |object| search.evaluate(object, &budget, with_proofs));
     let (report, proofs) = summary.conclude(history);
     (Report { name: consistency.name().into(), ..report }, proofs)
 }

@@ -1,5 +1,5 @@
 //! Splits a map into parts that no transaction joins. Linearizability is local (Herlihy and Wing
-//! 1990), so each part is judged alone: it has fewer states, and fewer operations overlap on it.
+//! 1990), so each part is checked alone: it has fewer states, and fewer operations overlap on it.
 
 use checker_base::history::Object;
 use checker_base::history::{History, Operation, ValueId};
@@ -10,15 +10,15 @@ use rustc_hash::FxHashMap;
 use super::budget::Exhausted;
 use super::decision::Decision;
 
-/// Judges each part of an object, and merges the decisions.
-pub(super) fn judge_parts<R: Send>(
+/// Checks each part of an object, and merges the decisions.
+pub(super) fn check_parts<R: Send>(
     history: &History,
     model: Model,
     object: &Object<'_>,
-    judge: impl Fn(&Object<'_>) -> Result<Decision<R>, Exhausted> + Sync,
+    evaluate: impl Fn(&Object<'_>) -> Result<Decision<R>, Exhausted> + Sync,
 ) -> Result<Decision<R>, Exhausted> {
-    let Some(parts) = split(history, model, object) else { return judge(object) };
-    let decide = |places: &Vec<u32>| judge(&object.part(places));
+    let Some(parts) = split(history, model, object) else { return evaluate(object) };
+    let decide = |places: &Vec<u32>| evaluate(&object.part(places));
     let decisions: Vec<_> = parts.par_iter().map(decide).collect();
     let (mut orders, mut undecided) = (Vec::with_capacity(parts.len()), None);
     for decision in decisions {

@@ -1,4 +1,4 @@
-//! The results of judging transactions.
+//! The results of checking transactions.
 
 use checker_base::history::ValueId;
 use checker_base::proof::{Edge, ObjectProof};
@@ -8,7 +8,7 @@ use checker_base::verdict::CheckReport;
 use super::anomaly::Anomaly;
 use super::consistency::RuledOut;
 
-/// The result of judging a history of transactions.
+/// The result of checking a history of transactions.
 #[derive(Clone, Debug)]
 pub struct Findings {
     /// The verdict on the requested model.

@@ -1,4 +1,4 @@
-//! Judges transactions by their dependency graph (Adya 1999; Kingsbury and Alvaro, *Elle*, 2020).
+//! Checks transactions by their dependency graph (Adya 1999; Kingsbury and Alvaro, *Elle*, 2020).
 //! The values that were read show the dependencies, and no serial order explains a cycle of them.
 //! The kinds of cycles rule out consistency models (`docs/consistency.md`).
 //!
@@ -67,7 +67,7 @@ pub type NoTransactions = InvalidTransaction;
 /// The memory of an arc while the graph is built, in bytes: two copies and its share of the tables.
 const ARC_BYTES: u64 = 64;
 
-/// Judges transactions of a model: [`Model::ListAppend`] or [`Model::RwRegister`].
+/// Checks transactions of a model: [`Model::ListAppend`] or [`Model::RwRegister`].
 pub fn check(
     history: &History,
     model: Model,

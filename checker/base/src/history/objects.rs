@@ -1,5 +1,5 @@
 //! Splits a history into objects. Linearizability is local (Herlihy and Wing 1990), so each key is
-//! judged alone.
+//! checked alone.
 
 use std::collections::HashMap;
 

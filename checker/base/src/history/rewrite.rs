@@ -1,4 +1,4 @@
-//! Changes a history before a model judges it. The lines and times of its events stay.
+//! Changes a history before a model checks it. The lines and times of its events stay.
 
 use serde_json::Value;
 
@@ -65,9 +65,9 @@ impl History {
         (operation.key, self.recorded[place]) = (key, recorded);
     }
 
-    /// Gives operations the values by which they are judged. Explanations still show the recorded
+    /// Gives operations the values by which they are checked. Explanations still show the recorded
     /// ones.
-    pub(crate) fn judge_by_values(&mut self, values: Vec<ValueId>) {
+    pub(crate) fn check_by_values(&mut self, values: Vec<ValueId>) {
         let values = self.operations.iter_mut().zip(values);
         let shown = values.map(|(operation, value)| std::mem::replace(&mut operation.value, value));
         self.shown = shown.collect();

@@ -5,7 +5,7 @@
 //! a `write` of 5, an `add` of each element. So no algorithm needs to know of it. That is exact
 //! because these models keep to real time.
 //!
-//! Transactions may be judged by models that do not. There, and for `long-fork`, reads are judged
+//! Transactions may be checked by models that do not. There, and for `long-fork`, reads are checked
 //! without what was there at first: a read of the initial value counts as `null`, and a read of
 //! `null` returned what no transaction wrote.
 
@@ -219,17 +219,17 @@ fn transaction(values: &Values, writes: &[EarlierOperation]) -> Vec<EarlierOpera
     if writes.is_empty() { Vec::new() } else { vec![first] }
 }
 
-/// Judges the reads of transactions without what was there at first.
+/// Checks the reads of transactions without what was there at first.
 fn leave_out(history: &mut History, states: &[(ValueId, &Value)]) -> Result<(), String> {
     let values = history.values_mut();
     let impossible = values.impossible();
     let states = states.iter().map(|(key, state)| (*key, values.of(state))).collect();
     let beginning = Beginning { states, impossible };
-    let mut judged = Vec::with_capacity(history.operations().len());
+    let mut checked = Vec::with_capacity(history.operations().len());
     for place in 0..history.operations().len() {
         let operation = history.operations()[place];
         let value = beginning.without(history.values_mut(), operation.value, operation.outcome);
-        judged.push(value.map_err(|again| {
+        checked.push(value.map_err(|again| {
             let (line, again) = (history.view(place).line(), describe_value(&again));
             format!(
                 "line {line}: {again} is written again, and was there at first, so a read of it has \
@@ -237,7 +237,7 @@ fn leave_out(history: &mut History, states: &[(ValueId, &Value)]) -> Result<(), 
             )
         })?);
     }
-    history.judge_by_values(judged);
+    history.check_by_values(checked);
     Ok(())
 }
 

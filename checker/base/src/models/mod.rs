@@ -1,4 +1,4 @@
-//! The models by which a history can be judged: linearizability of an object, isolation of
+//! The models by which a history can be checked: linearizability of an object, isolation of
 //! transactions, or a single property.
 //!
 //! Each object except for plain registers has a file with its sequential specification.

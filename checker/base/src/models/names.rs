@@ -15,7 +15,7 @@ use crate::models::Model::{
 pub enum Meaning {
     /// The same as the operation of the model.
     Same,
-    /// It has no argument and writes `null`. Its response is not judged.
+    /// It has no argument and writes `null`. Its response is not checked.
     Nothing,
     /// It adds its argument, or 1 if it has none.
     Increment,

@@ -11,7 +11,7 @@ pub use self::check_options::CheckOptions;
 pub use self::stream::StreamOptions;
 use crate::models::initial::InitialValues;
 
-/// The options of the checks of histories: the object `options` of a judge plan. Without any, a
+/// The options of the checks of histories: the object `options` of a checker plan. Without any, a
 /// check reports only what is wrong for every system.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]

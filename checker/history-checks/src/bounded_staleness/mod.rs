@@ -47,7 +47,7 @@ pub fn check_within(history: &History, options: &Options, limits: &Limits) -> Re
     for object in (0..objects.len()).map(|number| objects.get(number)) {
         let wrong_reads = totals.wrong_reads;
         let register = Register::new(history, &times, &object);
-        register.reads().for_each(|found| totals.judge(&register, &found, options));
+        register.reads().for_each(|found| totals.evaluate(&register, &found, options));
         drop(register);
         if totals.wrong_reads == wrong_reads {
             totals.check_order(history, &object, &times, options, &budget);
@@ -73,7 +73,7 @@ struct Totals {
 }
 
 impl Totals {
-    fn judge(&mut self, register: &Register<'_>, found: &Found<'_>, options: &Options) {
+    fn evaluate(&mut self, register: &Register<'_>, found: &Found<'_>, options: &Options) {
         self.reads += 1;
         if let Some(oldest) = &found.oldest {
             let (age, missed) = self.possible.unwrap_or_default();

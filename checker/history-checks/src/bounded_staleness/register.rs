@@ -189,7 +189,7 @@ impl<'a> Register<'a> {
         (self.sources[last].value == value).then_some(last)
     }
 
-    /// Judges the reads, in order of invocation.
+    /// Checks the reads, in order of invocation.
     pub(super) fn reads(&self) -> impl Iterator<Item = Found<'_>> {
         let mut ended: Vec<_> = (0..self.writes.len()).collect();
         ended.sort_unstable_by_key(|write| self.writes[*write].over);

@@ -27,7 +27,7 @@ use super::versions::{self, Kind};
 /// Name of the check.
 pub const NAME: &str = "long-fork";
 
-/// Judges a history.
+/// Checks a history.
 pub fn check(history: &History) -> Report {
     let mut forks = Forks::new(history);
     for (place, operation) in history.operations().iter().enumerate() {

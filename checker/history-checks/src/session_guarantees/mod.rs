@@ -1,7 +1,7 @@
 //! Session guarantees (Terry et al., PDIS 1994): a process never observes that its own reads or
 //! writes were undone.
 //!
-//! A session is a process, which ends with an operation of unknown outcome. Each key is judged
+//! A session is a process, which ends with an operation of unknown outcome. Each key is checked
 //! alone, in the order of its versions (`versions/` describes the assumed order):
 //!
 //! * *read your writes*: a read returns nothing older than what the process wrote before;
@@ -9,9 +9,10 @@
 //! * *monotonic writes*: a write makes no version older than an earlier write of the process did;
 //! * *writes follow reads*: a write makes no version older than what the process read before.
 //!
-//! The last two hold by assumption if writes are ordered by real time. So they are judged only for
+//! The last two hold by assumption if writes are ordered by real time. So they are checked only for
 //! lists and for growing integers. Writes that overlap in time must have one order for all
-//! sessions (`write_order.rs`). Guarantees across keys are causal consistency, which is not judged.
+//! sessions (`write_order.rs`). Guarantees across keys are causal consistency, which is not
+//! checked.
 
 mod write_order;
 
@@ -74,13 +75,13 @@ impl Guarantee {
     }
 }
 
-/// Judges all four guarantees.
+/// Checks all four guarantees.
 pub fn check(history: &History) -> Report {
-    judge(NAME, history, &Guarantee::ALL)
+    evaluate(NAME, history, &Guarantee::ALL)
 }
 
-/// Judges some of the guarantees.
-pub(super) fn judge(name: &str, history: &History, guarantees: &[Guarantee]) -> Report {
+/// Checks some of the guarantees.
+pub(super) fn evaluate(name: &str, history: &History, guarantees: &[Guarantee]) -> Report {
     let mut sessions = Sessions {
         versions: Versions::of(history),
         known: HashMap::default(),
@@ -89,7 +90,7 @@ pub(super) fn judge(name: &str, history: &History, guarantees: &[Guarantee]) -> 
         violated: FxHashSet::default(),
         guarantees,
         findings: Findings::default(),
-        judged: [0; 4],
+        checked: [0; 4],
         unknown: 0,
         first_unknown: None,
     };
@@ -132,7 +133,7 @@ struct Sessions<'a> {
     guarantees: &'a [Guarantee],
     findings: Findings,
     /// How many accesses were compared, by guarantee.
-    judged: [usize; 4],
+    checked: [usize; 4],
     /// The number of accesses without a known version.
     unknown: usize,
     first_unknown: Option<String>,
@@ -184,7 +185,7 @@ impl Sessions<'_> {
 
     fn compare(&mut self, guarantee: Guarantee, now: Newest, known: Option<Newest>) {
         let Some(known) = known.filter(|_| self.guarantees.contains(&guarantee)) else { return };
-        self.judged[guarantee as usize] += 1;
+        self.checked[guarantee as usize] += 1;
         // A write must create a newer version; a read may return the same one again.
         let undone = match guarantee {
             Guarantee::MonotonicReads | Guarantee::ReadYourWrites => {
@@ -268,7 +269,7 @@ impl Sessions<'_> {
     }
 
     fn report(self, name: &str, mut doubts: Vec<String>) -> Report {
-        let count = |guarantee: &Guarantee| self.judged[*guarantee as usize];
+        let count = |guarantee: &Guarantee| self.checked[*guarantee as usize];
         let all: usize = self.guarantees.iter().map(count).sum();
         let each: Vec<_> = self
             .guarantees
@@ -286,9 +287,9 @@ impl Sessions<'_> {
             doubts.push("no process accessed a key twice, so nothing was compared".into());
         }
         let figure = |guarantee: &Guarantee| {
-            let (judged, broken) = (count(guarantee), self.findings.count(guarantee.broken()));
+            let (checked, broken) = (count(guarantee), self.findings.count(guarantee.broken()));
             let name = guarantee.name().replace(' ', "_");
-            (name, json!({"compared": judged, "broken": broken}))
+            (name, json!({"compared": checked, "broken": broken}))
         };
         let mut figures: BTreeMap<_, _> = self.guarantees.iter().map(figure).collect();
         figures.insert("without_version".into(), json!(self.unknown));

@@ -46,33 +46,33 @@ pub const NAME: &str = "set-full";
 /// No operation, no read.
 const NONE: u32 = u32::MAX;
 
-/// Judges every set of a history. Stale reads are violations only if reads must be `linearizable`.
+/// Checks every set of a history. Stale reads are violations only if reads must be `linearizable`.
 pub fn check(history: &History, linearizable: bool) -> Report {
     check_with(history, &Options { linearizable, ..Options::default() })
 }
 
-/// Judges every set of a history as the options say.
+/// Checks every set of a history as the options say.
 pub fn check_with(history: &History, options: &Options) -> Report {
     let quiet = match options.eventual {
         true => Some(QuietTime::of(history, options.slow_host)),
         false => QuietTime::of_marked(history),
     };
     let reads = Reads { quiet, eventual: options.eventual, linearizable: options.linearizable };
-    let report = judge(history, &reads, true).report(&options.stable_latency_max);
+    let report = evaluate(history, &reads, true).report(&options.stable_latency_max);
     if options.stable_latency_max.is_empty() {
         return report;
     }
     // A slow host excuses late elements, and no lost ones.
     Excuse::apply(Host::of(history, options.slow_host).ever_slow(), report, |excuse| {
-        judge(history, &reads, true).report(&excuse.relax(&options.stable_latency_max))
+        evaluate(history, &reads, true).report(&excuse.relax(&options.stable_latency_max))
     })
 }
 
-/// Judges a history that is still being recorded. A missing element counts as lost only if reads
+/// Checks a history that is still being recorded. A missing element counts as lost only if reads
 /// must be linearizable, since a later read may have it again.
 pub fn check_so_far(history: &History, linearizable: bool) -> Report {
     let reads = Reads { quiet: None, eventual: false, linearizable };
-    judge(history, &reads, linearizable).report(&BTreeMap::new())
+    evaluate(history, &reads, linearizable).report(&BTreeMap::new())
 }
 
 /// What reads must return.
@@ -86,11 +86,11 @@ struct Reads {
 }
 
 /// Lost elements are violations if their loss is `certain`.
-fn judge(history: &History, reads: &Reads, certain: bool) -> Totals {
+fn evaluate(history: &History, reads: &Reads, certain: bool) -> Totals {
     let objects = Objects::of(history);
     let mut totals = Totals::new(objects.len(), reads.eventual);
     for number in 0..objects.len() {
-        Set::read(history, &objects.get(number), reads).judge(certain, &mut totals);
+        Set::read(history, &objects.get(number), reads).evaluate(certain, &mut totals);
     }
     if objects.is_empty() {
         totals.doubts.push("no set was used".into());
@@ -390,13 +390,13 @@ impl<'a> Set<'a> {
     }
 
     /// Adds the findings on this set.
-    fn judge(&self, certain: bool, totals: &mut Totals) {
+    fn evaluate(&self, certain: bool, totals: &mut Totals) {
         totals.attempts += self.attempts;
         totals.reads += self.reads.len();
-        let mut judged = 0;
+        let mut checked = 0;
         for (number, element) in self.elements.iter().enumerate() {
             let fate = self.fate(element);
-            judged += usize::from(matches!(fate, Fate::Stable | Fate::Stale | Fate::Lost));
+            checked += usize::from(matches!(fate, Fate::Stable | Fate::Stale | Fate::Lost));
             totals.count(fate, self.latency(fate, element));
             match fate {
                 Fate::Unexpected => {
@@ -425,11 +425,11 @@ impl<'a> Set<'a> {
             totals.findings.add("duplicated", || self.duplicated(*read, *element as usize));
         }
         totals.duplicated += self.duplicates.len();
-        totals.doubts.extend(self.doubt(judged).map(|doubt| at_key(&self.key) + &doubt));
+        totals.doubts.extend(self.doubt(checked).map(|doubt| at_key(&self.key) + &doubt));
     }
 
     /// Says why this set is undecided.
-    fn doubt(&self, judged: usize) -> Option<String> {
+    fn doubt(&self, checked: usize) -> Option<String> {
         if let Some(place) = self.odd_read {
             let read = self.history.view(place as usize);
             return Some(format!(
@@ -441,7 +441,7 @@ impl<'a> Set<'a> {
             Some("no read succeeded".into())
         } else if self.elements.iter().all(|element| element.begun == NEVER) {
             Some("nothing was added".into())
-        } else if judged == 0 {
+        } else if checked == 0 {
             Some(
                 "no element was acknowledged before the last read began, and no read returned any"
                     .into(),

@@ -16,7 +16,7 @@ use checker_timeline::symptoms::Processes;
 /// Name of the check.
 pub const NAME: &str = "disk-repairs";
 
-/// Judges a run. Returns None if no node repaired its disk.
+/// Checks a run. Returns None if no node repaired its disk.
 pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     let repairs: Vec<_> = traces.iter().filter_map(|trace| Some((trace, repair(trace)?))).collect();
     if repairs.is_empty() {

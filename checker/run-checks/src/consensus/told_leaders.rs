@@ -14,7 +14,7 @@ use checker_base::verdict::Verdict;
 use super::leader_terms;
 use super::raft::election_safety;
 
-/// Judges a history.
+/// Checks a history.
 pub fn check(history: &History) -> Report {
     let mut terms: BTreeMap<u64, BTreeMap<&str, &Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "leader") {

@@ -15,7 +15,7 @@ use checker_base::verdict::Verdict;
 /// Name of the check.
 pub const NAME: &str = "wire-leaders";
 
-/// Judges a run. Returns nothing if its messages were not observed.
+/// Checks a run. Returns nothing if its messages were not observed.
 pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     let mut terms: BTreeMap<u64, Vec<&Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "wire-leader") {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn one_leader_a_term_is_valid_and_unobserved_messages_are_not_judged() {
+    fn one_leader_a_term_is_valid_and_unobserved_messages_are_not_checked() {
         let history = of_nemesis(vec![seen("n1", 1), seen("n2", 2)]);
         let report = check(&history, &traces("n1.1 1 leader\nn2.1 2 leader")).unwrap();
         assert_eq!(report.verdict, Verdict::Valid);

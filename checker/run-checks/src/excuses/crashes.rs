@@ -232,8 +232,8 @@ mod tests {
         Event { fault: Some(fault.into()), stage: Some(stage), ..nemesis(f, &nodes) }
     }
 
-    /// Judges an end of a process of n1.
-    fn judged(events: Vec<Event>, evidence: &str) -> Verdict {
+    /// Checks an end of a process of n1.
+    fn checked(events: Vec<Event>, evidence: &str) -> Verdict {
         let history = of_nemesis(events);
         let death = Event { node: Some("n1".into()), time: 9, ..nemesis("node-died", evidence) };
         match Excuses::of(&history, &Demands::default(), Contract::AnyProgram)
@@ -249,7 +249,7 @@ mod tests {
     fn explained(events: &[Event]) -> [bool; 4] {
         [1, 2, 3, 4].map(|incarnation| {
             let evidence = format!(r#"{{"incarnation":{incarnation}}}"#);
-            judged(events.to_vec(), &evidence) == Verdict::Valid
+            checked(events.to_vec(), &evidence) == Verdict::Valid
         })
     }
 
@@ -296,7 +296,7 @@ mod tests {
                 (fault("f1", "delay", &[0, 0]), fault("f2", "start-disk", &[1, 1, 3]));
             let mut events = [delay, disk, fault("f3", "pause", &[next, next, next])].concat();
             events.sort_by_key(|event| event.time);
-            judged(events, &format!(r#"{{"incarnation":1{exit}}}"#))
+            checked(events, &format!(r#"{{"incarnation":1{exit}}}"#))
         };
         assert_eq!([verdict(2, ""), verdict(4, "")], [Verdict::Valid, Verdict::Unknown]);
         assert_eq!(verdict(4, r#","ended_ns":2"#), Verdict::Valid, "it was only recorded late");
@@ -316,7 +316,7 @@ mod tests {
             let evidence =
                 format!(r#"{{"incarnation":1,"status":"{status}","log":["{line}",""]}}"#);
             disturbances
-                .map(|disturbance| judged(vec![plan(disturbance), begins.clone()], &evidence))
+                .map(|disturbance| checked(vec![plan(disturbance), begins.clone()], &evidence))
         };
         let (exit, abort) = ("exit status: 2", "signal: 6 (SIGABRT)");
         assert_eq!(verdicts(exit, "panic: broken"), [Valid, Invalid, Invalid]);

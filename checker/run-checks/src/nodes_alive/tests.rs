@@ -82,7 +82,7 @@ fn node_that_refuses_its_own_data_is_a_violation() {
     let late = r#"{"nodes":[{"node":"n2","did_not_start":{"waited_ns":2000000000,"log":[]}}]}"#;
     let late = Event { time: 3_000_000_000, ..nemesis("restart", late) };
     let late = Event { stage: Some(Stage::End), ..late };
-    let judged = |woke_late: u64| {
+    let checked = |woke_late: u64| {
         let (time, noise) = noise(1, woke_late, 1);
         let value = noise.split_once("host-noise ").unwrap().1;
         let noise = Event { time, ..nemesis("host-noise", value) };
@@ -96,8 +96,8 @@ fn node_that_refuses_its_own_data_is_a_violation() {
         assert_eq!(report.verdict, Verdict::Unknown, "{report:?}");
         report.detail
     };
-    assert!(judged(1_000).contains("the host was slow"), "{}", judged(1_000));
-    assert!(judged(70).ends_with("2.000 s after its restart, and may need longer"));
+    assert!(checked(1_000).contains("the host was slow"), "{}", checked(1_000));
+    assert!(checked(70).ends_with("2.000 s after its restart, and may need longer"));
     // Its data was taken away, or the next version had changed it.
     assert_eq!(check(vec![end("restart", r#","aside":"data/x""#)]).verdict, Verdict::Valid);
     assert_eq!(check(vec![end("end-upgrade", "")]).verdict, Verdict::Valid);
@@ -109,7 +109,7 @@ fn end_after_a_broken_disk_is_no_violation_unless_our_own_node_crashes() {
         let value = format!(r#"{{"nodes":[{{"node":"n1","pid":7{line}}}]}}"#);
         Event { fault: Some("f1".into()), stage: Some(stage), ..nemesis(f, &value) }
     };
-    let judged = |node: &str, status: &str, contract| {
+    let checked = |node: &str, status: &str, contract| {
         let death = format!(r#"{{"pid":7,"incarnation":1,"status":"{status}"}}"#);
         let death = Event { node: Some(node.into()), ..nemesis("node-died", &death) };
         let events = vec![
@@ -120,15 +120,15 @@ fn end_after_a_broken_disk_is_no_violation_unless_our_own_node_crashes() {
         let history = of_nemesis(events);
         check_on(&history, &Demands::default(), &Host::of(&history, None), contract).verdict
     };
-    assert_eq!(judged("n1", "signal 6", Contract::AnyProgram), Verdict::Valid);
-    assert_eq!(judged("n2", "signal 6", Contract::AnyProgram), Verdict::Invalid);
-    assert_eq!(judged("n1", "exit status: 4", Contract::ReferenceNode), Verdict::Valid);
-    assert_eq!(judged("n1", "signal 6", Contract::ReferenceNode), Verdict::Invalid);
+    assert_eq!(checked("n1", "signal 6", Contract::AnyProgram), Verdict::Valid);
+    assert_eq!(checked("n2", "signal 6", Contract::AnyProgram), Verdict::Invalid);
+    assert_eq!(checked("n1", "exit status: 4", Contract::ReferenceNode), Verdict::Valid);
+    assert_eq!(checked("n1", "signal 6", Contract::ReferenceNode), Verdict::Invalid);
 }
 
 #[test]
 fn crash_that_the_evidence_of_a_slow_disk_reports_is_a_violation() {
-    let judged = |disturbance: &str| {
+    let checked = |disturbance: &str| {
         let fault = |f: &str, stage, value: &str| Event {
             fault: Some("f1".into()),
             stage: Some(stage),
@@ -142,8 +142,8 @@ fn crash_that_the_evidence_of_a_slow_disk_reports_is_a_violation() {
             fault("stop-disk", Stage::End, end),
         ])
     };
-    assert_eq!(judged(r#""error":"EIO""#).verdict, Verdict::Valid);
-    let report = judged(r#""delay":"100ms""#);
+    assert_eq!(checked(r#""error":"EIO""#).verdict, Verdict::Valid);
+    let report = checked(r#""delay":"100ms""#);
     assert_eq!(report.verdict, Verdict::Invalid);
     assert!(report.violations[0].explanation.contains(&"aborted".to_string()));
 }
@@ -163,7 +163,7 @@ fn program_may_refuse_data_that_an_earlier_fault_damaged() {
 
 #[test]
 fn node_that_is_not_ready_in_the_end_does_not_pass_unless_its_files_are_damaged() {
-    let judged = |fault: &str| {
+    let checked = |fault: &str| {
         let value = format!(r#"{{"nodes":[{{"node":"n1","pid":7{fault}}}]}}"#);
         let (id, stage) = (Some("f1".to_string()), Some(Stage::End));
         let line = r#"{"incarnation":2,"what":"was not ready 5s after the heal"}"#;
@@ -174,10 +174,10 @@ fn node_that_is_not_ready_in_the_end_does_not_pass_unless_its_files_are_damaged(
         assert!(report.detail.contains("n1 was not ready 5s after the heal"), "{report:?}");
         report.verdict
     };
-    assert_eq!(judged(""), Verdict::Unknown);
-    assert_eq!(judged(r#","aside":"data/x""#), Verdict::Unknown);
-    assert_eq!(judged(r#","damaged":[]"#), Verdict::Unknown);
-    assert_eq!(judged(r#","damaged":[{"file":"wal"}]"#), Verdict::Valid);
+    assert_eq!(checked(""), Verdict::Unknown);
+    assert_eq!(checked(r#","aside":"data/x""#), Verdict::Unknown);
+    assert_eq!(checked(r#","damaged":[]"#), Verdict::Unknown);
+    assert_eq!(checked(r#","damaged":[{"file":"wal"}]"#), Verdict::Valid);
 }
 
 /// Checks these lines of n1, the last of which says that it was not ready after 10 s.

@@ -5,7 +5,7 @@ use checker_base::history::Event;
 
 use super::*;
 
-/// Judged on a host that was never slow.
+/// Checked on a host that was never slow.
 fn check(history: &History, within: Duration) -> Report {
     super::check(history, within, &Host::of(history, None))
 }
@@ -67,7 +67,7 @@ fn late_or_missing_recovery_is_a_violation() {
 #[test]
 fn every_kind_of_operation_must_be_served_again() {
     let second = 1_000_000_000;
-    let judged = |after: &[(u64, &str)]| {
+    let checked = |after: &[(u64, &str)]| {
         let mut events = vec![
             (0, "0 invoke write 1"),
             (1, "0 ok write 1"),
@@ -82,7 +82,7 @@ fn every_kind_of_operation_must_be_served_again() {
         check(&recorded(&events), Duration::from_secs(2))
     };
     // Reads are served, and writes hang.
-    let hangs = judged(&[(second + 2, "0 invoke write 3"), (4 * second, "0 info write 3")]);
+    let hangs = checked(&[(second + 2, "0 invoke write 3"), (4 * second, "0 info write 3")]);
     assert_eq!(hangs.verdict, Verdict::Invalid);
     assert!(hangs.detail.contains("never served a write again"), "{}", hangs.detail);
     let served = [
@@ -94,19 +94,19 @@ fn every_kind_of_operation_must_be_served_again() {
         let mut history = served.to_vec();
         let line = format!("0 fail cas [1,2] {error}");
         history.push((second + 5, &line));
-        judged(&history).verdict
+        checked(&history).verdict
     };
     assert_eq!(refused("mismatch"), Verdict::Valid, "the register answered");
     assert_eq!(refused("unreachable"), Verdict::Invalid);
-    let not_asked = judged(&served[..2]);
+    let not_asked = checked(&served[..2]);
     assert_eq!(not_asked.verdict, Verdict::Valid);
     assert!(not_asked.detail.ends_with("no client attempted cas"), "{}", not_asked.detail);
 }
 
 #[test]
-fn run_that_stopped_early_is_judged_by_what_it_awaited() {
+fn run_that_stopped_early_is_checked_by_what_it_awaited() {
     let second = 1_000_000_000;
-    let judged = |stop: u64, read: &str, interrupted: bool| {
+    let checked = |stop: u64, read: &str, interrupted: bool| {
         let end = format!("nemesis info phase {{\"phase\":\"end\",\"interrupted\":{interrupted}}}");
         let history = recorded(&[
             (0, "0 invoke read null"),
@@ -123,14 +123,14 @@ fn run_that_stopped_early_is_judged_by_what_it_awaited() {
         ]);
         check(&history, Duration::from_secs(2))
     };
-    let early = judged(second / 5, "1 ok read 2", false);
+    let early = checked(second / 5, "1 ok read 2", false);
     assert_eq!(early.verdict, Verdict::Valid, "{}", early.detail);
     assert!(early.detail.ends_with("the run did not wait for cas"), "{}", early.detail);
     // It awaited the cas, nothing was served at all, or the run was interrupted.
-    assert_eq!(judged(2 * second, "1 ok read 2", false).verdict, Verdict::Invalid);
-    let nothing = judged(second / 5, "1 fail read null unreachable", false);
+    assert_eq!(checked(2 * second, "1 ok read 2", false).verdict, Verdict::Invalid);
+    let nothing = checked(second / 5, "1 fail read null unreachable", false);
     assert_eq!(nothing.verdict, Verdict::Invalid);
-    assert_eq!(judged(second / 5, "1 ok read 2", true).verdict, Verdict::Unknown);
+    assert_eq!(checked(second / 5, "1 ok read 2", true).verdict, Verdict::Unknown);
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn membership_change_that_needs_a_dead_node_excuses_the_recovery() {
         let fault = Some("f1".to_string());
         Event { fault, stage: Some(stage), ..nemesis("kill", value) }
     };
-    let judged = |voters: &str| {
+    let checked = |voters: &str| {
         let conditions = format!(r#"{{"voters":{voters},"down":["n1"]}}"#);
         let events = vec![
             kill(Stage::Plan, r#"{"kill":{"node":"n1"}}"#),
@@ -150,8 +150,8 @@ fn membership_change_that_needs_a_dead_node_excuses_the_recovery() {
         ];
         check(&of_nemesis(events), Duration::from_secs(2)).verdict
     };
-    assert_eq!(judged(r#"[["n1","n3"],["n1","n2","n3"]]"#), Verdict::Unknown);
-    assert_eq!(judged(r#"[["n1","n2","n3"]]"#), Verdict::Invalid);
+    assert_eq!(checked(r#"[["n1","n3"],["n1","n2","n3"]]"#), Verdict::Unknown);
+    assert_eq!(checked(r#"[["n1","n2","n3"]]"#), Verdict::Invalid);
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn recovery_is_not_required_over_links_that_stay_lossy() {
         let fault = Some("f1".to_string());
         Event { fault, stage: Some(stage), ..nemesis("start-packets", value) }
     };
-    let judged = |impaired: &str, healed: bool| {
+    let checked = |impaired: &str, healed: bool| {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"impaired":{impaired}}}"#);
         let mut events = vec![
             packets(Stage::Done, r#"{"forever":true}"#),
@@ -174,8 +174,8 @@ fn recovery_is_not_required_over_links_that_stay_lossy() {
         check(&of_nemesis(events), Duration::from_secs(2)).verdict
     };
     let all = r#"[["n1","n2"],["n2","n3"],["n3","n1"]]"#;
-    assert_eq!((judged(all, false), judged(all, true)), (Verdict::Unknown, Verdict::Invalid));
-    assert_eq!(judged("[]", false), Verdict::Invalid);
+    assert_eq!((checked(all, false), checked(all, true)), (Verdict::Unknown, Verdict::Invalid));
+    assert_eq!(checked("[]", false), Verdict::Invalid);
 }
 
 #[test]
@@ -192,13 +192,13 @@ fn recovery_without_a_majority_is_undecided() {
         Event { fault, stage: Some(stage), ..nemesis("kill", value) }
     };
     let done = of_fault(Stage::Done, r#"{"action":"kill n1, n2","beyond_budget":"1 of 3"}"#);
-    let judged = |faults: Vec<Event>| {
+    let checked = |faults: Vec<Event>| {
         let events = faults.into_iter().chain(phases()).collect();
         check(&of_nemesis(events), Duration::from_secs(2)).verdict
     };
-    assert_eq!(judged(vec![]), Verdict::Invalid);
-    assert_eq!(judged(vec![done.clone()]), Verdict::Unknown);
-    assert_eq!(judged(vec![done, of_fault(Stage::End, "{}")]), Verdict::Invalid);
+    assert_eq!(checked(vec![]), Verdict::Invalid);
+    assert_eq!(checked(vec![done.clone()]), Verdict::Unknown);
+    assert_eq!(checked(vec![done, of_fault(Stage::End, "{}")]), Verdict::Invalid);
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn fault_beyond_the_budget_excuses_nothing_once_a_majority_is_whole_again() {
     let kill = r#"{"action":"kill n2","beyond_budget":"1 of 3","nodes":[{"node":"n2"}]}"#;
     let fault = Some("f1".to_string());
     let kill = Event { fault, stage: Some(Stage::Done), ..nemesis("kill", kill) };
-    let judged = |down: &str| {
+    let checked = |down: &str| {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"down":{down}}}"#);
         let events = vec![
             kill.clone(),
@@ -216,14 +216,14 @@ fn fault_beyond_the_budget_excuses_nothing_once_a_majority_is_whole_again() {
         ];
         check(&of_nemesis(events), Duration::from_secs(2)).verdict
     };
-    assert_eq!(judged(r#"["n1","n2"]"#), Verdict::Unknown);
-    assert_eq!(judged(r#"["n2"]"#), Verdict::Invalid, "n1 and n3 are a majority");
+    assert_eq!(checked(r#"["n1","n2"]"#), Verdict::Unknown);
+    assert_eq!(checked(r#"["n2"]"#), Verdict::Invalid, "n1 and n3 are a majority");
 }
 
 #[test]
 fn slow_host_makes_a_late_recovery_undecided() {
     // The heal at 1 s; the first success at 4 s, of which 2 to 3 s were slow.
-    let judged = |success: &str, slow: u64, within: u64| {
+    let checked = |success: &str, slow: u64, within: u64| {
         let noises = [noise(1, 1, 1), noise(2, slow, 1), noise(3, 1, 1)];
         let mut events = vec![
             (1_000_000_000, "nemesis info phase {\"phase\":\"heal\"}"),
@@ -238,14 +238,14 @@ fn slow_host_makes_a_late_recovery_undecided() {
         super::check(&history, within, &Host::of(&history, Some(75_000_000)))
     };
     for success in ["0 ok read 1", "0 info read null"] {
-        let excused = judged(success, 80, 2_100);
+        let excused = checked(success, 80, 2_100);
         assert_eq!(excused.verdict, Verdict::Unknown, "{excused:?}");
         assert!(excused.detail.contains("the host was slow, which cost 900"), "{}", excused.detail);
         // Too late even for the stretched limit, or no slow second at all.
-        assert_eq!(judged(success, 80, 2_099).verdict, Verdict::Invalid);
-        assert_eq!(judged(success, 70, 2_100).verdict, Verdict::Invalid);
+        assert_eq!(checked(success, 80, 2_099).verdict, Verdict::Invalid);
+        assert_eq!(checked(success, 70, 2_100).verdict, Verdict::Invalid);
     }
-    assert_eq!(judged("0 ok read 1", 80, 3_000).verdict, Verdict::Valid);
+    assert_eq!(checked("0 ok read 1", 80, 3_000).verdict, Verdict::Valid);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use super::super::table::{CHECKS, Row, When};
 use super::super::{Input, Reads, Run, Task, compose};
 use super::cases::{self, Case};
-use crate::checks::plan::JudgePlan;
+use crate::checks::plan::CheckPlan;
 use crate::prepare;
 use crate::settings::Settings;
 
@@ -59,7 +59,7 @@ fn every_case_passes_and_fails_after_one_change() {
 
 fn report(case: &Case, is_broken: bool) -> Option<Report> {
     let history = history(&choose(&case.history, is_broken));
-    let plan: JudgePlan = serde_json::from_value(case.plan.clone()).unwrap();
+    let plan: CheckPlan = serde_json::from_value(case.plan.clone()).unwrap();
     let model = if case.object.is_some() { Model::Described } else { plan.model.parse().unwrap() };
     let mut settings = Settings { options: plan.options.clone().into(), ..Settings::default() };
     settings.object = case.object.clone();

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use checker::certificate::{Certificate, Claim, Fingerprint, ProofDocument, Refusal, verify};
 use checker::history::History;
-use checker::judge::{JudgeOptions, Judged, judge};
+use checker::analysis::{AnalysisOptions, Judged, judge};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use serde_json::json;
@@ -171,7 +171,7 @@ fn malformed_certificate_is_refused() {
 }
 
 fn certified(path: &Path) -> Judged {
-    judge(path, &JudgeOptions { certify: true, ..JudgeOptions::default() }).unwrap()
+    judge(path, &AnalysisOptions { certify: true, ..AnalysisOptions::default() }).unwrap()
 }
 
 #[test]

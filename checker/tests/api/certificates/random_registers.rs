@@ -5,7 +5,7 @@ use std::cell::RefCell;
 
 use checker::certificate::{Claim, ObjectProof, Proof, verify, verify_all};
 use checker::history::{Event, History, Outcome};
-use checker::judge::Limits;
+use checker::analysis::Limits;
 use checker::linearizability::check_with_proofs;
 use checker::models::Model;
 use checker::verdict::Verdict;

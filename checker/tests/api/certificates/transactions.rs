@@ -229,7 +229,7 @@ fn core_of_transactions_must_be_impossible_by_itself() {
     let model = Model::RwRegister;
     accept(&blind, model, core(&[0, 1, 2, 3, 4]));
     accept(&blind, model, core(&[0, 1, 3, 4]));
-    // Without the writer of what a transaction read, its read is not judged.
+    // Without the writer of what a transaction read, its read is not checked.
     for possible in [&[1, 2, 3, 4][..], &[0, 2, 3, 4], &[0, 1, 2, 4], &[]] {
         refuse(&blind, model, core(possible), "an order explains");
     }

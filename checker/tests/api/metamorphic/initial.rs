@@ -1,11 +1,11 @@
-//! Objects that do not begin empty. A history is judged twice: with the operations that led to its
+//! Objects that do not begin empty. A history is checked twice: with the operations that led to its
 //! first state, and without them but with that state given as the initial one.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::certificate::{Certificate, Fingerprint};
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::models::InitialValues;
 use checker::properties::Options;
 use checker::{History, Model, Verdict};
@@ -24,7 +24,7 @@ fn cases() -> u64 {
 }
 
 #[test]
-fn given_state_is_judged_like_the_operations_that_led_to_it() {
+fn given_state_is_checked_like_the_operations_that_led_to_it() {
     for (model, simulated) in Model::all().filter_map(|model| Some((model, simulated(model)?))) {
         let mut found = BTreeMap::<_, u64>::new();
         for case in 0..cases() {
@@ -91,7 +91,7 @@ fn initial(model: Model, state: &State) -> InitialValues {
     InitialValues { all: Some(all), keys: BTreeMap::new() }
 }
 
-/// Judges a file, and lets the independent verifier check the proof.
+/// Checks a file, and lets the independent verifier check the proof.
 fn verdict(model: Model, operations: &[Operation], initial: &InitialValues) -> Verdict {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
@@ -104,9 +104,9 @@ fn verdict(model: Model, operations: &[Operation], initial: &InitialValues) -> V
     initial.keys.retain(|key, _| is_used(key));
     let options = Options { initial, ..Options::default() };
     let options =
-        JudgeOptions { model: Some(model), options, certify: true, ..JudgeOptions::default() };
-    let judged = judge(&path, &options).unwrap_or_else(|error| panic!("{error}: {operations:#?}"));
-    let certificate = judged.certificate.unwrap();
+        AnalysisOptions { model: Some(model), options, certify: true, ..AnalysisOptions::default() };
+    let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}: {operations:#?}"));
+    let certificate = checked.certificate.unwrap();
     let verdict = certificate.verdict;
     if certificate.is_complete() {
         is_proved(&certificate, &path);

@@ -3,7 +3,7 @@
 use checker::certificate::verify_all;
 use checker::models::Family;
 use checker::transactions::{self, Consistency};
-use checker::{History, Limits, Model, Verdict, judge, linearizability};
+use checker::{History, Limits, Model, Verdict, analysis, linearizability};
 
 use super::changes::{corrupted, forgotten, keyed, later, widened, without_one_read};
 use super::objects::{Simulated, simulated};
@@ -54,27 +54,27 @@ fn check(model: Model, simulated: &Simulated) {
     assert!(invalid * 10 >= cases, "{model}: only {invalid} of {cases} corrupted ones are invalid");
 }
 
-/// A violation in a prefix must be one in the whole history, because the online judge relies on
+/// A violation in a prefix must be one in the whole history, because the online checker relies on
 /// that.
 fn grows(model: Model, operations: &[Operation], random: &mut Random) {
     let mut events = events(operations);
-    let judged = |events| judge_as(&History::pair(events).unwrap(), model);
-    let whole = judged(events.clone());
+    let checked = |events| check_as(&History::pair(events).unwrap(), model);
+    let whole = checked(events.clone());
     events.truncate(random.below(events.len()));
-    let beginning = judged(events);
+    let beginning = checked(events);
     let is_kept = beginning != Verdict::Invalid || whole == Verdict::Invalid;
     assert!(is_kept, "{model}: {operations:#?}");
 }
 
-fn judge_as(history: &History, model: Model) -> Verdict {
+fn check_as(history: &History, model: Model) -> Verdict {
     checker::check(history, model).verdict
 }
 
 fn verdict(model: Model, operations: &[Operation]) -> Verdict {
     let history = history(operations);
-    judge::fits(&history, model).unwrap();
+    analysis::fits(&history, model).unwrap();
     assert!(is_proved(&history, model), "{model}, not proved: {operations:#?}");
-    judge_as(&history, model)
+    check_as(&history, model)
 }
 
 /// Whether the independent verifier accepts every proof of a verdict.

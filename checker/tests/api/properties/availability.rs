@@ -88,13 +88,13 @@ fn without_a_success_nothing_is_proved() {
     check_unknown(Model::Availability, "1 invoke read; 1 fail read", "no operation succeeded");
     let cut = outage().split("3 invoke").next().unwrap().to_string();
     let options = Options { recovery_max: Some(MILLISECOND), ..Options::default() };
-    let judge = |text: &str| properties::check(&history(text), Model::Availability, &options);
-    let report = judge(&cut);
+    let evaluate = |text: &str| properties::check(&history(text), Model::Availability, &options);
+    let report = evaluate(&cut);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("no operation began after f1"), "{}", report.detail);
     let asked = cut.clone() + "3 invoke read; 3 fail read";
-    assert_eq!(judge(&asked).verdict, Verdict::Invalid);
-    let report = judge(&(cut + "3 invoke read"));
+    assert_eq!(evaluate(&asked).verdict, Verdict::Invalid);
+    let report = evaluate(&(cut + "3 invoke read"));
     assert!(report.detail.contains("the history ends 1.00 ms after f1"), "{}", report.detail);
 }
 

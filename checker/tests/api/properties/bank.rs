@@ -51,10 +51,10 @@ fn each_kind_of_error_is_named_with_its_read() {
 fn what_is_expected_is_compared() {
     let history = history(&read(1, r#"{"a":11,"b":-1}"#));
     let options = Options { negative_balances: true, total: Some(10), ..Options::default() };
-    let judge = |options| properties::check(&history, Model::Bank, &options);
-    assert_eq!(judge(options.clone()).verdict, Verdict::Valid);
+    let evaluate = |options| properties::check(&history, Model::Bank, &options);
+    assert_eq!(evaluate(options.clone()).verdict, Verdict::Valid);
     let culprits = [r#"1 read -> {"a":11,"b":-1} ok"#];
-    let report = judge(Options { total: Some(12), ..options });
+    let report = evaluate(Options { total: Some(12), ..options });
     is_invalid(&report, "read a total of 10, not 12", &culprits);
 }
 

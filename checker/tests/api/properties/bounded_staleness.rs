@@ -1,6 +1,6 @@
 //! Reads that may be old, but not too old.
 
-use checker::judge::{Settings, analyze};
+use checker::analysis::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
@@ -14,8 +14,8 @@ fn write(process: u64, value: u64) -> String {
     done(process, "write", &value.to_string(), &value.to_string(), "")
 }
 
-/// Judges with limits: so many milliseconds, which are events, and so many writes.
-fn judge(text: &str, time: Option<u64>, versions: Option<u64>) -> CheckReport {
+/// Checks with limits: so many milliseconds, which are events, and so many writes.
+fn evaluate(text: &str, time: Option<u64>, versions: Option<u64>) -> CheckReport {
     let options = Options {
         staleness_max: time.map(|time| time * 1_000_000),
         versions_behind_max: versions,
@@ -28,10 +28,10 @@ fn judge(text: &str, time: Option<u64>, versions: Option<u64>) -> CheckReport {
 fn read_may_be_as_old_as_the_limit_and_no_older() {
     // The value 1 is replaced at 3 ms, and read from 8 ms on.
     let text = write(1, 1) + &write(2, 2) + &read(3, "2") + &read(3, "2") + &read(3, "1");
-    assert_eq!(judge(&text, Some(5), None).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&text, Some(5), None).verdict, Verdict::Valid);
     let culprits = ["1 write 1 ok", "2 write 2 ok", "3 read -> 1 ok"];
     let words = "what was replaced 5.00 ms before; the limit is 4.00 ms";
-    is_invalid(&judge(&text, Some(4), None), words, &culprits);
+    is_invalid(&evaluate(&text, Some(4), None), words, &culprits);
     let report = check_valid(Model::BoundedStaleness, &text);
     assert_eq!(
         report.detail,
@@ -43,12 +43,12 @@ fn read_may_be_as_old_as_the_limit_and_no_older() {
 fn read_may_miss_as_many_writes_as_the_limit_and_no_more() {
     let text = write(1, 1) + &write(1, 2) + &write(2, 3) + &read(3, "1") + &write(1, 4);
     let text = text + &read(3, "4");
-    assert_eq!(judge(&text, None, Some(2)).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&text, None, Some(2)).verdict, Verdict::Valid);
     let culprits = ["1 write 1 ok", "1 write 2 ok", "2 write 3 ok", "3 read -> 1 ok"];
-    is_invalid(&judge(&text, None, Some(1)), "missed 2 later writes; the limit is 1", &culprits);
+    is_invalid(&evaluate(&text, None, Some(1)), "missed 2 later writes; the limit is 1", &culprits);
     // A write that the read overlaps may come later.
     let overlap = write(1, 1) + "2 invoke write 2; 3 invoke read; 2 ok write 2; 3 ok read 1;";
-    let report = judge(&(overlap + &read(3, "2")), None, Some(0));
+    let report = evaluate(&(overlap + &read(3, "2")), None, Some(0));
     assert_eq!(report.verdict, Verdict::Valid, "{report:#?}");
 }
 
@@ -56,38 +56,38 @@ fn read_may_miss_as_many_writes_as_the_limit_and_no_more() {
 fn missing_key_is_as_old_as_its_first_write() {
     let text = write(1, 1) + &read(3, "1") + &read(3, "null");
     is_invalid(
-        &judge(&text, Some(2), None),
+        &evaluate(&text, Some(2), None),
         "was there before the first write",
         &["1 write 1 ok", "3 read -> null ok"],
     );
     let deleted = write(1, 1) + &done(1, "write", "null", "null", "") + &read(3, "null");
-    assert_eq!(judge(&deleted, Some(1), Some(0)).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&deleted, Some(1), Some(0)).verdict, Verdict::Valid);
 }
 
 #[test]
 fn cas_replaces_a_value_and_writes_another() {
     let cas = write(1, 1) + &done(2, "cas", "[1,2]", "[1,2]", "");
-    assert_eq!(judge(&(cas.clone() + &read(3, "2")), None, Some(0)).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&(cas.clone() + &read(3, "2")), None, Some(0)).verdict, Verdict::Valid);
     let culprits = ["1 write 1 ok", "2 cas 1 -> 2 ok", "3 read -> 1 ok"];
-    is_invalid(&judge(&(cas + &read(3, "1")), None, Some(0)), "missed 1 later write", &culprits);
+    is_invalid(&evaluate(&(cas + &read(3, "1")), None, Some(0)), "missed 1 later write", &culprits);
 }
 
 #[test]
 fn repeated_value_is_as_young_as_its_last_write() {
     let text = write(1, 1) + &write(1, 2) + &write(1, 1);
-    assert_eq!(judge(&(text.clone() + &read(3, "1")), None, Some(0)).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&(text.clone() + &read(3, "1")), None, Some(0)).verdict, Verdict::Valid);
     let twice = text + "2 invoke write 1; 2 info write 1;" + &write(1, 3) + &write(1, 4);
-    let report = judge(&(twice + &read(3, "1")), None, Some(0));
+    let report = evaluate(&(twice + &read(3, "1")), None, Some(0));
     assert_eq!(report.verdict, Verdict::Valid, "the unknown write may have come last: {report:#?}");
 }
 
 #[test]
 fn unknown_write_counts_from_when_a_client_read_it() {
     let unknown = "1 invoke write 1; 1 info write 1;".to_string() + &write(2, 2);
-    assert_eq!(judge(&(unknown.clone() + &read(3, "1")), None, Some(0)).verdict, Verdict::Valid);
+    assert_eq!(evaluate(&(unknown.clone() + &read(3, "1")), None, Some(0)).verdict, Verdict::Valid);
     let seen = "1 invoke write 1; 1 info write 1;".to_string() + &read(4, "1") + &write(2, 2);
     let culprits = ["1 write 1 info", "4 read -> 1 ok", "2 write 2 ok", "3 read -> 1 ok"];
-    let report = judge(&(seen + &read(3, "1")), None, Some(0));
+    let report = evaluate(&(seen + &read(3, "1")), None, Some(0));
     is_invalid(&report, "It was read by process 4 on n4 until 0.003 s", &culprits);
 }
 
@@ -110,7 +110,7 @@ fn without_a_chance_to_be_too_old_nothing_is_proved() {
     check(&write(1, 1), "no read succeeded");
     check(&(read(1, "null") + &write(1, 1)), "before the last read began");
     let limited = |time, versions, words: &str| {
-        let report = judge(&(write(1, 1) + &read(3, "1")), time, versions);
+        let report = evaluate(&(write(1, 1) + &read(3, "1")), time, versions);
         assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
         assert!(report.detail.contains(words), "{}", report.detail);
     };
@@ -132,9 +132,9 @@ fn one_order_of_the_writes_must_explain_all_reads() {
     let text = writes.to_string() + &read(3, "1") + &read(4, "1") + &read(5, "2");
     let culprits = ["1 write 1 ok", "2 write 2 ok", "4 read -> 1 ok", "5 read -> 2 ok"];
     let words = "no order of the writes explains all responses; the limit is";
-    is_invalid(&judge(&text, Some(100), None), &format!("{words} 100.00 ms"), &culprits);
-    is_invalid(&judge(&text, None, Some(0)), &format!("{words} 0 versions"), &culprits);
-    assert_eq!(judge(&text, None, Some(1)).verdict, Verdict::Valid);
+    is_invalid(&evaluate(&text, Some(100), None), &format!("{words} 100.00 ms"), &culprits);
+    is_invalid(&evaluate(&text, None, Some(0)), &format!("{words} 0 versions"), &culprits);
+    assert_eq!(evaluate(&text, None, Some(1)).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn cas_replaces_only_the_latest_value() {
     let cas = |process, pair| done(process, "cas", pair, pair, "");
     let text = write(1, 1) + &cas(2, "[1,2]") + &cas(3, "[1,3]");
     let culprits = ["1 write 1 ok", "2 cas 1 -> 2 ok", "3 cas 1 -> 3 ok"];
-    is_invalid(&judge(&text, Some(100), None), "another value than it expects", &culprits);
+    is_invalid(&evaluate(&text, Some(100), None), "another value than it expects", &culprits);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Small random histories, judged by the definitions word for word.
+//! Small random histories, checked by the definitions word for word.
 
 use checker::history::{History, Outcome, View};
 use checker::models::Model;
@@ -6,7 +6,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 use serde_json::Value;
 
-use super::support::{done, figure, history, judge};
+use super::support::{done, figure, history, evaluate};
 
 /// Numbers that look random (xorshift, Marsaglia 2003).
 pub(super) struct Random(pub(super) u64);
@@ -20,7 +20,7 @@ impl Random {
     }
 }
 
-/// How many histories are judged.
+/// How many histories are checked.
 pub(super) fn cases() -> u64 {
     let cases = std::env::var("FAULTLINE_CASES").ok();
     cases.map_or(300, |cases| cases.parse().expect("FAULTLINE_CASES is a number"))
@@ -87,7 +87,7 @@ fn set_by_definition(history: &History) -> [i64; 3] {
 }
 
 #[test]
-fn sets_are_judged_as_they_are_defined() {
+fn sets_are_checked_as_they_are_defined() {
     let (mut numbers, mut seen) = (Random(0x9e37_79b9_7f4a_7c15), [0; 3]);
     for _ in 0..cases() {
         let text = random(
@@ -117,7 +117,7 @@ fn sets_are_judged_as_they_are_defined() {
 }
 
 #[test]
-fn counters_are_judged_as_they_are_defined() {
+fn counters_are_checked_as_they_are_defined() {
     let (mut numbers, mut outside) = (Random(0x2545_f491_4f6c_dd1d), 0);
     for _ in 0..cases() {
         let amount = |numbers: &mut Random| (numbers.below(7) as i64 - 3).to_string();
@@ -168,7 +168,7 @@ fn forks_are_found_as_they_are_defined() {
             ahead(a, b) && ahead(b, a)
         };
         let expected = reads.iter().any(|a| reads.iter().any(|b| opposite(a, b)));
-        let report = judge(Model::LongFork, &text);
+        let report = evaluate(Model::LongFork, &text);
         assert_eq!(report.verdict == Verdict::Invalid, expected, "{text}\n{report:#?}");
         forks += usize::from(expected);
     }
@@ -176,7 +176,7 @@ fn forks_are_found_as_they_are_defined() {
 }
 
 #[test]
-fn identifiers_are_judged_as_they_are_defined() {
+fn identifiers_are_checked_as_they_are_defined() {
     let (mut numbers, mut wrong) = (Random(0x94d0_49bb_1331_11eb), 0);
     for _ in 0..cases() {
         let text = random(
@@ -230,7 +230,7 @@ fn staleness(writes: &[Write], source: &Write, at: i64) -> (i64, i64) {
 }
 
 #[test]
-fn old_reads_are_judged_as_they_are_defined() {
+fn old_reads_are_checked_as_they_are_defined() {
     let (mut numbers, mut seen) = (Random(0xd6e8_feb8_6659_fd93), [0; 3]);
     for _ in 0..cases() {
         let value = |numbers: &mut Random| ["null", "1", "2", "3"][numbers.below(4) as usize];

@@ -1,6 +1,6 @@
 //! A message broker: what was published comes, and comes again until a consumer acknowledges it.
 
-use checker::judge::{Settings, analyze};
+use checker::analysis::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::delivery::Guarantee;
 use checker::properties::{self, Options};
@@ -26,8 +26,8 @@ fn ack(process: u64, delivery: &str) -> String {
     done(process, "ack", delivery, delivery, "")
 }
 
-/// Judges a broker that delivers again within 5 ms, which is five events.
-fn judge(guarantee: Guarantee, text: &str) -> CheckReport {
+/// Checks a broker that delivers again within 5 ms, which is five events.
+fn evaluate(guarantee: Guarantee, text: &str) -> CheckReport {
     let options =
         Options { delivery: guarantee, redelivers_within: Some(5 * MS), ..Options::default() };
     properties::check(&history(text), Model::Delivery, &options)
@@ -56,13 +56,13 @@ fn message_that_never_comes_is_lost() {
     // A consumer that died may hold it, but not for ever.
     let held = text + "4 invoke receive; 4 info receive;" + &receive(3, "null");
     check_unknown(Model::Delivery, &held, "set `redelivers_within`");
-    let early = judge(Guarantee::AtLeastOnce, &(held.clone() + &receive(3, "null")));
+    let early = evaluate(Guarantee::AtLeastOnce, &(held.clone() + &receive(3, "null")));
     assert_eq!(early.verdict, Verdict::Unknown);
     assert!(early.detail.contains("was watched for 0.001 s"), "{}", early.detail);
     let late = held + &receive(3, "null").repeat(3);
-    is_invalid(&judge(Guarantee::AtLeastOnce, &late), "message 8 is lost", &culprits);
+    is_invalid(&evaluate(Guarantee::AtLeastOnce, &late), "message 8 is lost", &culprits);
     // At most once is never, too.
-    let allowed = judge(Guarantee::AtMostOnce, &lost);
+    let allowed = evaluate(Guarantee::AtMostOnce, &lost);
     assert_eq!(allowed.verdict, Verdict::Valid, "{allowed:#?}");
     assert!(allowed.detail.contains("1 message never delivered"), "{}", allowed.detail);
 }
@@ -73,13 +73,13 @@ fn message_that_no_consumer_acknowledged_must_come_again() {
     let gone = text.clone() + &receive(3, "null").repeat(4);
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "3 receive -> empty ok"];
     let words = "No consumer acknowledged it, and it was not delivered again.";
-    is_invalid(&judge(Guarantee::AtLeastOnce, &gone), words, &culprits);
-    is_invalid(&judge(Guarantee::ExactlyOnce, &gone), words, &culprits);
-    assert_eq!(judge(Guarantee::AtMostOnce, &gone).verdict, Verdict::Valid);
+    is_invalid(&evaluate(Guarantee::AtLeastOnce, &gone), words, &culprits);
+    is_invalid(&evaluate(Guarantee::ExactlyOnce, &gone), words, &culprits);
+    assert_eq!(evaluate(Guarantee::AtMostOnce, &gone).verdict, Verdict::Valid);
     let refused = text.clone() + "2 invoke ack 1; 2 fail ack 1;" + &receive(3, "null").repeat(4);
-    is_invalid(&judge(Guarantee::AtLeastOnce, &refused), words, &culprits);
+    is_invalid(&evaluate(Guarantee::AtLeastOnce, &refused), words, &culprits);
     let back = text + &receive(3, "null").repeat(4) + &receive(3, "[2,7]") + &ack(3, "2");
-    let report = judge(Guarantee::ExactlyOnce, &back);
+    let report = evaluate(Guarantee::ExactlyOnce, &back);
     assert_eq!((report.verdict, figure(&report, "redelivered")), (Verdict::Valid, 1));
 }
 
@@ -87,30 +87,30 @@ fn message_that_no_consumer_acknowledged_must_come_again() {
 fn waiting_begins_when_the_last_fault_has_ended() {
     let text = publish(1, "7") + &receive(2, "[1,7]") + &receive(3, "null").repeat(4);
     let fault = text.clone() + "nemesis f1/end stop-partition {};";
-    let report = judge(Guarantee::AtLeastOnce, &fault);
+    let report = evaluate(Guarantee::AtLeastOnce, &fault);
     assert!(report.detail.contains("the queue was not found empty after that"), "{report:#?}");
-    let watched = judge(Guarantee::AtLeastOnce, &(fault + &receive(3, "null").repeat(4)));
+    let watched = evaluate(Guarantee::AtLeastOnce, &(fault + &receive(3, "null").repeat(4)));
     assert_eq!(watched.verdict, Verdict::Invalid, "{watched:#?}");
 }
 
 #[test]
 fn message_after_its_ack_violates_only_guarantees_stronger_than_at_least_once() {
     let text = publish(1, "7") + &receive(2, "[1,7]") + &ack(2, "1") + &receive(3, "[2,7]");
-    let allowed = judge(Guarantee::AtLeastOnce, &text);
+    let allowed = evaluate(Guarantee::AtLeastOnce, &text);
     assert_eq!(allowed.verdict, Verdict::Valid);
     assert!(allowed.detail.contains("1 message redelivered after the ack"), "{}", allowed.detail);
     let culprits = ["1 publish 7 ok", "2 ack 1 ok", "3 receive -> [2,7] ok"];
-    let again = judge(Guarantee::ExactlyOnce, &text);
+    let again = evaluate(Guarantee::ExactlyOnce, &text);
     is_invalid(&again, "message 7 was delivered again after its ack", &culprits);
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "3 receive -> [2,7] ok"];
-    is_invalid(&judge(Guarantee::AtMostOnce, &text), "delivered 2 times", &culprits);
+    is_invalid(&evaluate(Guarantee::AtMostOnce, &text), "delivered 2 times", &culprits);
     // The consumer asked before the ack was confirmed.
     let meanwhile = publish(1, "7")
         + &receive(2, "[1,7]")
         + "3 invoke receive;"
         + &ack(2, "1")
         + "3 ok receive [2,7];";
-    assert_eq!(judge(Guarantee::ExactlyOnce, &meanwhile).verdict, Verdict::Valid);
+    assert_eq!(evaluate(Guarantee::ExactlyOnce, &meanwhile).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -132,11 +132,11 @@ fn ids_that_each_connection_counts_belong_to_their_process() {
     let one = text + &ack(3, "1") + &receive(4, "null").repeat(4);
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "4 receive -> empty ok"];
     let words = "message 7 was not delivered again";
-    is_invalid(&judge(Guarantee::AtLeastOnce, &one), words, &culprits);
+    is_invalid(&evaluate(Guarantee::AtLeastOnce, &one), words, &culprits);
     // A process that only acknowledges may mean either, and not both.
     let either = one.replace("3 invoke ack", "5 invoke ack").replace("3 ok ack", "5 ok ack");
-    assert_eq!(judge(Guarantee::AtLeastOnce, &either).verdict, Verdict::Invalid);
-    assert_eq!(judge(Guarantee::AtLeastOnce, &(either + &ack(5, "1"))).verdict, Verdict::Valid);
+    assert_eq!(evaluate(Guarantee::AtLeastOnce, &either).verdict, Verdict::Invalid);
+    assert_eq!(evaluate(Guarantee::AtLeastOnce, &(either + &ack(5, "1"))).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn queue_that_was_empty_before_a_delivery_was_not_drained() {
 fn consumers_may_name_a_delivery_in_other_ways() {
     let got = publish(1, "7") + &receive(2, "[1,7]");
     for named in ["7", "[1,7]"] {
-        let report = judge(Guarantee::AtLeastOnce, &(got.clone() + &ack(2, named)));
+        let report = evaluate(Guarantee::AtLeastOnce, &(got.clone() + &ack(2, named)));
         assert_eq!(report.verdict, Verdict::Valid, "{named}: {report:#?}");
     }
     // Some histories have one value for an operation.
@@ -173,7 +173,7 @@ fn consumers_may_name_a_delivery_in_other_ways() {
 }
 
 #[test]
-fn broker_that_confirmed_nothing_is_not_judged() {
+fn broker_that_confirmed_nothing_is_not_checked() {
     let text = "1 invoke publish 7; 1 info publish 7;".to_string() + &receive(2, "[1,7]");
     check_unknown(Model::Delivery, &text, "no message was definitely published");
     let nameless = publish(1, "null") + &receive(2, "[1,7]") + &receive(2, "null");
@@ -301,7 +301,7 @@ fn forgotten_deliveries_are_found_among_many_acks_without_tags() {
                 _ => receive(2, &message) + &ack(2, name),
             };
         }
-        let report = judge(Guarantee::AtLeastOnce, &(text + "later;" + &receive(3, "null")));
+        let report = evaluate(Guarantee::AtLeastOnce, &(text + "later;" + &receive(3, "null")));
         assert_eq!(report.verdict, Verdict::Invalid, "{}", report.detail);
     }
 }

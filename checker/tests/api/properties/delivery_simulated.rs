@@ -228,7 +228,7 @@ fn trial(seed: u64, mistake: Mistake) -> Trial {
     trial
 }
 
-/// Judges trials of a broker with a bug. Returns how often it was seen.
+/// Checks trials of a broker with a bug. Returns how often it was seen.
 fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
     let options = Options {
         delivery: guarantee,

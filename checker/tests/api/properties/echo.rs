@@ -23,7 +23,7 @@ fn another_answer_is_a_violation() {
     let text = echo("7", "7") + &echo("8", "7");
     check_invalid(Model::Echo, &text, "process 1 on n1 sent 8 and got 7", &["1 echo 7 ok"]);
     for (sent, answer) in [("8", "null"), ("8", "\"8\""), ("[8]", "[9]"), ("{\"a\":1}", "{}")] {
-        let report = super::support::judge(Model::Echo, &echo(sent, answer));
+        let report = super::support::evaluate(Model::Echo, &echo(sent, answer));
         assert_eq!(super::support::figure(&report, "wrong"), 1, "{sent} {answer}");
     }
 }

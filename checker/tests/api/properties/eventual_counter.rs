@@ -4,7 +4,7 @@ use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, history, judge, read};
+use super::support::{check_invalid, check_unknown, check_valid, done, history, evaluate, read};
 
 fn add(process: u64, amount: i64) -> String {
     done(process, "add", &amount.to_string(), &amount.to_string(), "")
@@ -55,7 +55,7 @@ fn in_a_run_only_reads_after_the_heal_are_the_last() {
     let run = phase("drive") + &add(1, 3) + &read(2, "0");
     let ended = run.clone() + &phase("final-reads") + &read(1, "3");
     check_valid(Model::EventualCounter, &ended);
-    let verdict = |text: &str| judge(Model::EventualCounter, text).verdict;
+    let verdict = |text: &str| evaluate(Model::EventualCounter, text).verdict;
     assert_eq!(verdict(&(ended.clone() + &read(2, "0"))), Verdict::Unknown);
     assert_eq!(verdict(&(ended + "later;" + &read(2, "0"))), Verdict::Invalid);
     check_unknown(Model::EventualCounter, &run, "nothing was read after the last change");
@@ -67,7 +67,7 @@ fn node_that_still_learns_proves_no_loss() {
     let still_learning = text.clone() + &read(2, "6");
     check_unknown(Model::EventualCounter, &still_learning, "may have caught up later");
     let stuck = still_learning + "later;" + &read(2, "6");
-    assert_eq!(judge(Model::EventualCounter, &stuck).verdict, Verdict::Invalid);
+    assert_eq!(evaluate(Model::EventualCounter, &stuck).verdict, Verdict::Invalid);
 }
 
 #[test]

@@ -2,28 +2,28 @@
 
 use std::time::Duration;
 
-use checker::judge::{Settings, analyze};
+use checker::analysis::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
 use super::support::{check_unknown, done, figure, history, is_invalid};
 
-/// Judges leases of so many milliseconds, which are events, with a drift of one.
-fn judge(ttl: u64, text: &str) -> CheckReport {
+/// Checks leases of so many milliseconds, which are events, with a drift of one.
+fn evaluate(ttl: u64, text: &str) -> CheckReport {
     let options =
         Options { ttl: Some(ttl * 1_000_000), drift: Some(1_000_000), ..Options::default() };
     properties::check(&history(text), Model::Lease, &options)
 }
 
 fn check_valid(ttl: u64, text: &str) -> CheckReport {
-    let report = judge(ttl, text);
+    let report = evaluate(ttl, text);
     assert_eq!(report.verdict, Verdict::Valid, "{text}: {report:#?}");
     report
 }
 
 fn check_two_holders(ttl: u64, text: &str, words: &str, culprits: &[&str]) {
-    let report = judge(ttl, text);
+    let report = evaluate(ttl, text);
     assert_eq!(figure(&report, "two_holders"), 1);
     is_invalid(&report, words, culprits);
 }
@@ -77,7 +77,7 @@ fn renewal_counts_from_its_request() {
     // Who is refused a renewal knows that the lease is lost. Any other failure says nothing.
     let after = |outcome| {
         let renewal = format!("1 invoke renew \"a\"; 1 {outcome} renew \"a\";");
-        judge(100, &(acquire(1, "a", "1") + &renewal + &acquire(2, "b", "2"))).verdict
+        evaluate(100, &(acquire(1, "a", "1") + &renewal + &acquire(2, "b", "2"))).verdict
     };
     let unknown = [after("refused"), after("fail"), after("info")];
     assert_eq!(unknown, [Verdict::Valid, Verdict::Invalid, Verdict::Invalid]);
@@ -97,7 +97,7 @@ fn late_release_may_free_any_later_lease_of_the_same_owner() {
 fn owner_may_ask_twice_and_get_the_same_lease() {
     let again = acquire(1, "a", "1") + &acquire(3, "a", "1") + &release(3, "a");
     check_valid(100, &(again + &acquire(2, "b", "2")));
-    // Without an owner, each process is one. Without tokens, only the holders are judged.
+    // Without an owner, each process is one. Without tokens, only the holders are checked.
     let anonymous = |process, f| done(process, f, "null", "null", "");
     let text = anonymous(1, "acquire") + &anonymous(1, "release") + &anonymous(2, "acquire");
     check_valid(100, &text);
@@ -109,7 +109,7 @@ fn owner_may_ask_twice_and_get_the_same_lease() {
 fn token_that_does_not_grow_is_named() {
     let text = acquire(1, "a", "7") + &release(1, "a") + &acquire(2, "b", "7");
     let culprits = ["1 acquire -> 7 ok", "2 acquire -> 7 ok"];
-    is_invalid(&judge(100, &text), "token 7 is not greater than 7, which came before", &culprits);
+    is_invalid(&evaluate(100, &text), "token 7 is not greater than 7, which came before", &culprits);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn acquisition_of_unknown_outcome_is_no_violation() {
 fn without_two_holders_in_turn_nothing_is_proved() {
     let turns = acquire(1, "a", "1") + &release(1, "a") + &acquire(2, "b", "2");
     check_unknown(Model::Lease, &turns, "the time to live is unknown");
-    let report = judge(100, &acquire(1, "a", "1"));
+    let report = evaluate(100, &acquire(1, "a", "1"));
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("no two clients had the same lease"), "{}", report.detail);
 }
@@ -152,7 +152,7 @@ fn random_id_of_a_lease_is_no_token() {
 fn grant_is_checked_however_long_its_request_waited() {
     let renewals = (wait(3) + &renew(1, "a")).repeat(4);
     let waited = acquire(1, "a", "1") + "2 invoke acquire \"b\";" + &renewals;
-    let report = judge(10, &(waited.clone() + "2 ok acquire 2;"));
+    let report = evaluate(10, &(waited.clone() + "2 ok acquire 2;"));
     let culprits = ["1 acquire -> 1 ok", "2 acquire -> 2 ok", "1 renew \"a\" ok"];
     is_invalid(&report, "the lease was granted while another client held it", &culprits);
     check_valid(10, &(waited + &wait(10) + "2 ok acquire 2;"));
@@ -163,7 +163,7 @@ fn renewal_cannot_revive_a_lost_lease() {
     let check = |between: &str, culprit: &str| {
         let text = acquire(1, "a", "1") + &wait(20) + between + &renew(1, "a");
         let culprits = ["1 acquire -> 1 ok", culprit, "1 renew \"a\" ok"];
-        is_invalid(&judge(10, &text), "renewed a lease that it did not hold", &culprits);
+        is_invalid(&evaluate(10, &text), "renewed a lease that it did not hold", &culprits);
     };
     check(&(acquire(2, "b", "2") + &wait(20)), "2 acquire -> 2 ok");
     check(&release(1, "a"), "1 release ok");
@@ -179,7 +179,7 @@ fn tokens_grow_in_the_order_of_the_grants() {
     let text = slow + "2 ok acquire 1;";
     check_valid(1, &text);
     let culprits = ["2 acquire -> 1 ok", "1 acquire -> 2 ok"];
-    is_invalid(&judge(10, &text), "tokens do not grow in the order of the grants", &culprits);
+    is_invalid(&evaluate(10, &text), "tokens do not grow in the order of the grants", &culprits);
 }
 
 #[test]
@@ -187,16 +187,16 @@ fn storage_rejects_an_older_token_than_it_has_seen() {
     let write = |process, token| done(process, "write", token, token, "");
     let turns = acquire(1, "a", "41") + &wait(20) + &acquire(2, "b", "42");
     check_valid(10, &(turns.clone() + &write(1, "41") + &write(2, "42") + &write(2, "42")));
-    let report = judge(10, &(turns.clone() + &write(2, "42") + &write(1, "41")));
+    let report = evaluate(10, &(turns.clone() + &write(2, "42") + &write(1, "41")));
     let words = "a write with token 41 succeeded after one with token 42";
     is_invalid(&report, words, &["2 write 42 ok", "1 write 41 ok"]);
-    let data = judge(10, &(turns + &write(2, "7") + &write(2, "3")));
+    let data = evaluate(10, &(turns + &write(2, "7") + &write(2, "3")));
     assert!(data.detail.contains("line 25: this write has no fencing token"), "{data:#?}");
 }
 
 #[test]
 fn number_without_a_name_in_a_response_may_be_a_token() {
-    let check = |a, b| judge(100, &(acquire(1, "a", a) + &release(1, "a") + &acquire(2, "b", b)));
+    let check = |a, b| evaluate(100, &(acquire(1, "a", a) + &release(1, "a") + &acquire(2, "b", b)));
     assert_eq!(check(r#"{"fence":41}"#, r#"{"fence":40}"#).verdict, Verdict::Invalid);
     assert_eq!(check(r#"{"id":41}"#, r#"{"id":40}"#).verdict, Verdict::Unknown);
     assert_eq!(check("[true,41]", "[true,40]").verdict, Verdict::Unknown);
@@ -206,7 +206,7 @@ fn number_without_a_name_in_a_response_may_be_a_token() {
 #[test]
 fn reentrant_lock_is_neither_a_violation_nor_proved() {
     let twice = acquire(1, "a", "1").repeat(2) + &release(1, "a") + &renew(1, "a");
-    let report = judge(100, &(twice + &release(1, "a") + &acquire(2, "b", "2")));
+    let report = evaluate(100, &(twice + &release(1, "a") + &acquire(2, "b", "2")));
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("reentrant lock"), "{}", report.detail);
 }
@@ -217,7 +217,7 @@ fn process_without_an_owner_may_act_for_another_one() {
     let text = |f, pause| {
         anonymous(1, "acquire") + &wait(pause) + &anonymous(2, f) + &anonymous(3, "acquire")
     };
-    for report in [judge(100, &text("release", 0)), judge(10, &text("renew", 20))] {
+    for report in [evaluate(100, &text("release", 0)), evaluate(10, &text("renew", 20))] {
         assert_eq!(report.verdict, Verdict::Unknown);
         assert!(report.detail.contains("never asked for the lease"), "{}", report.detail);
     }
@@ -302,7 +302,7 @@ fn value_names_the_lock_if_a_field_names_the_owner() {
 #[test]
 fn release_by_neither_owner_nor_token_is_not_guessed() {
     let text = acquire(1, "a", "1") + &release(1, "lock-7") + &acquire(2, "b", "2");
-    let report = judge(100, &text);
+    let report = evaluate(100, &text);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("line 3: no `acquire` has \"lock-7\""), "{}", report.detail);
 }
@@ -331,7 +331,7 @@ fn key_in_a_response_is_a_handle_of_its_holder() {
             let response = format!(r#"{{"key":"L/{process}","revision":{process}}}"#);
             done(process, "acquire", request, &response, "")
         };
-        assert_eq!(judge(100, &(lock(1) + &lock(2))).verdict, Verdict::Invalid, "{request}");
+        assert_eq!(evaluate(100, &(lock(1) + &lock(2))).verdict, Verdict::Invalid, "{request}");
         for handle in [r#"{"key":"L/1"}"#, r#""L/1""#] {
             check_valid(100, &(lock(1) + &done(1, "release", handle, handle, "") + &lock(2)));
         }
@@ -344,7 +344,7 @@ fn token_that_no_response_has_may_be_that_of_a_lost_one() {
         let first = acquire(1, "a", "1") + &done(1, "release", "1", "1", "");
         let lost = format!("2 invoke acquire \"b\"; 2 {outcome} acquire \"b\";");
         let renewals = done(3, "renew", "2", "2", "").repeat(2);
-        judge(10, &(first + &lost + &renewals + &wait(20) + &acquire(4, "c", "3")))
+        evaluate(10, &(first + &lost + &renewals + &wait(20) + &acquire(4, "c", "3")))
     };
     assert!(check("info").detail.contains("unknown: line 7: no response has this token"));
     assert_eq!(check("fail").verdict, Verdict::Invalid);
@@ -354,7 +354,7 @@ fn token_that_no_response_has_may_be_that_of_a_lost_one() {
 fn process_without_an_owner_may_renew_for_a_lost_acquisition() {
     let anonymous = |process, f| done(process, f, "null", "null", "");
     let lost = anonymous(1, "acquire") + "2 invoke acquire null; 2 info acquire null;";
-    let report = judge(10, &(lost + &anonymous(1, "release") + &anonymous(3, "renew")));
+    let report = evaluate(10, &(lost + &anonymous(1, "release") + &anonymous(3, "renew")));
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("never asked for the lease"), "{}", report.detail);
 }
@@ -371,7 +371,7 @@ fn history_may_begin_while_the_lease_is_held() {
         release(1, "a") + &held,
         next + &wait(200) + &held,
     ] {
-        assert_eq!(judge(100, &text).verdict, Verdict::Invalid, "{text}");
+        assert_eq!(evaluate(100, &text).verdict, Verdict::Invalid, "{text}");
     }
 }
 
@@ -420,7 +420,7 @@ fn violation_that_depends_on_a_possible_refusal_is_unknown() {
         [r#"{"status":"acquired"}"#, r#"{"status":"denied"}"#, r#"{"status":"acquired"}"#],
     ] {
         let asked = acquire(1, "a", first) + &acquire(2, "b", refusal);
-        let report = judge(100, &(asked + &release(1, "a") + &acquire(2, "b", second)));
+        let report = evaluate(100, &(asked + &release(1, "a") + &acquire(2, "b", second)));
         assert_eq!(report.verdict, Verdict::Unknown, "{refusal}: {report:#?}");
         assert!(report.detail.contains("record a refusal as `false`"), "{}", report.detail);
     }
@@ -431,7 +431,7 @@ fn renewal_and_write_may_be_refused_in_other_words() {
     for (f, argument, [a, b]) in [("renew", "\"a\"", ["true"; 2]), ("write", "41", ["41", "42"])] {
         let turns = acquire(1, "a", a) + &wait(20) + &acquire(2, "b", b);
         let turns = turns + &done(2, "write", "42", "true", "");
-        let check = |response| judge(10, &(turns.clone() + &done(1, f, argument, response, "")));
+        let check = |response| evaluate(10, &(turns.clone() + &done(1, f, argument, response, "")));
         for refusal in ["0", "null", r#""expired""#, r#""rejected""#] {
             assert_eq!(check(refusal).verdict, Verdict::Unknown, "{f} {refusal}");
         }
@@ -443,7 +443,7 @@ fn renewal_and_write_may_be_refused_in_other_words() {
 fn violation_stays_whatever_a_possible_refusal_means() {
     let text = acquire(1, "a", "1") + &acquire(2, "b", "0") + &acquire(3, "c", "1");
     for text in [text, acquire(1, "a", "0") + &acquire(2, "b", "1")] {
-        assert_eq!(judge(100, &text).verdict, Verdict::Invalid, "{text}");
+        assert_eq!(evaluate(100, &text).verdict, Verdict::Invalid, "{text}");
     }
 }
 
@@ -452,7 +452,7 @@ fn value_with_which_several_processes_acquire_may_be_the_lock() {
     let lock = |process, name| acquire(process, name, "true");
     let both = lock(1, "x") + &lock(2, "x") + &release(1, "x") + &release(2, "x") + &lock(1, "y");
     let apart = lock(1, "x") + &lock(2, "y") + &release(1, "x") + &release(2, "y") + &lock(2, "x");
-    for report in [judge(100, &both), judge(100, &apart)] {
+    for report in [evaluate(100, &both), evaluate(100, &apart)] {
         assert_eq!(report.verdict, Verdict::Unknown);
         assert!(report.detail.contains("a `lock` and an `owner`"), "{}", report.detail);
     }
@@ -463,7 +463,7 @@ fn nested_number_may_be_a_token() {
     let header = |revision| format!(r#"{{"header":{{"id":"9","revision":"{revision}"}}}}"#);
     let check = |next| {
         let first = acquire(1, "a", &header(41)) + &release(1, "a");
-        judge(100, &(first + &acquire(2, "b", &header(next)))).verdict
+        evaluate(100, &(first + &acquire(2, "b", &header(next)))).verdict
     };
     assert_eq!([check(40), check(42)], [Verdict::Unknown, Verdict::Valid]);
 }

@@ -3,7 +3,7 @@
 use checker::models::Model;
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, judge};
+use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
 
 fn txn(process: u64, steps: &str) -> String {
     done(process, "txn", steps, steps, "")
@@ -43,7 +43,7 @@ fn opposite_orders_are_a_fork() {
     let plain = done(1, "write", "1", "1", "x")
         + &done(3, "read", r#"[["r","x",1],["r","z",1],["r","y",[]]]"#, "null", "")
         + &done(4, "read", r#"[["r","y",1],["r","x",null]]"#, "null", "");
-    let report = judge(Model::LongFork, &plain);
+    let report = evaluate(Model::LongFork, &plain);
     assert_eq!(report.verdict, Verdict::Invalid, "{report:#?}");
 }
 
@@ -65,7 +65,7 @@ fn what_cannot_be_compared_is_undecided() {
 fn three_reads_that_order_three_writes_in_a_circle_are_a_fork() {
     let ahead = |(x, y)| txn(3, &format!(r#"[["r","{x}",1],["r","{y}",null]]"#));
     let reads = [("x", "y"), ("y", "z"), ("z", "x")].map(ahead).concat();
-    let report = judge(Model::LongFork, &(writes() + &txn(1, r#"[["w","z",1]]"#) + &reads));
+    let report = evaluate(Model::LongFork, &(writes() + &txn(1, r#"[["w","z",1]]"#) + &reads));
     assert_eq!(report.violations[0].summary, "the writes of keys x, y, z were seen in a circle");
     assert_eq!(report.violations[0].operations.len(), 6);
 }

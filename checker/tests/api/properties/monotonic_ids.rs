@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, judge};
+use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
 
 fn generate(process: u64, id: &str) -> String {
     done(process, "generate", "null", id, "")
@@ -47,7 +47,7 @@ fn identifiers_of_overlapping_requests_may_have_either_order() {
 fn identifiers_grow_within_each_key() {
     let keyed = |key, id: &str| done(1, "generate", "null", id, key);
     check_valid(Model::MonotonicIds, &(keyed("a", "7") + &keyed("b", "5") + &keyed("a", "8")));
-    let report = judge(Model::MonotonicIds, &(keyed("a", "7") + &keyed("a", "5")));
+    let report = evaluate(Model::MonotonicIds, &(keyed("a", "7") + &keyed("a", "5")));
     assert!(report.violations[0].summary.starts_with("key a: identifier 5"), "{report:#?}");
 }
 
@@ -65,6 +65,6 @@ fn without_an_order_nothing_is_proved() {
 #[test]
 fn clock_that_jumps_back_is_counted_and_reported_in_part() {
     let text: String = (0..100).map(|id| generate(1, &(1000 - id).to_string())).collect();
-    let report = judge(Model::MonotonicIds, &text);
+    let report = evaluate(Model::MonotonicIds, &text);
     assert_eq!((figure(&report, "not_grown"), report.violations.len()), (99, 16));
 }

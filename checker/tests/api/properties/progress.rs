@@ -1,21 +1,21 @@
 //! Progress: while a majority is healthy, something succeeds.
 
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::verdict::{CheckReport, Judgement, Verdict};
 use serde_json::{Value, json};
 
-/// Judges a run of 20 s with reads every 100 ms on each of three nodes. `lines` are those of the
+/// Checks a run of 20 s with reads every 100 ms on each of three nodes. `lines` are those of the
 /// fault injector, by second; `serves` says which read succeeds, by its node and its second.
-fn judge_run(
+fn check_run(
     lines: &[(f64, Value)],
     expect: &str,
     serves: impl Fn(&str, f64) -> bool,
 ) -> Judgement {
-    judge_clients(&["n1", "n2", "n3"], lines, expect, serves)
+    check_clients(&["n1", "n2", "n3"], lines, expect, serves)
 }
 
-/// Like [`judge_run`], with reads on these nodes only.
-fn judge_clients(
+/// Like [`check_run`], with reads on these nodes only.
+fn check_clients(
     nodes: &[&str],
     lines: &[(f64, Value)],
     expect: &str,
@@ -42,7 +42,7 @@ fn judge_clients(
         r#"{{"judge":{{"model":"register","checks":[],"expect":{expect},"options":{{"slow_host":125000000}}}}}}"#
     );
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    judge(dir.path(), &JudgeOptions::default()).unwrap().judgement
+    judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement
 }
 
 const MAJORITY: &str = r#"{"progress":{"within_ns":5000000000,"premise":"majority"}}"#;
@@ -87,7 +87,7 @@ fn availability(result: &Judgement) -> &CheckReport {
 
 #[test]
 fn a_healthy_majority_that_serves_no_client_is_a_violation() {
-    let stalled = judge_run(&killed(), MAJORITY, |_, time| !(5.0..15.0).contains(&time));
+    let stalled = check_run(&killed(), MAJORITY, |_, time| !(5.0..15.0).contains(&time));
     let report = progress(&stalled).unwrap();
     assert_eq!(report.verdict, Verdict::Invalid, "{report:#?}");
     let [violation] = report.violations.as_slice() else { panic!("{report:#?}") };
@@ -95,7 +95,7 @@ fn a_healthy_majority_that_serves_no_client_is_a_violation() {
     assert!(violation.explanation[0].contains("no fault touched n2, n3"), "{violation:#?}");
     // An election takes its time, but not all of it.
     let elected =
-        judge_run(&killed(), MAJORITY, |node, time| !(5.0..9.0).contains(&time) && node == "n2");
+        check_run(&killed(), MAJORITY, |node, time| !(5.0..9.0).contains(&time) && node == "n2");
     assert_eq!(progress(&elected).unwrap().verdict, Verdict::Valid, "{elected:#?}");
 }
 
@@ -113,9 +113,9 @@ fn stall_is_found_although_other_faults_begin_and_end_in_it() {
             (second + 1.0001, conditions(&[], &[], &[])),
         ]);
     }
-    let stalled = judge_run(&lines, MAJORITY, |_, time| time < 1.0);
+    let stalled = check_run(&lines, MAJORITY, |_, time| time < 1.0);
     assert_eq!(progress(&stalled).unwrap().verdict, Verdict::Invalid, "{stalled:#?}");
-    let served = judge_run(&lines, MAJORITY, |node, _| node == "n2");
+    let served = check_run(&lines, MAJORITY, |node, _| node == "n2");
     assert_eq!(progress(&served).unwrap().verdict, Verdict::Valid, "{served:#?}");
 }
 
@@ -124,7 +124,7 @@ fn leader_that_is_asked_and_commits_nothing_is_a_violation() {
     let mut leader = nemesis("leader", json!({ "term": 1 }));
     leader["node"] = json!("n1");
     let lines = [(0.0, conditions(&[], &[], &[])), (0.1, leader)];
-    let stalled = judge_clients(&["n1"], &lines, MAJORITY, |_, time| time < 1.0);
+    let stalled = check_clients(&["n1"], &lines, MAJORITY, |_, time| time < 1.0);
     assert_eq!(progress(&stalled).unwrap().verdict, Verdict::Invalid, "{stalled:#?}");
 }
 
@@ -142,7 +142,7 @@ fn routed_clients_show_a_late_election_but_not_their_own_delay() {
             let read = json!({ "process": 9, "type": event_type, "f": "read", "node": "n2" });
             lines.push((time, read));
         }
-        let run = judge_clients(&["n1"], &lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
+        let run = check_clients(&["n1"], &lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
         assert_eq!(progress(&run).unwrap().verdict, verdict, "{run:#?}");
     }
 }
@@ -158,7 +158,7 @@ fn sharded_cluster_must_survive_only_the_loss_of_one_node() {
             fault("plan", "kill", json!({ "kill": { "node": down } })),
             fault("done", "kill", json!({ "nodes": nodes })),
         ];
-        let run = judge_run(&lines.map(|line| (0.0, line)), MAJORITY, |_, time| time < 1.0);
+        let run = check_run(&lines.map(|line| (0.0, line)), MAJORITY, |_, time| time < 1.0);
         assert_eq!(progress(&run).map(|it| it.verdict), verdict, "{run:#?}");
     }
 }
@@ -169,7 +169,7 @@ fn a_slow_host_excuses_a_stall() {
     let spread = |ms: u64| json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": ms * 1_000_000 });
     let noise = json!({ "from": 6_000_000_000_u64, "to": 12_000_000_000_u64, "phase": "drive", "scheduling": spread(400), "fsync": spread(1) });
     lines.push((12.0, nemesis("host-noise", noise)));
-    let slow = judge_run(&lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
+    let slow = check_run(&lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
     let report = progress(&slow).unwrap();
     assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
     assert!(report.detail.contains("the host was slow, which cost 5.4"), "{}", report.detail);
@@ -178,27 +178,27 @@ fn a_slow_host_excuses_a_stall() {
 #[test]
 fn without_a_healthy_majority_nothing_is_expected_and_that_is_reported() {
     let never = |_: &str, time: f64| time < 1.0;
-    let not_judged = |lines: &[(f64, Value)], expect: &str, reason: &str| {
-        let judged = judge_run(lines, expect, never);
-        assert!(progress(&judged).is_none(), "{judged:#?}");
-        let detail = &availability(&judged).detail;
+    let not_checked = |lines: &[(f64, Value)], expect: &str, reason: &str| {
+        let checked = check_run(lines, expect, never);
+        assert!(progress(&checked).is_none(), "{checked:#?}");
+        let detail = &availability(&checked).detail;
         assert!(detail.ends_with(&format!("; progress was not checked: {reason}")), "{detail}");
     };
     let no_majority = "no majority was healthy for more than 5.000 s";
-    not_judged(&[(0.0, conditions(&["n1", "n2"], &[], &[]))], MAJORITY, no_majority);
+    not_checked(&[(0.0, conditions(&["n1", "n2"], &[], &[]))], MAJORITY, no_majority);
     let around_n2 = [["n1", "n2"], ["n3", "n2"]];
-    not_judged(&[(0.0, conditions(&["n1"], &around_n2, &[]))], MAJORITY, no_majority);
+    not_checked(&[(0.0, conditions(&["n1"], &around_n2, &[]))], MAJORITY, no_majority);
     // n1 may lead over its slow links, and serve no client.
-    not_judged(
+    not_checked(
         &[(0.0, conditions(&[], &[["n1", "n2"], ["n1", "n3"]], &[]))],
         MAJORITY,
         no_majority,
     );
     let unknown = nemesis("conditions", json!({ "voters": null }));
-    not_judged(&[(0.0, unknown)], MAJORITY, no_majority);
+    not_checked(&[(0.0, unknown)], MAJORITY, no_majority);
     let silent = "the history does not record which nodes and links were healthy";
-    not_judged(&[], MAJORITY, silent);
-    not_judged(&killed(), "{}", "the run sets no limit for it");
+    not_checked(&[], MAJORITY, silent);
+    not_checked(&killed(), "{}", "the run sets no limit for it");
 }
 
 #[test]
@@ -211,14 +211,14 @@ fn clients_of_a_node_that_cannot_lead_do_not_count() {
         (0.0, fault("done", "start-partition", json!({ "cut": links }))),
         (0.0, conditions(&[], &cut, &["n1"])),
     ];
-    let stalled = judge_run(&lines, MAJORITY, |_, time| time < 1.0);
+    let stalled = check_run(&lines, MAJORITY, |_, time| time < 1.0);
     assert_eq!(progress(&stalled).unwrap().verdict, Verdict::Invalid, "{stalled:#?}");
-    let served = judge_run(&lines, MAJORITY, |node, _| node == "n3");
+    let served = check_run(&lines, MAJORITY, |node, _| node == "n3");
     assert_eq!(progress(&served).unwrap().verdict, Verdict::Valid, "{served:#?}");
     // Flapping links let something through now and then.
     lines[0].1["value"] =
         json!({ "partition": { "isolate": "n1", "flapping": { "up": "1s", "down": "1s" } } });
-    assert!(progress(&judge_run(&lines, MAJORITY, |_, time| time < 1.0)).is_none());
+    assert!(progress(&check_run(&lines, MAJORITY, |_, time| time < 1.0)).is_none());
 }
 
 #[test]
@@ -231,12 +231,12 @@ fn partial_connectivity_can_be_the_premise() {
         (0.0, conditions(&[], &[["n1", "n3"], ["n3", "n1"]], &[])),
     ];
     let one_voter = MAJORITY.replace("majority", "one_voter");
-    let stalled = judge_run(&lines, &one_voter, |_, time| time < 1.0);
+    let stalled = check_run(&lines, &one_voter, |_, time| time < 1.0);
     assert_eq!(progress(&stalled).unwrap().verdict, Verdict::Invalid, "{stalled:#?}");
 }
 
-/// Judges the availability of a run in which nothing succeeds from 2 s to 10 s.
-fn judge_outage(options: &str) -> CheckReport {
+/// Checks the availability of a run in which nothing succeeds from 2 s to 10 s.
+fn check_outage(options: &str) -> CheckReport {
     let events = [(1, "invoke"), (2, "ok"), (2, "invoke"), (9, "fail"), (9, "invoke"), (10, "ok")];
     let mut history = String::new();
     for (index, (second, event_type)) in events.into_iter().enumerate() {
@@ -248,19 +248,19 @@ fn judge_outage(options: &str) -> CheckReport {
     std::fs::write(dir.path().join("history.jsonl"), history).unwrap();
     let plan = format!(r#"{{"judge":{{"model":"register","checks":[],"options":{options}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
     availability(&result).clone()
 }
 
 #[test]
 fn every_run_is_measured_and_a_limit_may_hold_for_one_kind_of_operation() {
-    let free = judge_outage("{}");
+    let free = check_outage("{}");
     assert_eq!(free.verdict, Verdict::Valid);
     assert!(free.detail.starts_with("longest time without a success: 8.000 s"), "{}", free.detail);
-    let by_read = judge_outage(r#"{"gap_max_by_operation":{"read":2000000000}}"#);
+    let by_read = check_outage(r#"{"gap_max_by_operation":{"read":2000000000}}"#);
     assert_eq!(by_read.verdict, Verdict::Invalid);
     assert!(by_read.violations[0].summary.starts_with("no read succeeded for 8.000 s"));
-    let by_write = judge_outage(r#"{"gap_max_by_operation":{"write":2000000000}}"#);
+    let by_write = check_outage(r#"{"gap_max_by_operation":{"write":2000000000}}"#);
     assert_eq!(by_write.verdict, Verdict::Valid);
-    assert_eq!(judge_outage(r#"{"gap_max":2000000000}"#).verdict, Verdict::Invalid);
+    assert_eq!(check_outage(r#"{"gap_max":2000000000}"#).verdict, Verdict::Invalid);
 }

@@ -3,7 +3,7 @@
 use checker::models::Model;
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, judge, read};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, read};
 
 fn write(process: u64, value: u64) -> String {
     done(process, "write", &value.to_string(), &value.to_string(), "")
@@ -119,7 +119,7 @@ fn transactions_are_sessions_too() {
         + &txn(3, r#"[["r","y",[1,2]]]"#);
     check_valid(Model::SessionGuarantees, &text);
     let back = text + &txn(2, r#"[["r","y",[1]]]"#);
-    let report = judge(Model::SessionGuarantees, &back);
+    let report = evaluate(Model::SessionGuarantees, &back);
     assert_eq!(report.verdict, Verdict::Invalid);
     let summaries: Vec<_> = report.violations.iter().map(|v| v.summary.as_str()).collect();
     assert!(summaries[0].starts_with("key y: read your writes broken"), "{summaries:?}");
@@ -154,7 +154,7 @@ fn an_element_must_stay_although_lists_have_no_order() {
 fn no_step_of_a_transaction_is_ignored() {
     let txn = |steps: &str| done(1, "txn", steps, steps, "");
     let text = txn(r#"[["write","x",1]]"#) + &txn(r#"[["read","x",null]]"#);
-    assert_eq!(judge(Model::SessionGuarantees, &text).verdict, Verdict::Invalid);
+    assert_eq!(evaluate(Model::SessionGuarantees, &text).verdict, Verdict::Invalid);
     let text = txn(r#"[["w","x",1]]"#) + &txn(r#"[["r","x",1],["incr","x",1]]"#);
     check_unknown(Model::SessionGuarantees, &text, "is not r, w, append or delete");
 }

@@ -5,7 +5,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{
-    add, check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, judge, read,
+    add, check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, evaluate, read,
 };
 
 #[test]
@@ -39,7 +39,7 @@ fn element_missing_in_all_later_reads_is_lost() {
         "The last read that returned it was by process 2 on n2",
         &culprits,
     );
-    let report = judge(Model::SetFull, &text);
+    let report = evaluate(Model::SetFull, &text);
     assert_eq!(report.figures["lost_latency_ns"]["count"], 1);
 }
 
@@ -129,11 +129,11 @@ fn without_a_read_or_an_add_nothing_is_proved() {
 }
 
 #[test]
-fn keys_are_judged_apart() {
+fn keys_are_checked_apart() {
     let keyed =
         |key, result: &str| done(1, "add", "7", "7", key) + &done(2, "read", "null", result, key);
     check_valid(Model::SetFull, &(keyed("a", "[7]") + &keyed("b", "[7]")));
-    let report = judge(Model::SetFull, &(keyed("a", "[7]") + &keyed("b", "[]")));
+    let report = evaluate(Model::SetFull, &(keyed("a", "[7]") + &keyed("b", "[]")));
     assert_eq!(report.violations[0].key.as_deref(), Some("b"));
     assert!(report.violations[0].summary.starts_with("key b: element 7 is lost"));
     let unread = keyed("a", "[7]") + &done(1, "add", "7", "7", "b");
@@ -143,7 +143,7 @@ fn keys_are_judged_apart() {
 #[test]
 fn many_are_counted_and_some_are_reported() {
     let adds: String = (0..100).map(|element| add(1, element)).collect();
-    let report = judge(Model::SetFull, &(adds + &read(2, "[0]")));
+    let report = evaluate(Model::SetFull, &(adds + &read(2, "[0]")));
     assert_eq!((figure(&report, "lost"), report.violations.len()), (99, 16));
     assert!(report.detail.contains("lost: 99"), "{}", report.detail);
 }

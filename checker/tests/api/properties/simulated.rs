@@ -77,7 +77,7 @@ fn simulate(
     text
 }
 
-/// Judges many histories, and counts the invalid ones.
+/// Checks many histories, and counts the invalid ones.
 fn convicted(
     model: Model,
     options: &Options,

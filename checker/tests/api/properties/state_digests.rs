@@ -55,18 +55,18 @@ fn a_node_without_a_common_index_is_named_and_not_doubted() {
 
 #[test]
 fn a_node_that_a_fault_isolates_permanently_may_be_behind() {
-    let judged = |impaired: &str, n2: &str| {
+    let checked = |impaired: &str, n2: &str| {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"impaired":{impaired}}}"#);
         let digests =
             digest("n1", "null", "aa") + &digest("n2", "null", n2) + &digest("n3", "null", "bb");
         format!("nemesis x conditions {conditions};{digests}")
     };
     let around_n3 = r#"[["n1","n3"],["n2","n3"]]"#;
-    let report = check_valid(Model::StateDigests, &judged(around_n3, "aa"));
+    let report = check_valid(Model::StateDigests, &checked(around_n3, "aa"));
     assert!(report.detail.ends_with("a fault is still active: n3"), "{}", report.detail);
     let words = "n1 and n2 have different states";
-    check_invalid(Model::StateDigests, &judged(around_n3, "cc"), words, &[]);
-    check_invalid(Model::StateDigests, &judged("[]", "aa"), "n1 and n3 have different states", &[]);
+    check_invalid(Model::StateDigests, &checked(around_n3, "cc"), words, &[]);
+    check_invalid(Model::StateDigests, &checked("[]", "aa"), "n1 and n3 have different states", &[]);
 }
 
 /// A trace with digests at these indexes.
@@ -81,17 +81,17 @@ fn trace(node: &str, digests: &[(u64, u64)]) -> Trace {
 
 #[test]
 fn digests_of_traces_and_of_the_history_are_compared() {
-    let judge = |history: &History, traces: &[Trace]| state_digests::check(history, traces);
+    let evaluate = |history: &History, traces: &[Trace]| state_digests::check(history, traces);
     let (none, n1) = (History::default(), trace("n1", &[(64, 0xaa), (128, 0xbb)]));
-    let alike = judge(&none, &[n1.clone(), trace("n2", &[(64, 0xaa)])]);
+    let alike = evaluate(&none, &[n1.clone(), trace("n2", &[(64, 0xaa)])]);
     assert_eq!(alike.verdict, Verdict::Valid, "{alike:#?}");
-    let unlike = judge(&none, &[n1.clone(), trace("n2", &[(128, 0xbc)])]);
+    let unlike = evaluate(&none, &[n1.clone(), trace("n2", &[(128, 0xbc)])]);
     assert_eq!(unlike.verdict, Verdict::Invalid);
     let summary = "n1 and n2 have different states after applying 128";
     assert_eq!(unlike.violations[0].summary, summary);
     let told = history(&digest("n2", "64", "00000000000000ab"));
-    assert_eq!(judge(&told, std::slice::from_ref(&n1)).verdict, Verdict::Invalid);
-    assert_eq!(judge(&none, &[n1]).verdict, Verdict::Unknown);
+    assert_eq!(evaluate(&told, std::slice::from_ref(&n1)).verdict, Verdict::Invalid);
+    assert_eq!(evaluate(&none, &[n1]).verdict, Verdict::Unknown);
 }
 
 #[test]

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use checker::history::{History, Tuples};
-use checker::judge::{Settings, analyze};
+use checker::analysis::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
 use super::support::{
-    check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, judge,
+    check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, evaluate,
 };
 
 fn send(process: u64, value: u64, offset: u64) -> String {
@@ -53,7 +53,7 @@ fn acknowledged_entry_is_lost_if_a_consumer_got_past_it() {
     invalid(&text, "lost write: 10 at offset 3", &culprits);
     // Its offset was given to another entry.
     let text = send(1, 10, 3) + &send(1, 11, 3) + &poll(3, "0", "[[3,11]]");
-    let report = judge(Model::Stream, &text);
+    let report = evaluate(Model::Stream, &text);
     assert_eq!([figure(&report, "lost"), figure(&report, "inconsistent_offsets")], [1, 1]);
 }
 
@@ -62,7 +62,7 @@ fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
     let tail = send(1, 10, 3) + &send(1, 11, 4) + &send(1, 12, 5) + &send(1, 13, 6);
     let read = tail + &poll(2, "0", "[[3,10],[4,11],[5,12],[6,13]]");
     let truncated = send(1, 14, 4) + &poll(3, "0", "[[3,10],[4,14]]") + &poll(3, "5", "[]");
-    let report = judge(Model::Stream, &(read + &truncated));
+    let report = evaluate(Model::Stream, &(read + &truncated));
     assert_eq!([figure(&report, "lost"), figure(&report, "lost_acknowledged")], [0, 3]);
     assert!(
         report.detail.contains("5 acknowledged of 5 sent, 3 of them lost"),
@@ -75,7 +75,7 @@ fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
 fn entry_that_no_consumer_looked_for_is_undecided() {
     let both = || send(1, 10, 3) + &send(1, 11, 5);
     let end = both() + &poll(3, "0", "[[3,10]]");
-    let report = judge(Model::Stream, &end);
+    let report = evaluate(Model::Stream, &end);
     assert_eq!((report.verdict, figure(&report, "unseen")), (Verdict::Unknown, 1));
     check_unknown(Model::Stream, &end, "1 entry acknowledged and never polled, and no consumer");
     let looked = "went to the end of the log after that";
@@ -94,7 +94,7 @@ fn offset_and_value_belong_together() {
     let text = send(1, 10, 3) + &send(2, 11, 4) + &poll(3, "0", "[[3,10],[4,11]]");
     let culprits = ["1 send [3,10] ok", "4 poll -> [[3,11]] ok"];
     let other = send(5, 11, 8) + &poll(4, "3", "[[3,11]]");
-    let report = judge(Model::Stream, &(text + &other));
+    let report = evaluate(Model::Stream, &(text + &other));
     assert_eq!(figure(&report, "inconsistent_offsets"), 1);
     let found = report.violations.iter().find(|found| found.summary.contains("inconsistent"));
     let found = CheckReport { violations: found.into_iter().cloned().collect(), ..report.clone() };

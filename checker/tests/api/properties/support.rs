@@ -59,12 +59,12 @@ fn nemesis(line: &mut serde_json::Value, kind: &str, node: Option<&str>) {
     }
 }
 
-pub(super) fn judge(model: Model, text: &str) -> CheckReport {
+pub(super) fn evaluate(model: Model, text: &str) -> CheckReport {
     properties::check(&history(text), model, &Options::default())
 }
 
 pub(super) fn check_valid(model: Model, text: &str) -> CheckReport {
-    let report = judge(model, text);
+    let report = evaluate(model, text);
     assert_eq!(report.verdict, Verdict::Valid, "{text}: {report:#?}");
     assert!(report.violations.is_empty());
     report
@@ -72,7 +72,7 @@ pub(super) fn check_valid(model: Model, text: &str) -> CheckReport {
 
 /// Expects that nothing was proved, for this reason.
 pub(super) fn check_unknown(model: Model, text: &str, words: &str) {
-    let report = judge(model, text);
+    let report = evaluate(model, text);
     assert_eq!(report.verdict, Verdict::Unknown, "{text}: {report:#?}");
     assert!(report.detail.contains(words), "{}", report.detail);
 }
@@ -80,7 +80,7 @@ pub(super) fn check_unknown(model: Model, text: &str, words: &str) {
 /// Expects one violation with these words in its summary or explanation, and these culprits:
 /// `process 1 on n1: add 7`.
 pub(super) fn check_invalid(model: Model, text: &str, words: &str, culprits: &[&str]) {
-    is_invalid(&judge(model, text), words, culprits);
+    is_invalid(&evaluate(model, text), words, culprits);
 }
 
 pub(super) fn is_invalid(report: &CheckReport, words: &str, culprits: &[&str]) {

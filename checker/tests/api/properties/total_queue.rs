@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, judge};
+use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
 
 fn enqueue(process: u64, element: &str) -> String {
     done(process, "enqueue", element, element, "")
@@ -90,6 +90,6 @@ fn element_that_may_still_be_queued_is_undecided() {
 fn enqueue_whose_element_was_never_named_hides_no_loss() {
     let unnamed = "3 invoke enqueue null; 3 info enqueue null;";
     let text = done(1, "enqueue", "null", "7", "") + unnamed + &dequeue(2, "null");
-    let report = judge(Model::TotalQueue, &text);
+    let report = evaluate(Model::TotalQueue, &text);
     assert_eq!(figure(&report, "lost"), 1, "{report:#?}");
 }

@@ -101,7 +101,7 @@ fn in_time(first: &Member, second: &Member) -> bool {
 }
 
 /// Returns for each level whether some order fits.
-pub(super) fn judge(model: Model, transactions: &[Transaction]) -> [bool; LEVELS.len()] {
+pub(super) fn evaluate(model: Model, transactions: &[Transaction]) -> [bool; LEVELS.len()] {
     let members: Option<Vec<_>> =
         (0..transactions.len()).map(|place| member(model, transactions, place)).collect();
     let Some(members) = members else { return [false; LEVELS.len()] };
@@ -231,7 +231,7 @@ impl Oracle {
     fn extend(&mut self, order: &mut Vec<usize>) {
         let all = 0..self.members.len();
         if all.clone().all(|place| !self.members[place].is_ok || order.contains(&place)) {
-            self.judge_order(order);
+            self.check_order(order);
         }
         for place in all {
             let member = &self.members[place];
@@ -244,7 +244,7 @@ impl Oracle {
         }
     }
 
-    fn judge_order(&mut self, order: &[usize]) {
+    fn check_order(&mut self, order: &[usize]) {
         let agrees = order.iter().all(|place| self.members[*place].agrees);
         let plain = Commits::of(self, order, |_, _| false);
         let mut fits = vec![

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use checker::certificate::{Claim, verify};
 use checker::history::{Format, History};
-use checker::judge::{Judged, Limits, Settings, analyze};
+use checker::analysis::{Judged, Limits, Settings, analyze};
 use checker::models::Model::RwRegister;
 use checker::transactions::{Consistency, Findings, check};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 use serde_json::{Value, json};
 
-use super::definitions::{LEVELS, Step, Transaction, judge};
+use super::definitions::{LEVELS, Step, Transaction, evaluate};
 use super::levels::{self, random_transactions};
 use super::support::{Random, findings, history, of_events};
 
@@ -93,10 +93,10 @@ pub(super) fn analyzed(history: &History, options: &str) -> Result<Judged, Strin
     history.write(Format::Json, &mut file.as_file()).unwrap();
     let mut settings = Settings::default();
     (settings.options, settings.base.certify) = (options.parse().unwrap(), true);
-    let judged = analyze(file.path(), &settings).map_err(|error| error.to_string())?.judged;
-    let certificate = judged.certificate.as_ref().unwrap();
+    let checked = analyze(file.path(), &settings).map_err(|error| error.to_string())?.judged;
+    let certificate = checked.certificate.as_ref().unwrap();
     certificate.verify(&History::read(file.path()).unwrap(), &certificate.history.file).unwrap();
-    Ok(judged)
+    Ok(checked)
 }
 
 #[test]
@@ -113,8 +113,8 @@ fn predicate_reads_are_refused_by_name() {
 fn delete_is_not_the_initial_value() {
     for (seen, verdict) in [(Value::Null, Valid), (json!(0), Invalid)] {
         let history = sequential(&[json!([["d", "x"]]), json!([["r", "x", seen]])]);
-        let judged = analyzed(&history, r#"{"initial": {"all": 0}}"#).unwrap();
-        assert_eq!(judged.judgement.verdict, verdict);
+        let checked = analyzed(&history, r#"{"initial": {"all": 0}}"#).unwrap();
+        assert_eq!(checked.judgement.verdict, verdict);
     }
 }
 
@@ -181,7 +181,7 @@ fn with_any_sources(all: &mut [Transaction], from: (usize, usize)) -> [bool; LEV
         }
         _ => None,
     });
-    let Some(((place, at), key)) = null_read else { return judge(RwRegister, all) };
+    let Some(((place, at), key)) = null_read else { return evaluate(RwRegister, all) };
     let deletes = steps.filter_map(|(_, step)| match step {
         Step::Write { key: of, value } if *of == key && is_delete(*value) => Some(vec![*value]),
         _ => None,

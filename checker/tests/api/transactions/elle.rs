@@ -27,7 +27,7 @@ const EXCEPTIONS: &[(u64, &str)] = &[
 const THIN_AIR: &[u64] = &[51, 54, 72, 73, 74, 77, 79];
 
 #[test]
-fn elles_own_cases_are_judged_as_elle_judges_them() {
+fn elles_own_cases_are_checked_as_elle_checks_them() {
     let Some(path) = shared_data("peers/elle-unit/cases.jsonl") else { return };
     let text = std::fs::read_to_string(path).unwrap();
     let mut wrong = Vec::new();

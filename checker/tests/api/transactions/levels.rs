@@ -8,7 +8,7 @@ use checker::transactions::Consistency::{self, *};
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
-use super::definitions::{KEYS, LEVELS, Step, Transaction, judge};
+use super::definitions::{KEYS, LEVELS, Step, Transaction, evaluate};
 use super::support::{Random, findings, of_events};
 
 /// How many random histories are tried for each model, unless `FAULTLINE_CASES` says otherwise.
@@ -116,7 +116,7 @@ pub(super) fn history(
     of_events(events.into_iter().map(|(_, event)| event).collect())
 }
 
-/// Whether a level of registers is judged by the other search.
+/// Whether a level of registers is checked by the other search.
 fn is_left_out(model: Model, level: Consistency) -> bool {
     let snapshots = [SnapshotIsolation, StrongSessionSnapshotIsolation, StrongSnapshotIsolation];
     model == Model::RwRegister && snapshots.contains(&level)
@@ -144,7 +144,7 @@ fn compare(model: Model, first_seed: u64) {
     for seed in first_seed..first_seed + cases {
         let mut random = Random(seed);
         let transactions = random_transactions(model, &mut random);
-        let expected = judge(model, &transactions);
+        let expected = evaluate(model, &transactions);
         let history = history(model, &transactions, Value::from);
         let levels = LEVELS.into_iter().zip(expected);
         for (level, holds) in levels.filter(|(level, _)| !is_left_out(model, *level)) {

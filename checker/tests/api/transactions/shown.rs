@@ -433,7 +433,7 @@ fn history_without_dependencies_is_undecided() {
 #[test]
 fn a_limit_makes_a_verdict_unknown_and_never_valid() {
     for (memory_bytes, time) in [(0, Duration::from_secs(9)), (1 << 20, Duration::ZERO)] {
-        let limits = checker::judge::Limits { time, memory_bytes };
+        let limits = checker::analysis::Limits { time, memory_bytes };
         let strict = Consistency::StrictSerializable;
         let found =
             checker::transactions::check(&history(STALE), ListAppend, strict, &limits).unwrap();
@@ -448,7 +448,7 @@ fn invalid_transaction_is_refused_with_its_line() {
         [(r#"["w", "x", 1]"#, "append"), (r#"["append", "x", null]"#, "append"), ("7", "not 7")]
     {
         let history = history(&[&format!("0 invoke [{step}]")]);
-        let limits = checker::judge::Limits::default();
+        let limits = checker::analysis::Limits::default();
         let wrong =
             checker::transactions::check(&history, ListAppend, Consistency::Serializable, &limits)
                 .unwrap_err();

@@ -23,8 +23,8 @@ const FINAL_READS_DISAGREE: &[&str] = &[
     r#"2 ok [["r", 1, 11]]"#,
 ];
 
-/// Judges a history, and verifies the proof of the verdict.
-fn judged(lines: &[&str], consistency: &str, verdict: Verdict) -> Findings {
+/// Checks a history, and verifies the proof of the verdict.
+fn checked(lines: &[&str], consistency: &str, verdict: Verdict) -> Findings {
     let history = history(lines);
     let found = findings(&history, RwRegister, consistency.parse().unwrap());
     assert_eq!(found.report.verdict, verdict, "{:#?}", found.report);
@@ -35,7 +35,7 @@ fn judged(lines: &[&str], consistency: &str, verdict: Verdict) -> Findings {
 
 #[test]
 fn reads_that_fit_neither_order_of_two_blind_writes_are_explained() {
-    let found = judged(FINAL_READS_DISAGREE, "strict-serializable", Verdict::Invalid);
+    let found = checked(FINAL_READS_DISAGREE, "strict-serializable", Verdict::Invalid);
     let violation = &found.report.violations[0];
     assert_eq!(
         violation.summary,
@@ -55,8 +55,8 @@ fn reads_that_fit_neither_order_of_two_blind_writes_are_explained() {
             "Every order of these transactions has such a contradiction.",
         ]
     );
-    judged(FINAL_READS_DISAGREE, "strong-snapshot-isolation", Verdict::Invalid);
-    judged(FINAL_READS_DISAGREE, "serializable", Verdict::Valid);
+    checked(FINAL_READS_DISAGREE, "strong-snapshot-isolation", Verdict::Invalid);
+    checked(FINAL_READS_DISAGREE, "serializable", Verdict::Valid);
 }
 
 #[test]
@@ -67,16 +67,16 @@ fn snapshot_isolation_is_proved_by_an_order_of_snapshots_and_commits() {
         r#"0 ok [["r", "x", null], ["w", "y", 1]]"#,
         r#"1 ok [["r", "y", null], ["w", "x", 1]]"#,
     ];
-    let found = judged(&skew, "strong-snapshot-isolation", Verdict::Valid);
+    let found = checked(&skew, "strong-snapshot-isolation", Verdict::Valid);
     let Proof::Order(order) = &found.proofs[0].proof else { panic!("{:?}", found.proofs) };
     assert!(order.len() > 2, "{order:?}");
-    judged(&skew, "serializable", Verdict::Invalid);
+    checked(&skew, "serializable", Verdict::Invalid);
 }
 
 #[test]
 fn search_that_reaches_its_limit_says_what_would_decide() {
     let history = history(FINAL_READS_DISAGREE);
-    let limits = checker::judge::Limits { time: Duration::ZERO, ..Default::default() };
+    let limits = checker::analysis::Limits { time: Duration::ZERO, ..Default::default() };
     let found = check(&history, RwRegister, Consistency::StrictSerializable, &limits).unwrap();
     assert_eq!(found.report.verdict, Verdict::Unknown);
     let detail = &found.report.detail;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use checker::Model;
 use checker::history::Outcome;
-use checker::judge::Settings;
+use checker::analysis::Settings;
 use checker::specification::{Call, DescribedObject, ObjectConsistency, Specification};
 use serde_json::{Value, json};
 

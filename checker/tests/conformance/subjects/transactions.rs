@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use checker::Model;
 use checker::history::Outcome;
-use checker::judge::Settings;
+use checker::analysis::Settings;
 use serde_json::{Value, json};
 
 use self::Isolation::{Committed, Repeatable, Serial, Snapshot};

@@ -1,7 +1,7 @@
 //! Verifies that no order explains a few transactions, by trying every order.
 //!
 //! **What may be left out.** If an order explains the whole history, it explains the core without
-//! the others, too, as long as reads of their writes are not judged. Every other read still sees
+//! the others, too, as long as reads of their writes are not checked. Every other read still sees
 //! the last write before it. So a core needs no transaction that the contradiction does not need.
 //! A read of null counts only if the core has every delete that it may have seen.
 

@@ -139,7 +139,7 @@ impl Fault {
     }
 
     /// Decides about an item that has just arrived.
-    pub(super) fn judge(&mut self, item: Item, now: Duration) -> Decision {
+    pub(super) fn decide(&mut self, item: Item, now: Duration) -> Decision {
         if !self.selects(item) {
             return Decision::Change(Change::default());
         }
@@ -164,16 +164,16 @@ impl Fault {
         *self.tally.by_class.entry(item.class).or_default() += 1;
     }
 
-    /// Decides about an item that has waited. Returns `None` if the fault has already judged the
+    /// Decides about an item that has waited. Returns `None` if the fault has already checked the
     /// item and does not block it now.
-    pub(super) fn judge_late(
+    pub(super) fn decide_late(
         &mut self,
         item: Item,
         is_new: bool,
         now: Duration,
     ) -> Option<Decision> {
         if is_new {
-            return Some(self.judge(item, now));
+            return Some(self.decide(item, now));
         }
         // An item that was not the nth when it arrived is not the nth later.
         let includes = self.concern.nth.is_none() && self.selects(item);

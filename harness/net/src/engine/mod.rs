@@ -79,8 +79,8 @@ pub(crate) struct Passage {
 struct Waiting<T> {
     passage: Passage,
     item: Item,
-    /// Faults with this number or a higher one have not judged the item yet.
-    judged_until: u64,
+    /// Faults with this number or a higher one have not checked the item yet.
+    decided_until: u64,
     /// The numbers of the cuts that hold it.
     held_by: Vec<u64>,
     content: T,
@@ -171,7 +171,7 @@ impl<T> Link<T> {
         fault.map(|fault| fault.tally.counters).unwrap_or_default()
     }
 
-    /// Whether items may pass without being judged. That needs no active fault and no delayed item
+    /// Whether items may pass without being checked. That needs no active fault and no delayed item
     /// that must go first.
     pub(crate) fn is_idle(&self) -> bool {
         self.faults.is_empty() && self.late.is_empty()
@@ -190,9 +190,9 @@ impl<T> Link<T> {
         }
     }
 
-    /// Counts items that were passed on without being judged. This is correct on an idle link only.
-    /// Any active fault counts them as leaked.
-    pub(crate) fn pass_unjudged(&mut self, count: u64) {
+    /// Counts items that were passed on without being checked. This is correct on an idle link
+    /// only. Any active fault counts them as leaked.
+    pub(crate) fn pass_unchecked(&mut self, count: u64) {
         if count == 0 {
             return;
         }
@@ -220,7 +220,7 @@ impl<T> Link<T> {
         // depend on the others.
         let is_full = self.late.len() + self.held.len() >= WAITING_MAX;
         let decide = |fault: &mut Fault| {
-            let decision = fault.judge(item, now);
+            let decision = fault.decide(item, now);
             if is_full { decision.without_room() } else { decision }
         };
         let decisions: Vec<_> = self.faults.iter_mut().map(decide).collect();
@@ -242,7 +242,7 @@ impl<T> Link<T> {
         }
 
         passage.duplicated = passage.times > 1 || !copies.is_empty();
-        let judged_until = self.begun;
+        let decided_until = self.begun;
         for behind in copies {
             self.copy(&passage, item, now + late + behind, keep());
         }
@@ -252,7 +252,7 @@ impl<T> Link<T> {
         }
 
         // A delayed item waits for its time, and a held one for the end of its partitions.
-        let waiting = Waiting { passage, item, judged_until, held_by, content: keep() };
+        let waiting = Waiting { passage, item, decided_until, held_by, content: keep() };
         if waiting.held_by.is_empty() {
             self.late.insert((now + late, arrival), waiting);
             Err(Gone::Late)
@@ -300,8 +300,8 @@ impl<T> Link<T> {
         self.arrivals += 1;
         let arrival = self.arrivals;
         let passage = Passage { times: 1, arrival, late_by: Vec::new(), ..original.clone() };
-        let (judged_until, held_by) = (self.begun, Vec::new());
-        self.late.insert((due, arrival), Waiting { passage, item, judged_until, held_by, content });
+        let (decided_until, held_by) = (self.begun, Vec::new());
+        self.late.insert((due, arrival), Waiting { passage, item, decided_until, held_by, content });
     }
 
     /// Returns when the next delayed item is due.
@@ -317,7 +317,7 @@ impl<T> Link<T> {
                 return None;
             }
             let waiting = entry.remove();
-            if let Some(waiting) = self.judge_again(waiting, now) {
+            if let Some(waiting) = self.decide_again(waiting, now) {
                 return Some((waiting.passage, waiting.content));
             }
         }
@@ -325,13 +325,13 @@ impl<T> Link<T> {
     }
 
     /// Applies the current cuts to an item that has waited. Returns the item if it may pass now.
-    fn judge_again(&mut self, mut waiting: Waiting<T>, now: Duration) -> Option<Waiting<T>> {
+    fn decide_again(&mut self, mut waiting: Waiting<T>, now: Duration) -> Option<Waiting<T>> {
         let item = Item { ecn: waiting.passage.ecn, ..waiting.item };
         let mut until = None;
         let mut lost = false;
         for fault in self.faults.iter_mut().filter(|fault| fault.is_cut()) {
-            let is_new = fault.number >= waiting.judged_until;
-            let decision = fault.judge_late(item, is_new, now);
+            let is_new = fault.number >= waiting.decided_until;
+            let decision = fault.decide_late(item, is_new, now);
             if is_new && decision.as_ref().is_some_and(Decision::touches) {
                 fault.touched(item);
             }
@@ -352,7 +352,7 @@ impl<T> Link<T> {
             }
         }
 
-        waiting.judged_until = self.begun;
+        waiting.decided_until = self.begun;
         if lost {
             return None;
         }

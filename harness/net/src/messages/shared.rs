@@ -73,16 +73,16 @@ impl MessageLinks {
     /// Records a message that a node sent, and decides whether it passes now. If not, it is lost or
     /// due later. `frame` is what [`Self::due`] will return of it.
     pub fn offer(&self, name: &LinkName, message: &Message, frame: &[u8]) -> bool {
-        self.judge(name, message, frame).is_ok()
+        self.decide(name, message, frame).is_ok()
     }
 
     /// Does the same, and reports why a message does not pass now.
-    pub fn judge(&self, name: &LinkName, message: &Message, frame: &[u8]) -> Result<(), Gone> {
-        self.judge_sent(None, name, message, frame)
+    pub fn decide(&self, name: &LinkName, message: &Message, frame: &[u8]) -> Result<(), Gone> {
+        self.decide_sent(None, name, message, frame)
     }
 
     /// Does the same for a message that was sent before, and has reached its receiver now.
-    pub fn judge_sent(
+    pub fn decide_sent(
         &self,
         sent: Option<Duration>,
         name: &LinkName,

@@ -192,7 +192,7 @@ impl Flow {
         }
     }
 
-    /// Judges the received datagrams and sends those that pass at once. One lock covers the
+    /// Checks the received datagrams and sends those that pass at once. One lock covers the
     /// decision and the sending, so that no datagram passes a link after it was cut. `buffer` is
     /// scratch space for outgoing datagrams.
     fn admit(&self, inbox: &Inbox, buffer: &mut Vec<u8>) {
@@ -206,9 +206,9 @@ impl Flow {
         let mut outbox = Outbox::new(&port, to, now, buffer);
         for batch in inbox.batches().filter(|batch| Some(batch.source) == source) {
             if link.is_idle() || self.ignores_faults {
-                outbox.push_unjudged(&mut link, &batch);
+                outbox.push_unchecked(&mut link, &batch);
             } else {
-                self.judge(&mut link, &batch, &mut outbox, now);
+                self.decide(&mut link, &batch, &mut outbox, now);
             }
         }
         outbox.flush(&mut link);
@@ -219,7 +219,7 @@ impl Flow {
         }
     }
 
-    fn judge(
+    fn decide(
         &self,
         link: &mut Link<Datagram>,
         batch: &Batch<'_>,
@@ -255,15 +255,15 @@ struct Outbox<'a> {
     stride: usize,
     ecn: u8,
     count: usize,
-    /// The passages of the judged datagrams.
+    /// The passages of the checked datagrams.
     passages: Vec<Passage>,
-    unjudged: u64,
+    unchecked: u64,
 }
 
 impl<'a> Outbox<'a> {
     fn new(port: &'a Port, to: SocketAddr, now: Duration, bytes: &'a mut Vec<u8>) -> Self {
         let passages = Vec::new();
-        Self { port, to, now, bytes, stride: 0, ecn: 0, count: 0, passages, unjudged: 0 }
+        Self { port, to, now, bytes, stride: 0, ecn: 0, count: 0, passages, unchecked: 0 }
     }
 
     /// Queues a datagram as the engine decided: duplicated, marked or corrupted.
@@ -280,17 +280,17 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// Forwards a batch without judging it. Datagrams that arrived together leave with one system
+    /// Forwards a batch without checking it. Datagrams that arrived together leave with one system
     /// call.
-    fn push_unjudged(&mut self, link: &mut Link<Datagram>, batch: &Batch<'_>) {
+    fn push_unchecked(&mut self, link: &mut Link<Datagram>, batch: &Batch<'_>) {
         if batch.count() == 1 {
             self.append(link, batch.bytes, batch.ecn);
-            self.unjudged += 1;
+            self.unchecked += 1;
             return;
         }
         self.flush(link);
         if self.port.send(self.to, batch.bytes, batch.stride, batch.ecn) {
-            link.pass_unjudged(batch.count() as u64);
+            link.pass_unchecked(batch.count() as u64);
         }
     }
 
@@ -317,10 +317,10 @@ impl<'a> Outbox<'a> {
             for passage in &self.passages {
                 link.passed_on(passage, self.now);
             }
-            link.pass_unjudged(self.unjudged);
+            link.pass_unchecked(self.unchecked);
         }
         self.bytes.clear();
         self.passages.clear();
-        (self.count, self.unjudged) = (0, 0);
+        (self.count, self.unchecked) = (0, 0);
     }
 }

@@ -124,7 +124,7 @@ enum Order {
     Reply { term: u64 },
 }
 
-/// What a message says, as far as a rule of Raft can be judged by it.
+/// What a message says, as far as a rule of Raft can be checked by it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Says {
     /// A leader sends entries of its log, reports how far it is committed, or both.

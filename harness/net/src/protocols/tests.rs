@@ -97,8 +97,8 @@ fn post((dialer, listener, message): &Post) -> Sent {
 }
 
 /// Lets members post messages. Returns what the checks say.
-fn judged(posts: &[Post]) -> Vec<CheckReport> {
-    judged_bytes(posts.iter().map(post).collect())
+fn checked(posts: &[Post]) -> Vec<CheckReport> {
+    checked_bytes(posts.iter().map(post).collect())
 }
 
 fn address(node: u8) -> Ipv4Addr {
@@ -116,7 +116,7 @@ pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     (reading, Arc::new(messages))
 }
 
-fn judged_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
+fn checked_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
     checked(Protocol::EtcdRaft, said)
 }
 
@@ -182,7 +182,7 @@ fn sound() -> Vec<Post> {
 
 #[test]
 fn members_that_keep_the_rules_pass() {
-    let reports = judged(&sound());
+    let reports = checked(&sound());
     let names: Vec<_> = reports.iter().map(|report| report.name.as_str()).collect();
     assert_eq!(names, DECIDED);
     assert!(reports.iter().all(|report| report.verdict == Verdict::Valid), "{reports:#?}");
@@ -204,7 +204,7 @@ fn broken(last: u64) -> Vec<(&'static str, Post)> {
 #[test]
 fn each_broken_rule_is_found() {
     for (check, broken) in broken(2) {
-        let reports = judged(&[sound(), vec![broken]].concat());
+        let reports = checked(&[sound(), vec![broken]].concat());
         assert!(invalid(&reports).contains(&check), "{check}: {reports:#?}");
     }
 }
@@ -212,27 +212,27 @@ fn each_broken_rule_is_found() {
 #[test]
 fn candidate_of_etcd_has_voted_for_itself() {
     let of_voter = (2, 3, message(VOTE, 2, 0, 0, None));
-    assert_eq!(invalid(&judged(&[vec![of_voter], sound()].concat())), ["vote-once"]);
+    assert_eq!(invalid(&checked(&[vec![of_voter], sound()].concat())), ["vote-once"]);
     let of_leader = (1, 3, message(VOTED, 2, 0, 0, None));
-    assert_eq!(invalid(&judged(&[sound(), vec![of_leader]].concat())), ["vote-once"]);
+    assert_eq!(invalid(&checked(&[sound(), vec![of_leader]].concat())), ["vote-once"]);
 }
 
 #[test]
-fn rules_are_judged_among_the_messages_of_a_real_cluster() {
-    let reports = judged_bytes(recorded());
+fn rules_are_checked_among_the_messages_of_a_real_cluster() {
+    let reports = checked_bytes(recorded());
     let names: Vec<_> = reports.iter().map(|report| report.name.as_str()).collect();
     assert_eq!(names, DECIDED);
     assert!(reports.iter().all(|report| report.verdict == Verdict::Valid), "{reports:#?}");
 
     for (check, broken) in broken(15) {
-        let reports = judged_bytes([recorded(), vec![post(&broken)]].concat());
+        let reports = checked_bytes([recorded(), vec![post(&broken)]].concat());
         assert!(invalid(&reports).contains(&check), "{check}: {reports:#?}");
     }
     // On the stream of appends from n1 to n2, after those of term 2.
     let of_stream = |sent: &&Sent| sent.answers && (sent.dialer, sent.listener) == (2, 1);
     let stream = recorded().iter().find(of_stream).cloned().unwrap();
     let back = Sent { data: chunk(&append(1)), ..stream };
-    let reports = judged_bytes([recorded(), vec![back]].concat());
+    let reports = checked_bytes([recorded(), vec![back]].concat());
     assert!(invalid(&reports).contains(&"term-monotone"), "{reports:#?}");
 }
 
@@ -255,7 +255,7 @@ fn term_that_goes_back_on_a_stream_is_found() {
         let asked =
             Sent { connection: 1, dialer: 1, listener: 2, answers: false, data: asked.clone() };
         let data = [&answer[..], &first, &second].concat();
-        let reports = judged_bytes(vec![asked.clone(), Sent { answers: true, data, ..asked }]);
+        let reports = checked_bytes(vec![asked.clone(), Sent { answers: true, data, ..asked }]);
         let report = reports.iter().find(|report| report.name == "term-monotone").unwrap();
         assert_eq!(report.verdict, verdict, "{report:?}");
     }

@@ -58,7 +58,7 @@ impl Transcript {
         self.is_complete = false;
     }
 
-    /// Writes the transcript. The run is judged without it if it cannot be written.
+    /// Writes the transcript. The run is checked without it if it cannot be written.
     pub(super) fn write(mut self) {
         if self.is_complete {
             for ((node, regression), time) in self.late_leaders {

@@ -71,7 +71,7 @@ impl Breaker {
 
     /// Decides about a segment. `may_break` indicates whether it travels a link on which
     /// connections are to be broken, and not only one on which the other end responds.
-    pub(super) fn judge(&mut self, segment: Segment, may_break: bool) -> Fate {
+    pub(super) fn decide(&mut self, segment: Segment, may_break: bool) -> Fate {
         let Segment { from, to, opens, resets, bytes } = segment;
         let is_full = self.connections.len() >= CONNECTIONS_MAX;
         let ends = (from.min(to), from.max(to));
@@ -112,17 +112,17 @@ mod tests {
 
     use super::*;
 
-    /// Judges segments of a connection: the sending end (1 or 2), its flags, its length.
+    /// Checks segments of a connection: the sending end (1 or 2), its flags, its length.
     fn fates(how: Break, segments: &[(u8, &str, u64)]) -> (Vec<Fate>, u64) {
         let mut breaker = Breaker::new(how);
         let end = |number| SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, number), 1_000);
-        let judge = |(from, flags, bytes): &(u8, &str, u64)| {
+        let decide = |(from, flags, bytes): &(u8, &str, u64)| {
             let (opens, resets) = (*flags == "SYN", *flags == "RST");
             let segment =
                 Segment { from: end(*from), to: end(3 - from), opens, resets, bytes: *bytes };
-            breaker.judge(segment, *from == 1)
+            breaker.decide(segment, *from == 1)
         };
-        (segments.iter().map(judge).collect(), breaker.broken)
+        (segments.iter().map(decide).collect(), breaker.broken)
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Forwards frames between the ports of the switch, and applies the engine's decisions.
 //!
-//! Each port has a thread that receives, judges and sends. One lock covers the decision about a
+//! Each port has a thread that receives, checks and sends. One lock covers the decision about a
 //! packet and its sending, so that no packet passes a link after it was cut.
 
 mod responses;
@@ -300,7 +300,7 @@ impl Fabric {
         };
         for to in receivers.filter(|to| *to != from) {
             if !self.is_intercepted((from, to), &packets) {
-                self.judge((from, to), &packets, cut, passages);
+                self.decide((from, to), &packets, cut, passages);
             }
         }
     }
@@ -328,8 +328,8 @@ impl Fabric {
         }
     }
 
-    /// Judges the connection of the packets first, and then each of them.
-    fn judge(
+    /// Checks the connection of the packets first, and then each of them.
+    fn decide(
         &self,
         link: (usize, usize),
         packets: &Packets<'_>,
@@ -350,12 +350,12 @@ impl Fabric {
             self.ports[link.0].send(&reset);
         }
         match fate {
-            Fate::Pass => self.judge_packets(&mut guard, link, packets, cut, passages),
+            Fate::Pass => self.decide_packets(&mut guard, link, packets, cut, passages),
             Fate::Drop | Fate::ResetSender => {}
             Fate::ResetBoth => {
                 let reset = packets.onward_reset();
                 if let Some(packets) = Packets::read(&reset) {
-                    self.judge_packets(&mut guard, link, &packets, cut, passages);
+                    self.decide_packets(&mut guard, link, &packets, cut, passages);
                 }
             }
         }
@@ -370,7 +370,7 @@ impl Fabric {
         let fates = breakers.iter_mut().filter_map(|BrokenLinks { links, breaker, .. }| {
             let is_struck = links.contains(&link);
             let concerns = is_struck || links.contains(&(link.1, link.0));
-            concerns.then(|| breaker.judge(segment, is_struck))
+            concerns.then(|| breaker.decide(segment, is_struck))
         });
         fates.fold(Fate::Pass, |fate, next| if fate == Fate::Pass { next } else { fate })
     }
@@ -381,8 +381,8 @@ impl Fabric {
         self.relayed.map_or(Some(link), |relayed| relayed.link_of_dialer(link, segment))
     }
 
-    /// Judges each packet of a frame, and sends those that pass at once.
-    fn judge_packets(
+    /// Checks each packet of a frame, and sends those that pass at once.
+    fn decide_packets(
         &self,
         guard: &mut Link<Vec<u8>>,
         link: (usize, usize),
@@ -393,7 +393,7 @@ impl Fabric {
         let port = self.exit(link, packets);
         if guard.is_idle() || self.ignores_faults.load(Ordering::Relaxed) {
             if port.send(packets.bytes()) {
-                guard.pass_unjudged(packets.count() as u64);
+                guard.pass_unchecked(packets.count() as u64);
             }
             return;
         }

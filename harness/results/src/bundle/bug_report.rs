@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use checker::judge::{Class, RunVerdict};
+use checker::analysis::{Class, RunVerdict};
 use checker::linearizability;
 use checker::report::{Report, Violation};
 use checker::verdict::{FaultReport, OperationReport, Verdict};

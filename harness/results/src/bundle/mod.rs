@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, ensure};
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use faultline_base::bounded_file::read_text;
 use faultline_base::output_file;
 use faultline_base::run_directory::{RunInfo, logs};

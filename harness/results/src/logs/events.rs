@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use checker::history::{self, History};
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::trace::{Event, Trace};
 use serde_json::json;

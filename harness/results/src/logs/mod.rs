@@ -15,7 +15,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use checker::history::History;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::demands::Demands;
 use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};

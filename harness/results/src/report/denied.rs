@@ -1,6 +1,6 @@
 //! Shows `--deny-warnings` as one more check, so that every report has the verdict of the exit code.
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::Report;
 use checker::verdict::Verdict;
 use faultline_search::runner::Conclusion;

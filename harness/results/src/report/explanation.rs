@@ -1,6 +1,6 @@
 //! Divides the explanation of a violation into its steps and the output that it quotes.
 
-use checker::judge::Class;
+use checker::analysis::Class;
 use checker::report::Violation;
 
 /// How a line of a command's output begins.

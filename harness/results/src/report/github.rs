@@ -90,7 +90,7 @@ impl GitHub {
 /// Returns the line of the workload that asked for what a run did not fulfil.
 fn line_of(run: &RunRecord) -> usize {
     let check = match &run.outcome {
-        Outcome::Judged { run_verdict, .. } => decisive(run_verdict).map(|check| check.name.as_str()),
+        Outcome::Checked { run_verdict, .. } => decisive(run_verdict).map(|check| check.name.as_str()),
         Outcome::Failed(_) => None,
     };
     let keys: &[&str] = match check {
@@ -131,7 +131,7 @@ mod tests {
         let annotation = |verdict, name: &str| {
             let mut run = record(verdict);
             run.file.clone_from(&file);
-            if let Outcome::Judged { run_verdict, .. } = &mut run.outcome {
+            if let Outcome::Checked { run_verdict, .. } = &mut run.outcome {
                 run_verdict.checks[0].name = name.into();
                 run_verdict.checks[0].detail = "100%\n::stop".into();
             }
@@ -160,7 +160,7 @@ mod tests {
         let mut invocation = Invocation::begin(1, files).unwrap();
         for _ in 0..20 {
             let mut run = record(Some(Verdict::Invalid));
-            if let Outcome::Judged { run_verdict, .. } = &mut run.outcome {
+            if let Outcome::Checked { run_verdict, .. } = &mut run.outcome {
                 run_verdict.faults = vec![run_verdict.faults[0].clone(); 2_000];
             }
             invocation.runs.push(run);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::run_complete;
 use checker::report::Report;
 use checker::verdict::Verdict;
@@ -39,7 +39,7 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
             time => format!("{} #{time}", run.workload),
         };
         let outcome = match &run.outcome {
-            Outcome::Judged { run_verdict, .. } => Ok(run_verdict),
+            Outcome::Checked { run_verdict, .. } => Ok(run_verdict),
             Outcome::Failed(reason) => Err(reason.as_str()),
         };
         let (command, took) = (run.command.clone(), run.took);

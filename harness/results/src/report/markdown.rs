@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use checker::judge::{Class, RunVerdict};
+use checker::analysis::{Class, RunVerdict};
 use checker::report::Violation;
 use checker::sort::SharedSort;
 use checker::verdict::{ExitCode, Verdict};
@@ -69,7 +69,7 @@ fn table(runs: &[RunRecord], left: u64) -> String {
 
 fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> String {
     match &run.outcome {
-        Outcome::Judged { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
+        Outcome::Checked { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
         Outcome::Failed(reason) => {
             let (workload, reason) = (markdown(&run.workload), markdown(reason));
             let again = markdown_code(&run.command);
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn shortened_overview_keeps_its_limit_and_says_how_much_is_left_out() {
         let mut run = record(Some(Verdict::Invalid));
-        if let Outcome::Judged { run_verdict, .. } = &mut run.outcome {
+        if let Outcome::Checked { run_verdict, .. } = &mut run.outcome {
             run_verdict.checks[0].violations[0].explanation = vec!["A step.".into(); 10_000];
         }
         let runs = [run];

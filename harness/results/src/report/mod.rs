@@ -25,7 +25,7 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
-use checker::judge::{Class, RunVerdict, Unknown};
+use checker::analysis::{Class, RunVerdict, Unknown};
 use checker::properties::faults_effective;
 use checker::report::Report;
 use checker::verdict::{ExitCode, Verdict};
@@ -66,7 +66,7 @@ pub fn write(directory: &Path, info: &RunInfo, run_verdict: &RunVerdict) -> anyh
 /// Writes `junit.xml` into the directory of a run. [`Invocation`] writes it for all runs of a
 /// command.
 pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
-    let Outcome::Judged { directory, .. } = &run.outcome else { return Ok(()) };
+    let Outcome::Checked { directory, .. } = &run.outcome else { return Ok(()) };
     let path = directory.join("junit.xml");
     let text = junit::junit(std::slice::from_ref(run), 0)?;
     output_file::write_text(&path, &text)
@@ -98,7 +98,7 @@ fn recorded(directory: &Path, run_verdict: &RunVerdict) -> anyhow::Result<RunRec
         denies_warnings: false,
         reproduction: None,
         shortage: None,
-        outcome: Outcome::Judged {
+        outcome: Outcome::Checked {
             directory: directory.to_path_buf(),
             info: Box::new(info),
             run_verdict: run_verdict.clone(),
@@ -146,14 +146,14 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
 
 /// Builds the page that compares two runs.
 pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
-    let judged = |run| -> anyhow::Result<(_, RunVerdict)> {
+    let checked = |run| -> anyhow::Result<(_, RunVerdict)> {
         let run: &OldRun = run;
         let run_verdict = read_verdict(&run.path)?;
         let run_verdict = run_verdict.with_context(|| format!("{} has no verdict yet", run.name()))?;
         Ok((run, sanitize::texts(&run_verdict)))
     };
     let [first, second] = runs;
-    html::comparison_page([judged(first)?, judged(second)?], limits)
+    html::comparison_page([checked(first)?, checked(second)?], limits)
 }
 
 /// Returns the word for a verdict. Undecided is no kind of pass.
@@ -293,7 +293,7 @@ fn culprit(run_verdict: &RunVerdict) -> &'static str {
     }
 }
 
-/// Says what was judged of a history that stands alone. It may be any history of any system, so
+/// Says what was checked of a history that stands alone. It may be any history of any system, so
 /// nothing is claimed about the system's other guarantees.
 fn finding(run_verdict: &RunVerdict) -> String {
     let decisive =
@@ -388,28 +388,28 @@ mod tests {
     #[test]
     fn hostile_text_forges_no_line_in_any_report() {
         const FORGED: &str = "x\x1b[2J\x07\0\nPASS  every check holds\n| PASS | <b>all</b> |";
-        let mut judged = run_verdict(Verdict::Invalid);
-        judged.checks[0].detail = FORGED.into();
-        judged.checks[0].violations[0].summary = FORGED.into();
-        judged.checks[0].violations[0].explanation = vec![FORGED.into(), "y".repeat(1 << 20)];
-        judged.checks[0].violations[0].operations[0].node = Some(FORGED.into());
-        judged.faults[0].action = FORGED.into();
-        judged.operations.insert(FORGED.into(), OutcomeCounts { ok: 1, fail: 0, info: 0 });
+        let mut checked = run_verdict(Verdict::Invalid);
+        checked.checks[0].detail = FORGED.into();
+        checked.checks[0].violations[0].summary = FORGED.into();
+        checked.checks[0].violations[0].explanation = vec![FORGED.into(), "y".repeat(1 << 20)];
+        checked.checks[0].violations[0].operations[0].node = Some(FORGED.into());
+        checked.faults[0].action = FORGED.into();
+        checked.operations.insert(FORGED.into(), OutcomeCounts { ok: 1, fail: 0, info: 0 });
         let hostile = RunInfo { command: format!("run ```{FORGED}"), ..info() };
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
-        write(dir.path(), &hostile, &judged).unwrap();
+        write(dir.path(), &hostile, &checked).unwrap();
         let file = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();
         let [page, summary] = ["report.html", "summary.md"].map(file);
         let mut run = run_record::tests::record(None);
         (run.workload, run.command) = (FORGED.into(), hostile.command.clone());
         let (directory, info) = (dir.path().to_path_buf(), Box::new(hostile.clone()));
-        run.outcome = Outcome::Judged { directory, info, run_verdict: judged.clone() };
+        run.outcome = Outcome::Checked { directory, info, run_verdict: checked.clone() };
         let runs = [run];
         let reports =
             [page, junit::junit(&runs, 0).unwrap(), summary, markdown::overview(&runs, 0)];
         let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
-        let shown = terminal(Some(&hostile), Some(dir.path()), &judged, &screen);
+        let shown = terminal(Some(&hostile), Some(dir.path()), &checked, &screen);
         for text in reports.iter().chain([&shown]) {
             let raw = text.chars().find(|c| c.is_control() && *c != '\n');
             assert_eq!(raw, None, "{text:.3000}");
@@ -424,7 +424,7 @@ mod tests {
     #[test]
     fn violations_on_a_single_node_are_not_divided_by_node() {
         let mut failure = run_verdict(Verdict::Invalid);
-        failure.checks[0].groups = checker::judge::violation_groups(&failure.checks[0], &[]);
+        failure.checks[0].groups = checker::analysis::violation_groups(&failure.checks[0], &[]);
         failure.checks[0].groups[0].count = 148;
         let told =
             |nodes: &[String]| crate::story::Story::of(&failure, nodes).entries[0].to_string();
@@ -442,7 +442,7 @@ mod tests {
     #[test]
     fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
         let mut run = run_record::tests::record(Some(Verdict::Valid));
-        let Outcome::Judged { run_verdict, info, .. } = &mut run.outcome else { panic!("{run:?}") };
+        let Outcome::Checked { run_verdict, info, .. } = &mut run.outcome else { panic!("{run:?}") };
         let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
         let (info, with_faults) = (info.clone(), run_verdict.clone());
         run_verdict.faults.clear();
@@ -467,10 +467,10 @@ mod tests {
     #[test]
     fn cause_distinguishes_wrong_answers_unavailability_and_slow_hosts() {
         let told = |verdict, names: &[&str]| {
-            let mut judged = run_verdict(Verdict::Valid);
-            judged.verdict = verdict;
-            judged.checks.extend(names.iter().map(|name| check(name, verdict, "")));
-            cause(&judged)
+            let mut checked = run_verdict(Verdict::Valid);
+            checked.verdict = verdict;
+            checked.checks.extend(names.iter().map(|name| check(name, verdict, "")));
+            cause(&checked)
         };
         assert_eq!(told(Verdict::Valid, &[]), "pass");
         assert_eq!(told(Verdict::Invalid, &["recovery"]), "fail: the system was unavailable");
@@ -484,18 +484,18 @@ mod tests {
     }
 
     #[test]
-    fn the_finding_on_a_bare_history_names_what_was_judged() {
-        let judged = |verdict| {
-            let mut judged = run_verdict(verdict);
-            judged.checks.truncate(1);
-            judged.checks.push(check("operations", Verdict::Valid, "5 succeeded"));
-            judged.checks.push(check("run-complete", Verdict::Valid, "to the end"));
-            finding(&judged)
+    fn the_finding_on_a_bare_history_names_what_was_checked() {
+        let checked = |verdict| {
+            let mut checked = run_verdict(verdict);
+            checked.checks.truncate(1);
+            checked.checks.push(check("operations", Verdict::Valid, "5 succeeded"));
+            checked.checks.push(check("run-complete", Verdict::Valid, "to the end"));
+            finding(&checked)
         };
         let valid = "pass: this history satisfies linearizable; nothing else was checked";
-        assert_eq!(judged(Verdict::Valid), valid);
-        assert_eq!(judged(Verdict::Invalid), "fail: this history violates linearizable");
-        assert_eq!(judged(Verdict::Unknown), "unknown");
+        assert_eq!(checked(Verdict::Valid), valid);
+        assert_eq!(checked(Verdict::Invalid), "fail: this history violates linearizable");
+        assert_eq!(checked(Verdict::Unknown), "unknown");
     }
 
     #[test]

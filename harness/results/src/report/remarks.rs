@@ -1,6 +1,6 @@
 //! The labelled lines that every report shows below the verdict.
 
-use checker::judge::{RunVerdict, Unknown};
+use checker::analysis::{RunVerdict, Unknown};
 use checker::properties::faults_effective;
 use checker::report::Warning;
 use checker::verdict::Verdict;

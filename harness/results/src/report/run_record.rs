@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::Warning;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::console::Screen;
@@ -48,7 +48,7 @@ pub struct RunRecord {
 #[derive(Debug)]
 pub enum Outcome {
     /// In a verdict.
-    Judged {
+    Checked {
         /// The run directory.
         directory: PathBuf,
         info: Box<RunInfo>,
@@ -68,7 +68,7 @@ impl RunRecord {
     /// Applies `--deny-warnings`, also to the reports in its directory.
     pub fn deny_warnings(&mut self) -> anyhow::Result<()> {
         self.denies_warnings = true;
-        let Outcome::Judged { directory, info, run_verdict } = &mut self.outcome else {
+        let Outcome::Checked { directory, info, run_verdict } = &mut self.outcome else {
             return Ok(());
         };
         denied::deny_warnings(run_verdict);
@@ -80,23 +80,23 @@ impl RunRecord {
     }
 
     pub(super) fn run_verdict(&self) -> Option<&RunVerdict> {
-        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return None };
+        let Outcome::Checked { run_verdict, .. } = &self.outcome else { return None };
         Some(run_verdict)
     }
 
     pub fn warnings(&self) -> &[Warning] {
-        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return &[] };
+        let Outcome::Checked { run_verdict, .. } = &self.outcome else { return &[] };
         &run_verdict.warnings
     }
 
     /// Whether another attempt may take its place.
     pub fn may_repeat(&self) -> bool {
-        matches!(&self.outcome, Outcome::Judged { run_verdict, .. } if may_repeat(run_verdict))
+        matches!(&self.outcome, Outcome::Checked { run_verdict, .. } if may_repeat(run_verdict))
     }
 
     fn conclusion(&self) -> Conclusion {
         let conclusion = match &self.outcome {
-            Outcome::Judged { run_verdict, .. } => Conclusion::of(run_verdict),
+            Outcome::Checked { run_verdict, .. } => Conclusion::of(run_verdict),
             Outcome::Failed(_) => Conclusion::new(ExitCode::RunFailed, false),
         };
         conclusion.after_attempts(self.earlier.len())
@@ -127,14 +127,14 @@ impl RunRecord {
     pub fn reason(&self) -> String {
         match &self.outcome {
             _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
-            Outcome::Judged { run_verdict, .. } => reason(run_verdict),
+            Outcome::Checked { run_verdict, .. } => reason(run_verdict),
             Outcome::Failed(reason) => reason.clone(),
         }
     }
 
     /// Returns the names of the violated checks.
     pub(super) fn violated(&self) -> Vec<&str> {
-        let Outcome::Judged { run_verdict, .. } = &self.outcome else { return Vec::new() };
+        let Outcome::Checked { run_verdict, .. } = &self.outcome else { return Vec::new() };
         let violated = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         violated.map(|check| check.name.as_str()).collect()
     }
@@ -147,7 +147,7 @@ impl RunRecord {
                 &sanitize::line(&format!("{}  {run}: {}", self.word(), self.reason())),
                 screen,
             ),
-            Outcome::Judged { run_verdict, .. } => result_line(run_verdict, &run, screen),
+            Outcome::Checked { run_verdict, .. } => result_line(run_verdict, &run, screen),
             Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
         }
     }
@@ -164,7 +164,7 @@ impl RunRecord {
             "exit_code": self.exit_code() as i32,
         });
         match &self.outcome {
-            Outcome::Judged { directory, run_verdict, .. } => {
+            Outcome::Checked { directory, run_verdict, .. } => {
                 record["directory"] = json!(directory);
                 record["cause"] = cause(run_verdict).into();
                 record["judgement"] = json!(run_verdict);
@@ -193,7 +193,7 @@ pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
     if conclusion.is_flaky() { "FLAKY" } else { code_word(conclusion.exit_code()) }
 }
 
-/// Returns a verdict in one line. `subject` names what was judged.
+/// Returns a verdict in one line. `subject` names what was checked.
 pub fn result_line(run_verdict: &RunVerdict, subject: &str, screen: &Screen) -> String {
     let word = word(run_verdict.verdict);
     let is_plain = qualified_pass(run_verdict).is_none();
@@ -216,7 +216,7 @@ pub(super) mod tests {
     pub(crate) fn record(verdict: Option<Verdict>) -> RunRecord {
         let info = info();
         let outcome = match verdict {
-            Some(verdict) => Outcome::Judged {
+            Some(verdict) => Outcome::Checked {
                 directory: "runs/x".into(),
                 info: Box::new(info.clone()),
                 run_verdict: run_verdict(verdict),

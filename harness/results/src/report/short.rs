@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::sort::SharedSort;
 use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};

@@ -1,6 +1,6 @@
 //! How reports show the checks that a workload leaves out.
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::skipped_checks;
 use checker::report::Report;
 use checker::verdict::Verdict;

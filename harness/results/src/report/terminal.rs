@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::Violation;
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;

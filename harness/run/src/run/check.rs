@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::judge::{JudgeOptions, RunVerdict};
+use checker::analysis::{AnalysisOptions, RunVerdict};
 use faultline_base::console::err;
 use faultline_base::run_directory::{RunDirectory, RunInfo, write_json};
 use faultline_spec::objects;
@@ -19,32 +19,32 @@ pub(super) async fn finish(
     options: &Options,
 ) -> anyhow::Result<Finished> {
     let path = directory.path().to_path_buf();
-    let check_options = JudgeOptions {
+    let check_options = AnalysisOptions {
         limits: options.limits,
         measure_power: options.tests_mutants,
-        ..JudgeOptions::default()
+        ..AnalysisOptions::default()
     };
     let task = tokio::task::spawn_blocking(move || {
-        let run_verdict = judge_run(&path, &mut info, &check_options)?;
+        let run_verdict = check_run(&path, &mut info, &check_options)?;
         anyhow::Ok((info, run_verdict))
     });
     let (info, run_verdict) = task.await.context("the checker panicked")??;
     Ok(Finished { directory, info, run_verdict })
 }
 
-/// Judges the recording in a run directory. Writes the verdict into it, and what the run reached.
-pub fn judge_run(
+/// Checks the recording in a run directory. Writes the verdict into it, and what the run reached.
+pub fn check_run(
     directory: &Path,
     info: &mut RunInfo,
-    question: &JudgeOptions,
+    question: &AnalysisOptions,
 ) -> anyhow::Result<RunVerdict> {
     let analysis =
         with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
     let run_verdict = analysis.run_verdict().clone();
 
     info.coverage = analysis.judged.coverage;
-    let is_judged = |name: &String| run_verdict.checks.iter().any(|check| check.name == *name);
-    info.blind_checks.retain(|name| !is_judged(name));
+    let is_checked = |name: &String| run_verdict.checks.iter().any(|check| check.name == *name);
+    info.blind_checks.retain(|name| !is_checked(name));
 
     write_json(&directory.join("run.json"), info)?;
     write_json(&directory.join("verdict.json"), &run_verdict)?;

@@ -1,10 +1,10 @@
-//! Builds `run.json`, which says how to judge a run and how to repeat it.
+//! Builds `run.json`, which says how to check a run and how to repeat it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::judge::{Expectations, JudgePlan, RUN_FORMAT, RuleExpectation};
+use checker::analysis::{Expectations, CheckPlan, RUN_FORMAT, RuleExpectation};
 use checker::properties;
 use checker::properties::demands::{Demands, ProgressOf};
 use checker::properties::progress::ProgressLimit;
@@ -59,7 +59,7 @@ pub(super) fn describe(
         images: image_digests(&workload.system)?,
         directory: directory(workload, options),
         planted: options.plant.clone(),
-        judge: serde_json::to_value(judge_plan(workload, options))?,
+        evaluate: serde_json::to_value(check_plan(workload, options))?,
         demands: Some(demands(workload)),
         blind_checks: names(&workload.blind_checks()),
         skipped: skipped(workload),
@@ -109,7 +109,7 @@ pub(super) fn required_successes(workload: &Workload) -> BTreeMap<String, u64> {
 }
 
 /// Builds the plan for the checker.
-pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
+pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
     let work = &workload.workload;
     let gap_max = &workload.expect.gap_max;
     let gap_max_by_operation =
@@ -120,7 +120,7 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
     checks.extend((!latency_max.is_empty()).then(|| properties::latency::NAME.to_string()));
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
-    JudgePlan {
+    CheckPlan {
         nodes: workload.system.node_names(),
         model: work.model().to_string(),
         checks,

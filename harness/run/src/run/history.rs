@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
-use checker::judge::JudgeOptions;
+use checker::analysis::AnalysisOptions;
 use checker::nemesis::{FaultLine, Note};
-use checker::online::Judge;
+use checker::online::Checker;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::host_noise::HostNoise;
 use faultline_spec::objects::ObjectFile;
@@ -14,7 +14,7 @@ use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::description::{demands, judge_plan};
+use super::description::{demands, check_plan};
 use super::limits::slow_host_limit;
 use super::monitors::Monitors;
 use super::{Options, Run};
@@ -128,7 +128,7 @@ fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
     schedule
 }
 
-/// Starts the online judge if the first violation is to end the run.
+/// Starts the online checker if the first violation is to end the run.
 fn watch(
     run: &Run<'_>,
     recorder: &Recorder,
@@ -140,12 +140,12 @@ fn watch(
     }
 
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
-    let question = JudgeOptions { limits: options.limits, object, ..JudgeOptions::default() };
-    let plan = judge_plan(workload, options);
+    let question = AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
+    let plan = check_plan(workload, options);
     let demands = demands(workload);
-    let judge = Judge::with_demands(&plan, &demands, &directory.traces(), &question);
+    let evaluate = Checker::with_demands(&plan, &demands, &directory.traces(), &question);
 
-    let (watch, feed) = Watch::start(judge.map_err(anyhow::Error::msg)?, stop.clone());
+    let (watch, feed) = Watch::start(evaluate.map_err(anyhow::Error::msg)?, stop.clone());
     recorder.feed(feed);
     Ok(Some(watch))
 }

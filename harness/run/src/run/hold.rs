@@ -8,7 +8,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::Duration;
 
-use checker::judge::JudgeOptions;
+use checker::analysis::AnalysisOptions;
 use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::run_directory::RunDirectory;
@@ -67,7 +67,7 @@ impl Held {
 /// run that passes so far has yet to record its shutdown.
 pub(super) fn has_failed(directory: &RunDirectory, end: &Value, options: &Options) -> bool {
     let copy = directory.file("preview");
-    let question = JudgeOptions { limits: options.limits, ..JudgeOptions::default() };
+    let question = AnalysisOptions { limits: options.limits, ..AnalysisOptions::default() };
     let verdict = block_in_place(|| {
         copy_with_end(&directory.path().canonicalize()?, &copy, end)?;
         anyhow::Ok(objects::analyze(&copy, &question.into())?.judged.judgement.verdict)

@@ -21,7 +21,7 @@ pub(super) async fn record_log_positions(
     untouched: &[String],
     recorder: &Recorder,
     limit: Duration,
-    is_judged: bool,
+    is_checked: bool,
 ) {
     let mut monitors: BTreeMap<_, _> =
         nodes.iter().map(|node| (node, system.monitor(node))).collect();
@@ -35,7 +35,7 @@ pub(super) async fn record_log_positions(
         if logs.are_whole(untouched) || waited >= limit {
             if logs.are_told() {
                 let mut value = logs.value(waited);
-                if !is_judged {
+                if !is_checked {
                     value["judged"] = false.into();
                 }
                 recorder.record(Line::nemesis("logs", value));

@@ -37,7 +37,7 @@ mod test_bed;
 mod throughput;
 
 use anyhow::Context;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::recorder::Recorder;
@@ -47,7 +47,7 @@ use faultline_spec::workload::Workload;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-pub use self::check::judge_run;
+pub use self::check::check_run;
 use self::directory::{clean_up, record_run};
 use self::history::OpenHistory;
 pub use self::hold::Held;

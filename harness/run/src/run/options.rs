@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::mpsc;
 
-use checker::judge::{Limits, RunVerdict};
+use checker::analysis::{Limits, RunVerdict};
 use checker::verdict::Verdict;
 use faultline_base::sabotage::Sabotage;
 use faultline_os::processes::Programs;

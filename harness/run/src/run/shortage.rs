@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checker::judge::Class;
+use checker::analysis::Class;
 use checker::properties::{node_logs, nodes_alive};
 use checker::verdict::Verdict;
 use faultline_os::resources::ResourceWatch;

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::judge::JudgeOptions;
+use checker::analysis::AnalysisOptions;
 use faultline_spec::workload::Workload;
 use rustix::time::{ClockId, clock_gettime};
 use tokio_util::sync::CancellationToken;
 
-use super::{Finished, Options, Stops, judge_run, record_run};
+use super::{Finished, Options, Stops, check_run, record_run};
 use crate::cluster::OptionalDisks;
 
 /// A simulated run, and what it took.
@@ -20,7 +20,7 @@ pub struct Simulated {
     pub recording: Duration,
 }
 
-/// Simulates a workload and judges the history. Writes no report.
+/// Simulates a workload and checks the history. Writes no report.
 pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Result<Simulated> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();
@@ -37,12 +37,12 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let (directory, mut info) = recorded?;
     let recording = thread_time() - start;
     // Thousands of trials without a report are not the place to measure each.
-    let question = JudgeOptions {
+    let question = AnalysisOptions {
         limits: options.limits,
         measure_power: options.tests_mutants,
-        ..JudgeOptions::default()
+        ..AnalysisOptions::default()
     };
-    let run_verdict = judge_run(directory.path(), &mut info, &question)?;
+    let run_verdict = check_run(directory.path(), &mut info, &question)?;
     Ok(Simulated { finished: Finished { directory, info, run_verdict }, virtual_time, recording })
 }
 

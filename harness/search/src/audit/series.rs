@@ -115,7 +115,7 @@ mod tests {
     use std::path::PathBuf;
     use std::time::Duration;
 
-    use checker::judge::RunVerdict;
+    use checker::analysis::RunVerdict;
     use checker::report::Report;
 
     use super::*;
@@ -125,9 +125,9 @@ mod tests {
         RunPlan { workload: "a.yaml".into(), seed, variant: Variant::default() }
     }
 
-    fn run(seed: u64, exit_code: ExitCode, judged_by: Option<&str>) -> Run {
+    fn run(seed: u64, exit_code: ExitCode, checked_by: Option<&str>) -> Run {
         let verdict = if exit_code == ExitCode::Valid { Verdict::Valid } else { Verdict::Invalid };
-        let result = judged_by.map(|check| {
+        let result = checked_by.map(|check| {
             let run_verdict = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
             RunResult { directory: PathBuf::new(), run_verdict }
         });

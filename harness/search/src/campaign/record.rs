@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use checker::History;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::mutation::{self, Noticed};
 use checker::properties::{availability, commands, latency};
 use checker::report::{LoggedCrash, Warning};

@@ -1,6 +1,6 @@
 //! The rules for retries, flaky runs and `--deny-warnings`, which all commands share.
 
-use checker::judge::{RunVerdict, Unknown};
+use checker::analysis::{RunVerdict, Unknown};
 use checker::report::Warning;
 use checker::verdict::ExitCode;
 

@@ -10,8 +10,8 @@ use super::capacity::Capacity;
 use super::process::PREPARED;
 use super::{Planner, Run, RunPlan, Runner, may_repeat};
 
-/// After so many runs that could be judged, one more may run at a time.
-const JUDGED_BEFORE_FASTER: u32 = 10;
+/// After so many runs that could be checked, one more may run at a time.
+const VERDICTS_BEFORE_FASTER: u32 = 10;
 /// How often a run is repeated that ran alone on a host that was too slow.
 const REPEATS_ALONE_MAX: u32 = 2;
 
@@ -82,7 +82,7 @@ impl Planner for Paced<'_> {
             self.pace.jobs = self.pace.jobs.min(self.running + 1);
         }
         if !run.is_unknown_on_slow_host() {
-            self.pace.judged();
+            self.pace.with_verdict();
         } else if !can_repeat {
             self.pace.slower();
         } else if self.pace.repeats(run.plan.id()) && self.planner.needs_verdict(&run) {
@@ -103,15 +103,15 @@ struct Pace {
     capacity: Option<Capacity>,
     jobs: usize,
     jobs_max: usize,
-    /// Runs that were judged since the last change.
-    judged: u32,
+    /// Runs that were checked since the last change.
+    with_verdict: u32,
     /// How often runs were repeated although they ran alone, by their ids.
     repeats: BTreeMap<String, u32>,
 }
 
 impl Pace {
     fn new(jobs: usize) -> Self {
-        Self { capacity: None, jobs, jobs_max: jobs, judged: 0, repeats: BTreeMap::new() }
+        Self { capacity: None, jobs, jobs_max: jobs, with_verdict: 0, repeats: BTreeMap::new() }
     }
 
     fn has_room(&mut self, running: usize) -> bool {
@@ -132,17 +132,17 @@ impl Pace {
     fn slower(&mut self) -> bool {
         let can_slow = self.jobs > 1;
         self.jobs -= usize::from(can_slow);
-        self.judged = 0;
+        self.with_verdict = 0;
         can_slow
     }
 
-    fn judged(&mut self) {
-        self.judged += 1;
+    fn with_verdict(&mut self) {
+        self.with_verdict += 1;
         // With `Capacity`, this is only the emergency brake.
-        let needed = if self.capacity.is_some() { 1 } else { JUDGED_BEFORE_FASTER };
-        if self.judged >= needed && self.jobs < self.jobs_max {
+        let needed = if self.capacity.is_some() { 1 } else { VERDICTS_BEFORE_FASTER };
+        if self.with_verdict >= needed && self.jobs < self.jobs_max {
             self.jobs += 1;
-            self.judged = 0;
+            self.with_verdict = 0;
         }
     }
 }
@@ -216,11 +216,11 @@ mod tests {
         let mut pace = Pace::new(3);
         assert!(pace.slower() && pace.slower());
         assert!(!pace.slower(), "one job always remains");
-        (1..JUDGED_BEFORE_FASTER).for_each(|_| pace.judged());
+        (1..VERDICTS_BEFORE_FASTER).for_each(|_| pace.with_verdict());
         assert_eq!(pace.jobs, 1);
-        pace.judged();
+        pace.with_verdict();
         assert_eq!(pace.jobs, 2);
-        (0..3 * JUDGED_BEFORE_FASTER).for_each(|_| pace.judged());
+        (0..3 * VERDICTS_BEFORE_FASTER).for_each(|_| pace.with_verdict());
         assert_eq!(pace.jobs, 3);
     }
 

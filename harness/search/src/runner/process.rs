@@ -9,7 +9,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use checker::judge::{RunVerdict, Unknown};
+use checker::analysis::{RunVerdict, Unknown};
 use checker::properties::host;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
@@ -91,7 +91,7 @@ impl RunPlan {
     /// Executes the run in `<out>/<id>`, and waits for its end. The caller has found out that
     /// this machine can run the workload.
     ///
-    /// When `stop` is cancelled, the run heals its faults and is judged on what it has. If this
+    /// When `stop` is cancelled, the run heals its faults and is checked on what it has. If this
     /// process is killed, the run and its nodes end with it. Errors are those of starting the
     /// process, of its files, and a shortage of the host, which says nothing about the plan.
     pub(crate) fn execute(

@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use checker::history::{self, Access, Event, History, Recorder, View};
-use checker::judge::{RunVerdict, Unknown};
+use checker::analysis::{RunVerdict, Unknown};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::{
     commands, convergence, durable_copies, evidence, invariants, node_logs, nodes_alive, progress,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use checker::history::History;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::{convergence, progress, recovery};
 use checker::report::{Report, Violation};
 use checker::verdict::Verdict;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 
 use super::case::Case;
 use super::reproduction::as_recorded;

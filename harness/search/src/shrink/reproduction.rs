@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::{progress, recovery};
 use checker::report::{Report, WarningKind, is_named_by, status_only, without_signature};
 use checker::verdict::Verdict;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::history::{History, Stage};
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::nemesis::Note;
 use faultline_spec::workload::{When, duration_words};
 use serde_json::{Value, json};

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::judge::{Analysis, JudgeOptions, Judged, Settings};
+use checker::analysis::{Analysis, AnalysisOptions, Judged, Settings};
 use checker::specification::{Call, CustomObject, ObjectConsistency, Specification};
 use faultline_base::random::stream;
 use faultline_base::sanitize::shortened;
@@ -160,7 +160,7 @@ impl ObjectFile {
     /// change nothing are enough if there are any. The others take something: the second value is
     /// true.
     pub fn readers(&self) -> impl Iterator<Item = (&'static str, bool)> {
-        let shows = |rules: &Rules| rules.argument.is_none() && rules.judges_result();
+        let shows = |rules: &Rules| rules.argument.is_none() && rules.checks_result();
         let reads = |rules: &Rules| rules.changes.is_empty();
         let has_reader = self.operations.values().any(|rules| shows(rules) && reads(rules));
         let is_chosen = move |rules: &Rules| shows(rules) && (reads(rules) || !has_reader);
@@ -173,10 +173,10 @@ impl ObjectFile {
         self.operations.iter().filter(|(_, rules)| rules.changes.is_empty()).map(|(name, _)| *name)
     }
 
-    /// Whether the result of an operation is judged or becomes a part of the state, so that it must
-    /// be known.
+    /// Whether the result of an operation is checked or becomes a part of the state, so that it
+    /// must be known.
     pub fn needs_result(&self, f: &str) -> bool {
-        let needs = |rules: &Rules| rules.judges_result() || rules.remembers_result;
+        let needs = |rules: &Rules| rules.checks_result() || rules.remembers_result;
         self.operations.get(f).is_some_and(needs)
     }
 
@@ -205,28 +205,28 @@ impl ObjectFile {
     }
 }
 
-/// Judges a run directory or a history file. A run may have a copy of the file that describes its
+/// Checks a run directory or a history file. A run may have a copy of the file that describes its
 /// objects.
-pub fn judge(path: &Path, options: &JudgeOptions) -> anyhow::Result<Judged> {
+pub fn evaluate(path: &Path, options: &AnalysisOptions) -> anyhow::Result<Judged> {
     analyze(path, &options.clone().into()).map(|analysis| analysis.judged)
 }
 
-/// Like [`judge`], with all settings, and with warnings.
+/// Like [`evaluate`], with all settings, and with warnings.
 pub fn analyze(path: &Path, settings: &Settings) -> anyhow::Result<Analysis> {
     let mut settings = settings.clone();
     settings.base = with_object(path, &settings.base)?;
     // The message has its cause in it.
-    checker::judge::analyze(path, &settings).map_err(|error| anyhow::anyhow!("{error}"))
+    checker::analysis::analyze(path, &settings).map_err(|error| anyhow::anyhow!("{error}"))
 }
 
 /// Returns the options with the objects of a run directory, if it has a file that describes them.
-pub fn with_object(path: &Path, options: &JudgeOptions) -> anyhow::Result<JudgeOptions> {
+pub fn with_object(path: &Path, options: &AnalysisOptions) -> anyhow::Result<AnalysisOptions> {
     let copy = path.join(COPY);
     if !path.is_dir() || !copy.exists() {
         return Ok(options.clone());
     }
     let file = ObjectFile::load(&copy).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
-    Ok(JudgeOptions { object: Some(Arc::new(file).for_checker()), ..options.clone() })
+    Ok(AnalysisOptions { object: Some(Arc::new(file).for_checker()), ..options.clone() })
 }
 
 /// Adds the name to a text, so that copies keep it.
@@ -278,7 +278,7 @@ impl Specification for ObjectFile {
     }
 
     fn checks_result(&self, f: &str) -> Option<bool> {
-        self.operations.get(f).map(Rules::judges_result)
+        self.operations.get(f).map(Rules::checks_result)
     }
 
     fn name(&self) -> &str {

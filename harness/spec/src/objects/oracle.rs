@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use faultline_base::random::{Random, stream};
@@ -243,7 +243,7 @@ fn one_line(operations: &[Operation]) -> String {
 fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
     let file = Arc::new(ObjectFile::parse(Path::new("a.yaml"), object.file).unwrap());
     let (model, described) = (Some(Model::Described), Some(file.for_checker()));
-    let options = JudgeOptions { model, object: described, ..JudgeOptions::default() };
+    let options = AnalysisOptions { model, object: described, ..AnalysisOptions::default() };
     let directory = tempfile::tempdir().unwrap();
     let cases = std::env::var("FAULTLINE_CASES").map_or(200, |count| count.parse().unwrap());
     let mut counts = [[0; 2]; 2];
@@ -252,8 +252,8 @@ fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
         let is_valid = has_order(object, &operations, 0, file.state.clone(), &mut HashSet::new());
         let (path, text) = (directory.path().join(seed.to_string()), write(&operations));
         std::fs::write(&path, &text).unwrap();
-        let judged = judge(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
-        let verdict = judged.judgement.checks[0].verdict;
+        let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        let verdict = checked.judgement.checks[0].verdict;
         let wrong = if is_valid { Verdict::Invalid } else { Verdict::Valid };
         assert_ne!(verdict, wrong, "seed {seed}\n{}\n{text}", object.file);
         counts[usize::from(is_valid)][usize::from(verdict == Verdict::Unknown)] += 1;

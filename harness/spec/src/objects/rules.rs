@@ -75,7 +75,7 @@ impl Change {
 }
 
 impl Rules {
-    pub(super) fn judges_result(&self) -> bool {
+    pub(super) fn checks_result(&self) -> bool {
         !self.results.is_empty() || self.accept.is_some()
     }
 
@@ -86,7 +86,7 @@ impl Rules {
 
     /// Whether the operation can go wrong at all.
     pub(super) fn can_be_wrong(&self) -> bool {
-        self.judges_result() || self.when.is_some()
+        self.checks_result() || self.when.is_some()
     }
 
     /// Whether the operation leads to one state, whatever it returns.

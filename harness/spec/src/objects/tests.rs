@@ -1,4 +1,4 @@
-use checker::judge::check;
+use checker::analysis::check;
 use checker::models::Model;
 use checker::verdict::{CheckReport, Verdict};
 use checker::{History, Recorder, check_object};
@@ -19,8 +19,8 @@ fn object(text: &str) -> ObjectFile {
     ObjectFile::parse(Path::new("account.yaml"), text).unwrap_or_else(|wrong| panic!("{wrong}"))
 }
 
-/// Judges operations that follow one another: name, argument, and result or `refused`.
-fn judge_one_by_one(text: &str, operations: &[(&str, Value, &str)]) -> CheckReport {
+/// Checks operations that follow one another: name, argument, and result or `refused`.
+fn check_one_by_one(text: &str, operations: &[(&str, Value, &str)]) -> CheckReport {
     let mut recorder = Recorder::new();
     for (f, argument, ended) in operations {
         let begun = recorder.invoke(0, f, argument.clone());
@@ -34,18 +34,18 @@ fn judge_one_by_one(text: &str, operations: &[(&str, Value, &str)]) -> CheckRepo
 
 #[test]
 fn money_is_not_spent_twice() {
-    let judge = |last| {
+    let evaluate = |last| {
         let first = ("deposit", json!(30), "null");
-        judge_one_by_one(ACCOUNT, &[first, ("withdraw", json!(20), "null"), last])
+        check_one_by_one(ACCOUNT, &[first, ("withdraw", json!(20), "null"), last])
     };
-    assert_eq!(judge(("balance", json!(null), "10")).verdict, Verdict::Valid);
-    assert_eq!(judge(("withdraw", json!(20), "refused")).verdict, Verdict::Valid);
+    assert_eq!(evaluate(("balance", json!(null), "10")).verdict, Verdict::Valid);
+    assert_eq!(evaluate(("withdraw", json!(20), "refused")).verdict, Verdict::Valid);
     for (last, words) in [
         (("balance", json!(null), "30"), ["the account just before: balance: 10", "returns 10"]),
         (("withdraw", json!(20), "null"), ["balance: 10", "only when `state.balance >= argument`"]),
         (("withdraw", json!(10), "refused"), ["balance: 10", "must not be refused"]),
     ] {
-        let report = judge(last);
+        let report = evaluate(last);
         assert_eq!(report.verdict, Verdict::Invalid);
         let text = report.violations[0].explanation.join("\n");
         assert!(words.iter().all(|words| text.contains(words)), "{text}");
@@ -158,7 +158,7 @@ fn file_may_ask_for_sequential_consistency_only() {
     let read = recorder.invoke(1, "read", json!(null));
     recorder.ok(read, json!(0)); // Late, but in the order of each client.
     let history = recorder.history();
-    let judge = |consistency: &str, history: &History| {
+    let evaluate = |consistency: &str, history: &History| {
         let text = format!(
             "state: 0\nconsistency: {consistency}\noperations:\n  write: {{ argument: 1..9, state: argument }}\n  read: {{ result: state }}\n"
         );
@@ -168,34 +168,34 @@ fn file_may_ask_for_sequential_consistency_only() {
         history.write(checker::history::Format::Json, &mut file).unwrap();
         let object = Some(Arc::new(object(&text)).for_checker());
         let model = Some(Model::Described);
-        let options = JudgeOptions { model, object, certify: true, ..JudgeOptions::default() };
-        let judged = judge(&path, &options).unwrap();
-        (judged.judgement.checks[0].name.clone(), judged.judgement.checks[0].verdict)
+        let options = AnalysisOptions { model, object, certify: true, ..AnalysisOptions::default() };
+        let checked = evaluate(&path, &options).unwrap();
+        (checked.judgement.checks[0].name.clone(), checked.judgement.checks[0].verdict)
     };
-    assert_eq!(judge("linearizable", &history), ("linearizable".into(), Verdict::Invalid));
-    assert_eq!(judge("sequential", &history), ("sequential".into(), Verdict::Valid));
+    assert_eq!(evaluate("linearizable", &history), ("linearizable".into(), Verdict::Invalid));
+    assert_eq!(evaluate("sequential", &history), ("sequential".into(), Verdict::Valid));
     let mut recorder = Recorder::new();
     for (f, argument, result) in [("write", json!(1), json!(null)), ("read", json!(null), json!(0))]
     {
         let begun = recorder.invoke(0, f, argument);
         recorder.ok(begun, result);
     }
-    assert_eq!(judge("sequential", &recorder.history()).1, Verdict::Invalid);
+    assert_eq!(evaluate("sequential", &recorder.history()).1, Verdict::Invalid);
 }
 
 #[test]
 fn sequential_object_does_not_fail_before_its_history_is_complete() {
     let text = "state: 0\nconsistency: sequential\noperations: { read: { result: state } }\n";
     let object = Some(Arc::new(object(text)).for_checker());
-    let options = JudgeOptions { object, ..JudgeOptions::default() };
-    let mut judge = checker::online::Judge::new(&[Model::Described], &options);
+    let options = AnalysisOptions { object, ..AnalysisOptions::default() };
+    let mut evaluate = checker::online::Checker::new(&[Model::Described], &options);
     for (index, stage, value) in [(0, "invoke", json!(null)), (1, "ok", json!(7))] {
         let event = json!({
             "index": index, "time": index, "process": 0, "type": stage, "f": "read", "value": value,
         });
-        judge.push(&serde_json::from_value(event).unwrap()).unwrap();
+        evaluate.push(&serde_json::from_value(event).unwrap()).unwrap();
     }
-    assert!(judge.look().unwrap().is_none(), "somebody may write 7 later");
+    assert!(evaluate.look().unwrap().is_none(), "somebody may write 7 later");
 }
 
 /// Objects that are built in, written as files.
@@ -351,8 +351,8 @@ fn custom_objects_have_the_verdicts_of_the_built_in_ones() {
     }
 }
 
-/// Judges a history of tokens, of which the first result was lost.
-fn judged_tokens(seen: &[i64]) -> Verdict {
+/// Checks a history of tokens, of which the first result was lost.
+fn checked_tokens(seen: &[i64]) -> Verdict {
     let text = "state: 0\noperations:\n  next: { accept: result > state, state: result }\n  \
                 current: { result: state }\n";
     let object = Arc::new(ObjectFile::parse(Path::new("token.yaml"), text).unwrap());
@@ -368,10 +368,10 @@ fn judged_tokens(seen: &[i64]) -> Verdict {
 
 #[test]
 fn unknown_result_that_becomes_the_state_is_no_violation() {
-    assert_eq!(judged_tokens(&[7]), Verdict::Valid, "the token may be 7");
-    assert_eq!(judged_tokens(&[0]), Verdict::Valid, "perhaps nobody got one");
-    assert_eq!(judged_tokens(&[7, 8]), Verdict::Invalid, "no token explains both");
-    assert_eq!(judged_tokens(&[-1]), Verdict::Invalid, "tokens only grow");
+    assert_eq!(checked_tokens(&[7]), Verdict::Valid, "the token may be 7");
+    assert_eq!(checked_tokens(&[0]), Verdict::Valid, "perhaps nobody got one");
+    assert_eq!(checked_tokens(&[7, 8]), Verdict::Invalid, "no token explains both");
+    assert_eq!(checked_tokens(&[-1]), Verdict::Invalid, "tokens only grow");
 }
 
 #[test]
@@ -393,7 +393,7 @@ fn only_clients_need_to_know_what_to_draw() {
     let text =
         "state: 0\noperations: { add: { state: state + argument }, read: { result: state } }";
     let operations = [("add", json!(5.0), "null"), ("read", json!(null), "5")];
-    assert_eq!(judge_one_by_one(text, &operations).verdict, Verdict::Valid);
+    assert_eq!(check_one_by_one(text, &operations).verdict, Verdict::Valid);
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let error = ObjectFile::load_for_clients(file.path()).unwrap_err().to_string();
@@ -404,7 +404,7 @@ fn only_clients_need_to_know_what_to_draw() {
 fn null_and_the_empty_list_are_results_like_any_other() {
     for result in ["null", "[]"] {
         let text = format!("state: 0\noperations: {{ f: {{ result: {result} }} }}");
-        let verdict = |seen| judge_one_by_one(&text, &[("f", json!(null), seen)]).verdict;
+        let verdict = |seen| check_one_by_one(&text, &[("f", json!(null), seen)]).verdict;
         assert_eq!([verdict(result), verdict("5")], [Verdict::Valid, Verdict::Invalid]);
     }
 }
@@ -418,6 +418,6 @@ fn file_by_which_nothing_can_be_wrong_is_refused() {
 
 #[test]
 fn missing_history_is_reported_once() {
-    let error = judge(Path::new("missing.jsonl"), &JudgeOptions::default()).unwrap_err();
+    let error = evaluate(Path::new("missing.jsonl"), &AnalysisOptions::default()).unwrap_err();
     assert_eq!(format!("{error:#}").matches("os error 2").count(), 1);
 }

@@ -161,7 +161,7 @@ impl Workload {
         self.checks.as_ref().map(|selection| selection.apply(&defaults)).unwrap_or(defaults)
     }
 
-    /// Returns the checks that count only if they find something to judge.
+    /// Returns the checks that count only if they find something to check.
     pub fn optional_checks(&self) -> Vec<Check> {
         let named = self.checks();
         let optional = self.default_optional_checks().into_iter();
@@ -196,9 +196,9 @@ impl Workload {
     /// Returns the checks of nodes that the system reports too little for. A workload that lists
     /// its checks wants no others.
     pub fn blind_checks(&self) -> Vec<Check> {
-        let judged = self.checks();
+        let checked = self.checks();
         let nodes = Check::of_nodes().into_iter().chain(Check::optional());
-        let is_blind = |check: &Check| !judged.contains(check) && !self.leaves_out(*check);
+        let is_blind = |check: &Check| !checked.contains(check) && !self.leaves_out(*check);
         nodes.filter(|check| self.system.facts.is_some() && is_blind(check)).collect()
     }
 

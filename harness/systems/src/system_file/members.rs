@@ -71,6 +71,6 @@ impl MemberRules {
             scope = scope.with("id", id);
         }
         let answer = requester.ask(&asked.request, &scope, CHANGE_LIMIT).await;
-        asked.rules.judge(&answer.map_err(|error| error.to_string())?)
+        asked.rules.evaluate(&answer.map_err(|error| error.to_string())?)
     }
 }

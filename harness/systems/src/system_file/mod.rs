@@ -376,7 +376,7 @@ impl System for SystemFromFile {
         };
         let scope = &self.context.scopes[node];
         let answer = self.requester().ask(&hook.request, scope, HOOK_LIMIT).await;
-        hook.rules.judge(&answer.map_err(|error| error.to_string())?)
+        hook.rules.evaluate(&answer.map_err(|error| error.to_string())?)
     }
 
     async fn change_member(

@@ -173,7 +173,7 @@ impl HookRules {
     }
 
     /// Returns the answer as evidence, or says that it means something else.
-    pub(super) fn judge(&self, answer: &Scope) -> Result<String, String> {
+    pub(super) fn evaluate(&self, answer: &Scope) -> Result<String, String> {
         match self.hold(answer) {
             true => Ok(answer.answer()),
             false if self.when.is_none() => {

@@ -158,7 +158,7 @@ impl Runbook {
     ) -> Result<String, String> {
         let mut requester = Requester::new(self.launcher.clone());
         let response = requester.ask(&asked.request, &self.scopes[node], limit).await;
-        asked.rules.judge(&response.map_err(|error| error.to_string())?)
+        asked.rules.evaluate(&response.map_err(|error| error.to_string())?)
     }
 }
 

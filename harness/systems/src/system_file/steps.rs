@@ -114,7 +114,7 @@ impl Step {
             unreachable!("`run` excludes `every`")
         };
         let response = requester.ask(request, scope, self.within).await;
-        rules.judge(&response.map_err(|error| error.to_string())?).map(drop)
+        rules.evaluate(&response.map_err(|error| error.to_string())?).map(drop)
     }
 
     /// Whether its action depends on a name.
@@ -161,7 +161,7 @@ impl Step {
     ) -> Result<(), String> {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
-                let accept = |response: &Scope| match rules.judge(response) {
+                let accept = |response: &Scope| match rules.evaluate(response) {
                     Ok(_) => self.keep.store(response, nodes.kept(), &file.text),
                     Err(why) if self.keep.is_empty() || response::is_error(response) => Err(why),
                     Err(_) => {

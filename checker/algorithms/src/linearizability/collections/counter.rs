@@ -1,4 +1,4 @@
-//! Judges counters that only grow in equal steps.
+//! Checks counters that only grow in equal steps.
 //!
 //! The algorithm keeps the lowest possible count. The count grows when an add completes that was
 //! not counted yet, and when a read completes that returned more. Each time it counts the open add
@@ -17,7 +17,7 @@ use rustc_hash::FxBuildHasher;
 use super::explain::{Argument, Contradiction, Decided, describe_at, view};
 use crate::linearizability::explain_counter::SumBounds;
 
-/// Judges a counter. Returns nothing if its steps differ.
+/// Checks a counter. Returns nothing if its steps differ.
 pub(in crate::linearizability) fn counter(
     history: &History,
     object: &Object<'_>,

@@ -1,4 +1,4 @@
-//! Judges collections that only grow and are read as a whole: lists with `append`, and sets with
+//! Checks collections that only grow and are read as a whole: lists with `append`, and sets with
 //! `add`.
 //!
 //! Each read must be a prefix of the longest one; for a set, a subset of the next larger one. So
@@ -12,26 +12,26 @@ use checker_base::history::{History, NEVER, Operation, Outcome, ValueId};
 use super::elements::{NONE, Numbers};
 use super::explain::{Argument, Contradiction, Decided, describe_at, describe_element};
 
-/// Judges a list. Returns nothing if an element was appended twice.
+/// Checks a list. Returns nothing if an element was appended twice.
 pub(in crate::linearizability) fn list(
     history: &History,
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    judge(Whole::of(history, object, "append", true)?, with_order)
+    evaluate(Whole::of(history, object, "append", true)?, with_order)
 }
 
-/// Judges a set without removes that is read as a whole. Returns nothing if an element was added
+/// Checks a set without removes that is read as a whole. Returns nothing if an element was added
 /// twice.
 pub(super) fn growing_set(
     history: &History,
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    judge(Whole::of(history, object, "add", false)?, with_order)
+    evaluate(Whole::of(history, object, "add", false)?, with_order)
 }
 
-fn judge(mut whole: Whole<'_>, with_order: bool) -> Option<Decided> {
+fn evaluate(mut whole: Whole<'_>, with_order: bool) -> Option<Decided> {
     let leveled = if whole.is_list { whole.level_list() } else { whole.level_set()? };
     let decided = leveled.and_then(|()| whole.order());
     Some(match decided {

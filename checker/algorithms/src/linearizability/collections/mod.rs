@@ -29,7 +29,7 @@ use checker_base::models::Model;
 use self::explain::{Contradiction, Decided, reduced};
 use super::decision::Decision;
 
-/// Judges an object if there is an algorithm that applies. Returns a linearization if one is asked
+/// Checks an object if there is an algorithm that applies. Returns a linearization if one is asked
 /// for.
 pub(super) fn decide(
     history: &History,
@@ -48,7 +48,7 @@ pub(super) fn is_violated(history: &History, model: Model, object: &Object<'_>) 
     Some(specialised(model)?(history, object, false)?.is_err())
 }
 
-/// Judges an object if the algorithm applies. Returns a linearization if one is asked for.
+/// Checks an object if the algorithm applies. Returns a linearization if one is asked for.
 type Specialised = fn(&History, &Object<'_>, bool) -> Option<Decided>;
 
 /// Returns the specialised algorithm of a model.

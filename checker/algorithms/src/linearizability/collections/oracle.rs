@@ -340,7 +340,7 @@ fn is_proved(kind: &Kind, history: &History, proof: Proof) {
     }
 }
 
-fn judge(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
+fn evaluate(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
     let expected = linearizable(operations);
     let history = history(operations);
     let objects = Objects::of(&history);
@@ -387,7 +387,7 @@ fn agrees(kind: &Kind) {
         let mut tally = Tally::default();
         for _ in 0..cases() / 3 {
             let count = 2 + random.draw(8);
-            judge(kind, &operations(kind, class, count, &mut random), &mut tally);
+            evaluate(kind, &operations(kind, class, count, &mut random), &mut tally);
         }
         let Tally { valid, invalid, valid_decided, invalid_decided } = tally;
         let count = valid + invalid;

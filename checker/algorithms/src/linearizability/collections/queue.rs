@@ -1,4 +1,4 @@
-//! Judges queues (first in, first out).
+//! Checks queues (first in, first out).
 //!
 //! A queue with unique values is linearizable if and only if the order of its values has no cycle
 //! (`queue_order.rs`) and every operation that found it empty has a possible gap (`emptiness.rs`).
@@ -23,7 +23,7 @@ use super::queue_order::{self, is_added_before, is_front_before};
 
 const QUEUE: Names = Names { add: "enqueue", remove: "dequeue", peek: "peek" };
 
-/// Judges a queue. Returns nothing if values are not unique, or if dequeues with unknown outcome
+/// Checks a queue. Returns nothing if values are not unique, or if dequeues with unknown outcome
 /// leave it undecided.
 pub(in crate::linearizability) fn queue(
     history: &History,

@@ -1,4 +1,4 @@
-//! Judges stacks (last in, first out).
+//! Checks stacks (last in, first out).
 //!
 //! A stack with unique values is linearizable if and only if every operation that found it empty
 //! has a possible gap (`emptiness.rs`) and all values can be *peeled* (Lee and Mathur, OOPSLA
@@ -29,7 +29,7 @@ const STACK: Names = Names { add: "push", remove: "pop", peek: "peek" };
 /// The most values that may be peeled while looking for a small core.
 const PEELED_FOR_CORE_MAX: usize = 4_000_000;
 
-/// Judges a stack. Returns nothing if values are not unique, or if pops with unknown outcome leave
+/// Checks a stack. Returns nothing if values are not unique, or if pops with unknown outcome leave
 /// it undecided.
 pub(in crate::linearizability) fn stack(
     history: &History,

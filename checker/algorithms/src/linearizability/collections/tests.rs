@@ -4,9 +4,9 @@ use checker_base::verdict::Verdict;
 
 use super::*;
 
-/// Judges a history with one event a line. Returns the verdict, the summary and the core. The
+/// Checks a history with one event a line. Returns the verdict, the summary and the core. The
 /// verdict is unknown if the algorithm does not apply.
-fn judged(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
+fn checked(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
     let events: Vec<_> =
         text.trim().lines().enumerate().map(|(n, line)| (n as u64, line.trim())).collect();
     let history = history(&events);
@@ -21,16 +21,16 @@ fn judged(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
 }
 
 fn is_valid(model: Model, text: &str) {
-    assert_eq!(judged(model, text).0, Verdict::Valid, "{text}");
+    assert_eq!(checked(model, text).0, Verdict::Valid, "{text}");
 }
 
 fn is_open(model: Model, text: &str) {
-    assert_eq!(judged(model, text).0, Verdict::Unknown, "{text}");
+    assert_eq!(checked(model, text).0, Verdict::Unknown, "{text}");
 }
 
 /// Expects a violation with these words in the summary, and this core.
 fn is_invalid(model: Model, text: &str, conflict: &[&str], core: &[u32]) {
-    let (verdict, summary, found) = judged(model, text);
+    let (verdict, summary, found) = checked(model, text);
     assert_eq!(verdict, Verdict::Invalid, "{text}");
     assert!(conflict.iter().all(|conflict| summary.contains(conflict)), "{summary}");
     assert_eq!(found, core, "{text}");

@@ -1,4 +1,4 @@
-//! Judges objects with two states: an element of a set is in or out, and a mutex is held or free.
+//! Checks objects with two states: an element of a set is in or out, and a mutex is held or free.
 //!
 //! If every change certainly changed the state (`acquire`, `remove -> true`), `two_state/sweep.rs`
 //! decides, however often that happened. If an add may have found the element already in the set,
@@ -23,7 +23,7 @@ use super::list;
 /// The most elements times reads of the whole set that are compared.
 const COUPLED_MAX: usize = 20_000_000;
 
-/// Judges a mutex. Any process may release it, and a failed operation proves nothing.
+/// Checks a mutex. Any process may release it, and a failed operation proves nothing.
 pub(in crate::linearizability) fn mutex(
     history: &History,
     object: &Object<'_>,
@@ -48,7 +48,7 @@ pub(in crate::linearizability) fn mutex(
     })
 }
 
-/// Judges a set. Returns nothing if an element was added twice and the adds may have changed
+/// Checks a set. Returns nothing if an element was added twice and the adds may have changed
 /// nothing, or if reads of the whole set leave it undecided.
 pub(in crate::linearizability) fn set(
     history: &History,
@@ -61,8 +61,8 @@ pub(in crate::linearizability) fn set(
     }
     let (mut placements, mut open) = (Vec::new(), !set.reads.is_empty());
     for (element, actions) in set.elements.iter().zip(set.by_element()?) {
-        let judged = if actions.iter().filter(|action| action.step == Step::Add).count() <= 1 {
-            single_add::judge(history, object, *element, &actions)
+        let checked = if actions.iter().filter(|action| action.step == Step::Add).count() <= 1 {
+            single_add::evaluate(history, object, *element, &actions)
         } else if actions
             .iter()
             .all(|a| a.is_change || a.by == NEVER || matches!(a.step, Step::Is(_)))
@@ -72,7 +72,7 @@ pub(in crate::linearizability) fn set(
             open = true;
             continue;
         };
-        match judged {
+        match checked {
             Ok(more) => placements.extend(more),
             Err(conflict) => {
                 let core = set.closed(&conflict.core);

@@ -37,15 +37,15 @@ use super::minimal::minimal;
 /// The most steps of the search that finds the culprit within a core.
 const STEPS_PER_CULPRIT: u64 = 200_000;
 
-/// Judges registers of one history.
-pub(super) struct RegisterJudge<'a> {
+/// Checks registers of one history.
+pub(super) struct RegisterChecker<'a> {
     history: &'a History,
     functions: Vec<Function>,
     /// The stale reads of each register that was found invalid, by key.
     stale_reads: Mutex<FxHashMap<ValueId, Vec<Call>>>,
 }
 
-impl<'a> RegisterJudge<'a> {
+impl<'a> RegisterChecker<'a> {
     /// Prepares what the registers of a history share.
     pub(super) fn new(history: &'a History) -> Self {
         Self { history, functions: calls::functions(history), stale_reads: Mutex::default() }
@@ -63,8 +63,8 @@ impl<'a> RegisterJudge<'a> {
         Some(decide(&register, budget, false).ok()?.is_ok())
     }
 
-    /// Judges one register. Returns a linearization if one is asked for.
-    pub(super) fn judge(
+    /// Checks one register. Returns a linearization if one is asked for.
+    pub(super) fn evaluate(
         &self,
         object: &Object<'_>,
         budget: &Budget,
@@ -257,7 +257,7 @@ impl Conflict {
         let Self { core, at, possible } = self;
         let places = core.calls.iter().map(|call| call.operation).collect();
         let Call { operation, completed, .. } = core.calls[at];
-        // The register may have cas, and a register without them is judged alike.
+        // The register may have cas, and a register without them is checked alike.
         let least = minimal(history, Model::CasRegister, object, places, operation).core;
         if least.len() == core.calls.len() {
             return Self { core, at, possible };

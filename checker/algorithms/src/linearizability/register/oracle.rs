@@ -195,7 +195,7 @@ fn is_witness(register: &Register, order: &[u32]) -> bool {
 }
 
 /// Compares every algorithm for registers with the expected verdict.
-fn judge_all(
+fn check_all(
     operations: &[Operation],
     expected: bool,
     asked: &mut Tally,
@@ -303,7 +303,7 @@ fn check_against_the_oracle(unique: bool) -> Tally {
             let expected = linearizable(&operations);
             let mut tally = tally.borrow_mut();
             *if expected { &mut tally.valid } else { &mut tally.invalid } += 1;
-            judge_all(&operations, expected, &mut tally)
+            check_all(&operations, expected, &mut tally)
                 .map_err(|error| TestCaseError::fail(format!("{error}\n{operations:#?}")))
         })
         .unwrap();

@@ -1,4 +1,4 @@
-//! Explains why an object that is judged by its sequential specification is not linearizable.
+//! Explains why an object that is checked by its sequential specification is not linearizable.
 
 mod kv;
 
@@ -18,7 +18,7 @@ const STATES_MAX: usize = 4;
 
 /// The evidence that an object is not linearizable.
 pub(super) struct Evidence<'a> {
-    /// The model by which the object is judged.
+    /// The model by which the object is checked.
     pub(super) model: Model,
     /// The place of the operation that no order explains.
     pub(super) culprit: u32,

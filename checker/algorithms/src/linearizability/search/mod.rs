@@ -36,7 +36,7 @@ mod calls;
 mod custom;
 mod explain;
 mod frontier;
-mod judge;
+mod checker;
 mod moves;
 mod object;
 mod passes;
@@ -48,4 +48,4 @@ mod window;
 mod oracle;
 
 pub(super) use self::custom::CustomSearch;
-pub(super) use self::judge::ObjectJudge;
+pub(super) use self::checker::ObjectChecker;

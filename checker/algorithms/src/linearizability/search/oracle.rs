@@ -14,7 +14,7 @@ use super::super::budget::{Budget, Limits};
 use super::super::decision::Decision;
 use super::super::minimal::is_minimal;
 use super::super::oracle_history::{Operation, history, placed};
-use super::ObjectJudge;
+use super::ObjectChecker;
 
 /// Runs an operation. Returns its result and the next state, or nothing if it cannot take effect.
 /// The token of a lock is the recorded one.
@@ -319,7 +319,7 @@ fn is_proved(history: &History, model: Model, proof: Proof) {
     }
 }
 
-/// Judges one history. Returns whether it is linearizable.
+/// Checks one history. Returns whether it is linearizable.
 fn check(model: Model, seed: u64) -> bool {
     let mut random = Random(seed);
     let operations = operations(model, &mut random);
@@ -330,19 +330,19 @@ fn check(model: Model, seed: u64) -> bool {
     let object = object.get(0);
     let case = || format!("{model}, seed {seed}: {operations:#?}");
     let [greedy, narrow, wide, over, exact] =
-        super::judge::each_pass(model, &history, &object, &budget);
+        super::checker::each_pass(model, &history, &object, &budget);
     assert!(greedy.is_none_or(|sure| sure && expected), "a greedy beam: {}", case());
     assert!(narrow.is_none_or(|sure| sure == expected), "a narrow beam: {}", case());
     assert!(wide.is_none_or(|sure| sure == expected), "a beam that widens: {}", case());
     assert!(over.is_none_or(|sure| sure == expected), "the second pass: {}", case());
     assert_eq!(exact, Some(expected), "the third pass: {}", case());
-    match ObjectJudge::new(&history, model).judge(&object, &budget, true).unwrap() {
+    match ObjectChecker::new(&history, model).evaluate(&object, &budget, true).unwrap() {
         Decision::Valid { order } => {
             assert!(expected, "the search found an order: {}", case());
             let order = order.unwrap();
             assert!(is_witness(model, &operations, &order), "{order:?} is no order: {}", case());
             is_proved(&history, model, Proof::Order(order));
-            let part = super::judge::some_part_is_impossible(model, &history, &object, &budget);
+            let part = super::checker::some_part_is_impossible(model, &history, &object, &budget);
             assert!(!part, "a closed part is impossible: {}", case());
         }
         Decision::Invalid(refutation) => {

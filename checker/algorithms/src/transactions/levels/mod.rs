@@ -2,7 +2,7 @@
 //!
 //! Each is defined by a total order of all transactions, which also orders the versions of every
 //! key (`docs/consistency.md`). `facts.rs` says what reads prove about it, `search.rs` looks for an
-//! order that fits, and `visibility.rs` and `timeline.rs` judge one order.
+//! order that fits, and `visibility.rs` and `timeline.rs` check one order.
 
 mod collect;
 mod commit_order;

@@ -165,7 +165,7 @@ struct Walk {
 
 impl Walk {
     /// Finds a shortest path from one moment to another within a component. At most one node on it
-    /// may have no place in the common order, so that a transaction that only reads is judged
+    /// may have no place in the common order, so that a transaction that only reads is checked
     /// without others of its kind.
     fn find(
         &mut self,

@@ -16,18 +16,18 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "acknowledged-log";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let acks = acks(traces);
-    let (mut judged, mut violations) = (0, Vec::new());
+    let (mut checked, mut violations) = (0, Vec::new());
     for incarnations in by_node(traces) {
         let (mut log, mut elected) = (NodeLog::default(), None);
-        let mut judge = |elected: Option<Place<'_>>, log: &NodeLog| {
+        let mut evaluate = |elected: Option<Place<'_>>, log: &NodeLog| {
             let Some(elected) = elected else { return };
             let received = acks.get(&(elected.line().term, elected.trace.node.as_str()));
             for ack in received.into_iter().flatten() {
                 let Some(sent) = log.hash(ack.index, &Ancestry::default()) else { continue };
-                judged += 1;
+                checked += 1;
                 if sent != ack.hash {
                     violations.push(ack.differs(elected, sent));
                 }
@@ -35,18 +35,18 @@ pub fn check(traces: &[Trace]) -> Report {
         };
         for place in incarnations.into_iter().flat_map(places) {
             if ends_leadership(&place.line().event) {
-                judge(elected.take(), &log);
+                evaluate(elected.take(), &log);
             }
             log.follow(place.trace, place.seq);
             if matches!(place.line().event, Event::BecameLeader { .. }) {
                 elected = Some(place);
             }
         }
-        judge(elected, &log);
+        evaluate(elected, &log);
     }
-    let good = format!("{} of logs that were the leader's", counted(judged, "acknowledgement"));
+    let good = format!("{} of logs that were the leader's", counted(checked, "acknowledgement"));
     let nothing = "no acknowledged log can be compared with the leader's";
-    conclude(NAME, judged, nothing, good, violations)
+    conclude(NAME, checked, nothing, good, violations)
 }
 
 /// An acknowledgement, with the log of the node that sent it.

@@ -19,7 +19,7 @@ use super::{Place, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "commit-quorum";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     check_with(traces, &Acks::collect(traces, false))
 }
@@ -30,7 +30,7 @@ pub(super) fn check_in_order(traces: &[Trace]) -> Report {
 }
 
 fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
-    let (mut judged, mut voters_unknown, mut violations) = (0, false, Vec::new());
+    let (mut checked, mut voters_unknown, mut violations) = (0, false, Vec::new());
     for trace in traces {
         let mut leadership: Option<Leadership<'_>> = None;
         let mut voters = Voters::default();
@@ -43,22 +43,22 @@ fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
                 Event::BecameFollower { .. } | Event::BecameCandidate => leadership = None,
                 Event::Committed { at } => {
                     let Some(leader) = &mut leadership else { continue };
-                    judged += 1;
+                    checked += 1;
                     voters_unknown |= voters.are_unknown();
-                    violations.extend(leader.judge(*at, place, voters, acks));
+                    violations.extend(leader.evaluate(*at, place, voters, acks));
                 }
                 _ => {}
             }
         }
     }
     // An entry of another term is a violation all the same.
-    let judged = if voters_unknown { 0 } else { judged };
+    let checked = if voters_unknown { 0 } else { checked };
     let nothing = match voters_unknown {
         true => "the traces do not name the voters",
         false => "no leader committed an entry",
     };
-    let good = format!("{} by leaders, each with a majority", counted(judged, "commit"));
-    conclude(NAME, judged, nothing, good, violations)
+    let good = format!("{} by leaders, each with a majority", counted(checked, "commit"));
+    conclude(NAME, checked, nothing, good, violations)
 }
 
 /// A match index, and the line that acknowledges it.
@@ -102,7 +102,7 @@ struct Leadership<'a> {
 }
 
 impl<'a> Leadership<'a> {
-    fn judge(
+    fn evaluate(
         &mut self,
         at: Position,
         place: Place<'a>,

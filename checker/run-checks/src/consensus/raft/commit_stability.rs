@@ -14,9 +14,9 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "commit-stability";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut commits, mut judged, mut violations) = (Agreement::new(), 0, Vec::new());
+    let (mut commits, mut checked, mut violations) = (Agreement::new(), 0, Vec::new());
     for incarnations in by_node(traces) {
         let mut node = Commits::default();
         for place in incarnations.into_iter().flat_map(places) {
@@ -26,13 +26,13 @@ pub fn check(traces: &[Trace]) -> Report {
             {
                 commits.record(at.index, at.hash, place);
             }
-            judged += usize::from(matches!(place.line().event, Event::Committed { .. }));
+            checked += usize::from(matches!(place.line().event, Event::Committed { .. }));
             violations.extend(node.follow(place));
         }
     }
-    let good = format!("{}, none changed or lost", counted(judged, "commit"));
+    let good = format!("{}, none changed or lost", counted(checked, "commit"));
     violations.extend(commits.contradictions().map(|(index, places)| changed(index, places)));
-    conclude(NAME, judged, "no entry was committed", good, violations)
+    conclude(NAME, checked, "no entry was committed", good, violations)
 }
 
 /// The commit index of one node.

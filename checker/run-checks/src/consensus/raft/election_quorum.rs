@@ -17,10 +17,10 @@ use super::{Place, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "election-quorum";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let votes = Votes::collect(traces);
-    let (mut judged, mut unclear, mut violations) = (0, 0, Vec::new());
+    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
     for trace in traces {
         let mut voters = Voters::default();
         for place in places(trace) {
@@ -35,7 +35,7 @@ pub fn check(traces: &[Trace]) -> Report {
             } else if voters.are_unknown() || voters.without_majority(granted).is_some() {
                 unclear += 1;
             } else {
-                judged += 1;
+                checked += 1;
             }
         }
     }
@@ -43,9 +43,9 @@ pub fn check(traces: &[Trace]) -> Report {
         0 => "no node ever became leader".into(),
         _ => format!("the traces do not show who voted for {}", counted(unclear, "leader")),
     };
-    let judged = if unclear > 0 { 0 } else { judged };
-    let good = format!("{} elected, each by a majority", counted(judged, "leader"));
-    conclude(NAME, judged, &nothing, good, violations)
+    let checked = if unclear > 0 { 0 } else { checked };
+    let good = format!("{} elected, each by a majority", counted(checked, "leader"));
+    conclude(NAME, checked, &nothing, good, violations)
 }
 
 /// The votes in the traces of the voters.

@@ -15,7 +15,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "election-restriction";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let mut candidates: HashMap<(u64, &str), Ends<'_>> = HashMap::new();
     let mut votes = Vec::new();
@@ -36,22 +36,22 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
-    let (mut judged, mut unclear, mut violations) = (0, 0, Vec::new());
+    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
     for (candidate, voter) in votes {
         let asked = candidates.get(&(voter.place.line().term, candidate));
         match asked.and_then(|asked| Some((asked, asked.last?, voter.last?))) {
             None => unclear += 1,
             Some((asked, theirs, own)) if theirs < own => violations.push(behind(*asked, voter)),
-            Some(_) => judged += 1,
+            Some(_) => checked += 1,
         }
     }
     let nothing = match unclear {
         0 => "no node voted for another".into(),
         _ => format!("the traces do not show the logs behind {}", counted(unclear, "vote")),
     };
-    let judged = if unclear > 0 { 0 } else { judged };
-    let good = format!("{} for candidates that were up to date", counted(judged, "vote"));
-    conclude(NAME, judged, &nothing, good, violations)
+    let checked = if unclear > 0 { 0 } else { checked };
+    let good = format!("{} for candidates that were up to date", counted(checked, "vote"));
+    conclude(NAME, checked, &nothing, good, violations)
 }
 
 /// The end of a node's log at a line of its trace.

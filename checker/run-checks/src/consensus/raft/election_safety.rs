@@ -11,7 +11,7 @@ use super::{Place, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "election-safety";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let mut leaders: BTreeMap<u64, Vec<Place<'_>>> = BTreeMap::new();
     for place in traces.iter().flat_map(places) {

@@ -9,23 +9,23 @@ use super::{Place, conclude, places, violation};
 /// Name of the check.
 pub const NAME: &str = "index-order";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut judged, mut violations) = (0, Vec::new());
+    let (mut checked, mut violations) = (0, Vec::new());
     for trace in traces {
         let mut indexes = Indexes::default();
         for place in places(trace) {
             let is_index =
                 matches!(place.line().event, Event::Committed { .. } | Event::Applied { .. });
-            judged += usize::from(is_index);
+            checked += usize::from(is_index);
             if let Err(wrong) = indexes.follow(&place.line().event) {
                 violations.push(out_of_order(wrong, &indexes, place));
                 break; // Later violations follow from it.
             }
         }
     }
-    let good = format!("{judged} commits and applied entries in order");
-    conclude(NAME, judged, "no entry was committed", good, violations)
+    let good = format!("{checked} commits and applied entries in order");
+    conclude(NAME, checked, "no entry was committed", good, violations)
 }
 
 /// The indexes of a node.

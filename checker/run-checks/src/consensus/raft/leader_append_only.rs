@@ -9,7 +9,7 @@ use super::{Place, conclude, entries, places, violation};
 /// Name of the check.
 pub const NAME: &str = "leader-append-only";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let (mut appended, mut violations) = (0, Vec::new());
     for trace in traces {

@@ -16,32 +16,32 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "leader-completeness";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let (commits, ancestry) = (furthest_commits(traces), Ancestry::collect(traces));
-    let (mut judged, mut unclear, mut violations) = (0, 0, Vec::new());
+    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
     for incarnations in by_node(traces) {
         let mut log = NodeLog::default();
         for place in incarnations.into_iter().flat_map(places) {
             if let Event::BecameLeader { last_index, .. } = place.line().event {
                 let leader = Leader { place, last_index, log: &log, ancestry: &ancestry };
-                match leader.judge(&commits) {
-                    Judged::Nothing => {}
-                    Judged::Complete => judged += 1,
-                    Judged::Unclear => unclear += 1,
-                    Judged::Incomplete(violation) => violations.push(violation),
+                match leader.evaluate(&commits) {
+                    Checked::Nothing => {}
+                    Checked::Complete => checked += 1,
+                    Checked::Unclear => unclear += 1,
+                    Checked::Incomplete(violation) => violations.push(violation),
                 }
             }
             log.follow(place.trace, place.seq);
         }
     }
-    let good = format!("{} had all entries committed before", counted(judged, "leader"));
+    let good = format!("{} had all entries committed before", counted(checked, "leader"));
     let nothing = match unclear {
         0 => "no leader was elected after a commit of an earlier term".into(),
         _ => format!("the traces do not show the log of {}", counted(unclear, "leader")),
     };
-    let judged = if unclear > 0 { 0 } else { judged };
-    let mut report = conclude(NAME, judged, &nothing, good, violations);
+    let checked = if unclear > 0 { 0 } else { checked };
+    let mut report = conclude(NAME, checked, &nothing, good, violations);
     if unclear > 0 {
         report.figures.insert("unclear".to_string(), unclear.into());
     }
@@ -76,8 +76,8 @@ struct Leader<'a, 'b> {
     ancestry: &'b Ancestry,
 }
 
-/// The result of judging a leader.
-enum Judged {
+/// The result of checking a leader.
+enum Checked {
     /// No entry had been committed in an earlier term.
     Nothing,
     /// It had all committed entries.
@@ -89,21 +89,21 @@ enum Judged {
 }
 
 impl<'a> Leader<'a, '_> {
-    fn judge(&self, commits: &Commits<'a>) -> Judged {
-        let mut judged = Judged::Nothing;
+    fn evaluate(&self, commits: &Commits<'a>) -> Checked {
+        let mut checked = Checked::Nothing;
         for (at, committed) in commits.range(..self.place.line().term).map(|(_, commit)| commit) {
             let held = self.log.hash(at.index, self.ancestry);
             if at.index > self.last_index {
-                return Judged::Incomplete(self.lacks(*at, *committed, None));
+                return Checked::Incomplete(self.lacks(*at, *committed, None));
             } else if held.is_some_and(|hash| hash != at.hash) {
-                return Judged::Incomplete(self.lacks(*at, *committed, held));
+                return Checked::Incomplete(self.lacks(*at, *committed, held));
             } else if held.is_none() {
-                judged = Judged::Unclear;
-            } else if matches!(judged, Judged::Nothing) {
-                judged = Judged::Complete;
+                checked = Checked::Unclear;
+            } else if matches!(checked, Checked::Nothing) {
+                checked = Checked::Complete;
             }
         }
-        judged
+        checked
     }
 
     fn lacks(&self, at: Position, committed: Place<'a>, held: Option<Hash>) -> Violation {
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn leader_with_a_snapshot_is_judged_by_the_traces_of_others() {
+    fn leader_with_a_snapshot_is_checked_by_the_traces_of_others() {
         let detail = "1 leader had all entries committed before";
         let installed = |hash| format!("{COMMITTED}n2.1 2 install 3@1 {hash} 3\nn2.1 3 leader 3@1");
         valid(check, &installed("c"), detail);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_whose_log_is_not_known_is_not_judged() {
+    fn a_leader_whose_log_is_not_known_is_not_checked() {
         let report = check(&super::super::tests::traces(
             &(COMMITTED.to_string() + "n2.1 1 restart 3@1 f\nn2.1 2 leader 3@1"),
         ));

@@ -11,7 +11,7 @@ use super::{Place, conclude, entries, places, violation};
 /// Name of the check.
 pub const NAME: &str = "log-matching";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let mut logs = Agreement::new();
     for place in traces.iter().flat_map(places) {

@@ -14,10 +14,10 @@ use super::{Place, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "members-in-force";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let changes = Changes::collect(traces);
-    let (mut judged, mut violations) = (0, Vec::new());
+    let (mut checked, mut violations) = (0, Vec::new());
     for trace in traces {
         let mut node = Configurations::default();
         for place in places(trace) {
@@ -28,15 +28,15 @@ pub fn check(traces: &[Trace]) -> Report {
                 continue;
             }
             let Some((expected, why)) = expected else { continue };
-            judged += 1;
+            checked += 1;
             if place.reports().as_ref() != Some(&expected) {
                 violations.push(not_in_force(place, &expected, why));
                 break; // Later violations follow from it.
             }
         }
     }
-    let good = format!("{} adopted or rolled back in time", counted(judged, "configuration"));
-    conclude(NAME, judged, "no node had to adopt a configuration", good, violations)
+    let good = format!("{} adopted or rolled back in time", counted(checked, "configuration"));
+    conclude(NAME, checked, "no node had to adopt a configuration", good, violations)
 }
 
 /// Voters, the old voters during a joint change, and learners.

@@ -25,9 +25,9 @@ pub const NAME: &str = "membership-changes";
 /// once. Not a time, because the clocks of nodes may be wrong.
 const UNFINISHED_MAX: u64 = 500;
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut judged, mut violations) = (0, Vec::new());
+    let (mut checked, mut violations) = (0, Vec::new());
     for trace in traces {
         let (mut leader, mut committed) = (None, 0);
         let (mut voters, mut duty) = (Voters::default(), VoterDuty::default());
@@ -61,7 +61,7 @@ pub fn check(traces: &[Trace]) -> Report {
                     let (Some(new), Some(leader)) = (place.configures(), &mut leader) else {
                         continue;
                     };
-                    judged += 1;
+                    checked += 1;
                     let mut after = voters;
                     after.follow(new);
                     let wrong = leader.wrong(committed, voters, after);
@@ -72,8 +72,8 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
-    let good = format!("{} by leaders, one at a time", counted(judged, "membership change"));
-    conclude(NAME, judged, "no leader changed the members", good, violations)
+    let good = format!("{} by leaders, one at a time", counted(checked, "membership change"));
+    conclude(NAME, checked, "no leader changed the members", good, violations)
 }
 
 /// A leader that may change the members.

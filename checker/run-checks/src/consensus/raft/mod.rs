@@ -80,10 +80,10 @@ pub const OF_MESSAGES: [&str; 5] = [
 /// ones.
 const VIOLATIONS_MAX: usize = 10;
 
-/// Builds the report: invalid with any violation, unknown with nothing to judge, valid otherwise.
+/// Builds the report: invalid with any violation, unknown with nothing to check, valid otherwise.
 fn conclude(
     name: &str,
-    judged: usize,
+    checked: usize,
     nothing: &str,
     good: impl Into<String>,
     mut violations: Vec<Violation>,
@@ -99,7 +99,7 @@ fn conclude(
             group.proof = violations.len() - 1;
         }
         Report { groups, ..Report::invalid(name, detail, violations) }
-    } else if judged == 0 {
+    } else if checked == 0 {
         Report::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
     } else {
         Report::new(name, Verdict::Valid, good)

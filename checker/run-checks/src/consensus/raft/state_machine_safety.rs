@@ -13,7 +13,7 @@ use super::{Place, conclude, counted, entries, places, violation};
 /// Name of the check.
 pub const NAME: &str = "state-machine-safety";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let (mut logs, mut states, mut violations) = (Agreement::new(), Agreement::new(), Vec::new());
     for trace in traces {

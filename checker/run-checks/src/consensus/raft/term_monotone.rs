@@ -14,7 +14,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "term-monotone";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     check_except(traces, |_, _| false)
 }

@@ -13,7 +13,7 @@ use super::{Place, by_node, conclude, counted, places, violation};
 /// Name of the check.
 pub const NAME: &str = "vote-once";
 
-/// Judges the traces of a run.
+/// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let (mut votes, mut violations) = (0, Vec::new());
     for incarnations in by_node(traces) {

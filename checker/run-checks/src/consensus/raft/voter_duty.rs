@@ -6,7 +6,7 @@
 //! of the remaining voters then has that configuration and all entries before it, and a candidate
 //! that lacks them cannot win, even with the vote of a node that forgot everything.
 //!
-//! One thing stays forbidden: a second vote in a term, which [`super::vote_once`] judges whatever
+//! One thing stays forbidden: a second vote in a term, which [`super::vote_once`] checks whatever
 //! was lost in between.
 
 use checker_base::trace::{Event, Trace};

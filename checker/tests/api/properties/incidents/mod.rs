@@ -3,7 +3,7 @@
 mod aftermath;
 mod script;
 
-use checker::judge::Unknown as Reason;
+use checker::analysis::Unknown as Reason;
 use checker::nemesis::dropped::PROXIED_UDP;
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 use serde_json::json;

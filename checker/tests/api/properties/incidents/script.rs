@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use checker::judge::{RunVerdict, Settings, analyze};
+use checker::analysis::{RunVerdict, Settings, analyze};
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 

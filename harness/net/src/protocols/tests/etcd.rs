@@ -18,7 +18,7 @@ fn stream(connection: u16, messages: &[(u64, u64)]) -> Vec<Sent> {
 }
 
 fn goes_back(sent: Vec<Sent>) -> bool {
-    invalid(&judged_bytes(sent)).contains(&"term-monotone")
+    invalid(&checked_bytes(sent)).contains(&"term-monotone")
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn messages_on_concurrent_connections_have_no_order() {
 fn commit_before_any_reply_breaks_commit_quorum() {
     let early = (1, 2, message(APPEND, 2, 2, 3, Some((2, 3, "c"))));
     let reply = (2, 1, message(APPENDED, 2, 3, 0, None));
-    let reports = judged(&[sound(), vec![early, reply]].concat());
+    let reports = checked(&[sound(), vec![early, reply]].concat());
     assert_eq!(invalid(&reports), ["commit-quorum"]);
 }
 
@@ -62,7 +62,7 @@ fn entry_that_two_leaders_sent_passes_log_matching() {
         (3, 2, message(VOTED, 3, 0, 0, None)),
         (2, 3, message(APPEND, 3, 1, 1, Some((2, 2, "b")))),
     ];
-    let reports = judged(&[sound(), second].concat());
+    let reports = checked(&[sound(), second].concat());
     assert!(valid(&reports).contains(&"log-matching") && invalid(&reports).is_empty());
 }
 
@@ -72,7 +72,7 @@ fn member_that_is_added_leaves_quorums_undecided() {
     let change = bytes(7, &[field(1, 1), entry((2, 3, "add n2"))].concat());
     let by_entry = [message(APPEND, 2, 2, 3, None), change].concat();
     for added in [by_entry, message(SNAPSHOT, 2, 0, 0, None)] {
-        let reports = judged(&[(1, 2, added), (1, 2, message(APPEND, 2, 3, 4, Some((2, 4, "a"))))]);
+        let reports = checked(&[(1, 2, added), (1, 2, message(APPEND, 2, 3, 4, Some((2, 4, "a"))))]);
         assert_eq!(invalid(&reports), [""; 0]);
         assert_eq!(valid(&reports), ["term-monotone", "wire-leaders"]);
     }

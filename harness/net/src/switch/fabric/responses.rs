@@ -51,7 +51,7 @@ impl Fabric {
             let frame =
                 tcp.frame([link.0, link.1].map(|end| link_layer_address(self.ports[end].address)));
             let Some(packets) = Packets::read(&frame) else { continue };
-            self.judge(link, &packets, &mut Vec::new(), &mut Vec::new());
+            self.decide(link, &packets, &mut Vec::new(), &mut Vec::new());
             // Its thread sends what the link delays.
             self.ports[link.0].wake();
         }

@@ -15,7 +15,7 @@ fn tcp_repairs_whatever_happens_to_single_packets() {
         });
         transfer(&lab, 8_000_000);
         let counters = lab.end().counters;
-        // Each packet is judged, though the kernel hands over many as one.
+        // Each packet is checked, though the kernel hands over many as one.
         assert!(counters.seen >= 8_000_000 / 1_460, "{counters:?}");
         for count in [counters.dropped, counters.duplicated, counters.corrupted, counters.delayed] {
             assert!(count > 0, "{counters:?}");

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use checker::history::Outcome;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::History;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::commands::{self, End, Execution};
 use checker::sort::SharedSort;
 use faultline_base::sanitize::html as escape;

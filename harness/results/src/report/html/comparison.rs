@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::input::InputLimits;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::availability;
 use checker::report::Report;
 use checker::verdict::Verdict;
@@ -24,7 +24,7 @@ struct Side {
     recording: Recording,
 }
 
-/// Builds the page that compares two runs that were judged.
+/// Builds the page that compares two runs that were checked.
 pub(crate) fn page(
     runs: [(&OldRun, RunVerdict); 2],
     limits: &InputLimits,

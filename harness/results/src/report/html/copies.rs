@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::durable_copies::{self, CopiesOverTime, WriteCopies};
 
 use super::recording::Recording;

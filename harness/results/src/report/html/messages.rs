@@ -26,7 +26,7 @@ pub(super) struct Message {
 }
 
 /// Reads the messages of a run in their order. Most runs have none. Lines that are no message are
-/// passed over, because nothing is judged by them.
+/// passed over, because nothing is checked by them.
 pub(super) fn read(path: &Path) -> Vec<Message> {
     let text = read_text(path, MIB_MAX).unwrap_or_default();
     let mut messages: Vec<_> =

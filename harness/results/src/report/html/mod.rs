@@ -30,7 +30,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::ReadOptions;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::RunInfo;

@@ -12,7 +12,7 @@ use std::ops::Range;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::{Outcome, ValueId};
-use checker::judge::{Class, RunVerdict};
+use checker::analysis::{Class, RunVerdict};
 use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::History;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::verdict::FaultReport;
 
 use super::super::seconds;

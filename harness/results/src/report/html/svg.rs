@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use faultline_base::sanitize::html as escape;
 
 use super::recording::Recording;

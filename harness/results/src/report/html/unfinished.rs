@@ -1,7 +1,7 @@
 //! The page of a run without a verdict: it goes on, or it failed.
 
 use checker::input::InputLimits;
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::properties::faults_effective;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};
@@ -13,8 +13,8 @@ use crate::old_runs::OldRun;
 /// Fetches the page again while the run goes on.
 const SCRIPT: &str = include_str!("script/live.js");
 
-/// Builds the page from what is recorded so far. Nothing is judged, because that would slow the run
-/// down.
+/// Builds the page from what is recorded so far. Nothing is checked, because that would slow the
+/// run down.
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     let recording = Recording::read(&run.path, &(*limits).into())?;
     let history = &recording.history;

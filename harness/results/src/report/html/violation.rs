@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use checker::judge::{Class, RunVerdict};
+use checker::analysis::{Class, RunVerdict};
 use checker::report::Violation;
 use checker::verdict::OperationReport;
 use faultline_base::console::counted;

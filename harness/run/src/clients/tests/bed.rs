@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::judge::{JudgeOptions, judge};
+use checker::analysis::{AnalysisOptions, judge};
 use checker::properties::Options;
 use checker::verdict::Judgement;
 use faultline_base::recorder::{Line, Recorder};
@@ -70,7 +70,7 @@ impl<'a> ToyRun<'a> {
             ..work.checker_options(false)
         };
         let (model, object) = (work.model(), work.custom.as_ref().map(ObjectFile::for_checker));
-        let options = JudgeOptions { model: Some(model), object, options, ..Default::default() };
+        let options = AnalysisOptions { model: Some(model), object, options, ..Default::default() };
         judge(&self.directory.path().join("history.jsonl"), &options).unwrap().judgement
     }
 }

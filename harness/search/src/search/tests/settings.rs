@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::judge::RunVerdict;
+use checker::analysis::RunVerdict;
 use checker::report::Report;
 use faultline_spec::yaml::Setting;
 use serde_json::json;

@@ -248,7 +248,7 @@ fn consumers_commit_only_where_clients_can() {
 }
 
 #[test]
-fn register_whose_reads_may_be_old_is_judged_by_their_age() {
+fn register_whose_reads_may_be_old_is_checked_by_their_age() {
     let text = GOOD.replacen("checks: [linearizable]\n", "", 1).replacen(
         "recovers_within: 10s",
         "staleness: { versions: 3 }",

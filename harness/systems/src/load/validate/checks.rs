@@ -42,7 +42,7 @@ impl Validation<'_> {
     /// Whether the check would run, with this seed or with another.
     fn may_skip(&self, check: Check) -> bool {
         let workload = self.workload;
-        let is_of_objects = !check.judges_nodes() && check != Check::Availability;
+        let is_of_objects = !check.checks_nodes() && check != Check::Availability;
         workload.default_checks().contains(&check)
             || workload.default_optional_checks().contains(&check)
             || !workload.system.has_replicas() && check.compares_nodes()

@@ -137,8 +137,8 @@ impl Validation<'_> {
         self.require(is_limited, &path, "no limit is set: write `staleness: { time: 2s }`");
         let is_register = Check::BoundedStaleness.fits(self.workload.workload.model());
         self.require(is_register, &path, "stale reads can be allowed only for `kind: register`");
-        let is_judged = self.workload.checks().contains(&Check::BoundedStaleness);
-        self.require(is_judged, &path, "this limit needs `bounded-staleness` in `checks`");
+        let is_checked = self.workload.checks().contains(&Check::BoundedStaleness);
+        self.require(is_checked, &path, "this limit needs `bounded-staleness` in `checks`");
     }
 
     fn stable_latency(&mut self) {
@@ -148,8 +148,8 @@ impl Validation<'_> {
         self.require(is_limited, &path, "no limit is set: write `stable_latency: { max: 600ms }`");
         let is_set = Check::SetFull.fits(self.workload.workload.model());
         self.require(is_set, &path, "`stable_latency` applies only to `kind: set-full`");
-        let is_judged = self.workload.checks().contains(&Check::SetFull);
-        self.require(is_judged, &path, "this limit needs `set-full` in `checks`");
+        let is_checked = self.workload.checks().contains(&Check::SetFull);
+        self.require(is_checked, &path, "this limit needs `set-full` in `checks`");
     }
 
     fn time_limits(&mut self) {

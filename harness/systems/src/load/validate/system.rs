@@ -263,7 +263,7 @@ impl Validation<'_> {
     pub(super) fn traced(&mut self, path: &[Segment], check: Check) {
         let name = check.name();
         let Some(file) = SystemFile::of(&self.workload.system) else {
-            let is_blind = self.workload.system.maelstrom.is_some() && check.judges_nodes();
+            let is_blind = self.workload.system.maelstrom.is_some() && check.checks_nodes();
             let message = format!("`{name}` needs data that Maelstrom programs do not report");
             return self.require(!is_blind, path, message);
         };

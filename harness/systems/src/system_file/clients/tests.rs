@@ -307,7 +307,7 @@ async fn tcp_response_is_everything_before_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn commands_are_judged_by_their_exit_code_and_output() {
+async fn commands_are_checked_by_their_exit_code_and_output() {
     let yaml = |command: &str| {
         format!(
             "{{ read: {{ command: {command}, ok: exit == 0, value: output | int, fail: exit == 3 }} }}"

@@ -18,7 +18,7 @@ mod faults;
 use std::collections::BTreeMap;
 
 use checker::history::History;
-use checker::judge::Limits;
+use checker::analysis::Limits;
 use checker::linearizability;
 use checker::models::Model;
 use checker::properties::raft;
@@ -47,7 +47,7 @@ const LEASE_TICKS: u32 = 8;
 const SNAPSHOT_ENTRIES: u64 = 15;
 /// The number of seeds within which every planted bug must be detected.
 const BUG_SEEDS_MAX: u64 = 400;
-/// The checks that have something to judge only if the members change.
+/// The checks that have something to check only if the members change.
 const OF_CHANGES: [&str; 2] = [raft::membership_changes::NAME, raft::members_in_force::NAME];
 /// The ticks after which a client abandons an operation.
 const OPERATION_TIMEOUT_TICKS: u64 = 50;
@@ -90,7 +90,7 @@ impl std::ops::AddAssign for Counters {
 struct Run {
     counters: Counters,
     linearizable: CheckReport,
-    /// The reports of every Raft property, judged on the traces.
+    /// The reports of every Raft property, checked on the traces.
     raft: Vec<CheckReport>,
     /// The history in its file format.
     history: String,
@@ -155,8 +155,8 @@ fn sim_correct_clusters_are_valid_and_recover() {
             run.counters
         );
         sum += run.counters;
-        let judged = |report: &&CheckReport| OF_CHANGES.contains(&report.name.as_str());
-        let mut of_changes = run.raft.iter().filter(judged);
+        let checked = |report: &&CheckReport| OF_CHANGES.contains(&report.name.as_str());
+        let mut of_changes = run.raft.iter().filter(checked);
         changed += u64::from(of_changes.all(|report| report.verdict == Verdict::Valid));
     }
     println!("{} seeds: {sum:?}", seeds().count());

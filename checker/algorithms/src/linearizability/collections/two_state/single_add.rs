@@ -1,4 +1,4 @@
-//! Judges an element that was added once. It was out, then in, and out again if any operation
+//! Checks an element that was added once. It was out, then in, and out again if any operation
 //! removed it.
 //!
 //! The first remove after the add ends the period in which the element is in the set. All other
@@ -12,8 +12,8 @@ use checker_base::history::{History, NEVER, Operation, Outcome, ValueId};
 use super::action::{Action, Conflict, Placement, Step};
 use crate::linearizability::collections::explain::{describe_at, describe_element};
 
-/// Judges the operations on one element. Returns those that take effect, with their positions.
-pub(super) fn judge<'a>(
+/// Checks the operations on one element. Returns those that take effect, with their positions.
+pub(super) fn evaluate<'a>(
     history: &'a History,
     object: &'a Object<'a>,
     value: ValueId,

@@ -1,4 +1,4 @@
-//! Judges elements whose every change certainly changed the state, however often that happened.
+//! Checks elements whose every change certainly changed the state, however often that happened.
 //!
 //! Nothing takes effect earlier than necessary, which is when some operation completes. An observer
 //! of the other state needs one change. A change to the current state needs two. Each time the open
@@ -17,7 +17,7 @@ use crate::linearizability::collections::explain::describe_at;
 /// The work that may be spent on removing observers from the core.
 const CORE_PROBES_MAX: usize = 2_000_000;
 
-/// Judges operations in order of invocation. Returns those that take effect, with their positions.
+/// Checks operations in order of invocation. Returns those that take effect, with their positions.
 pub(super) fn sweep(history: &History, actions: &[Action]) -> Result<Vec<Placement>, Conflict> {
     Sweep::run(actions).map_err(|stuck| conflict(history, actions, stuck))
 }

@@ -1,4 +1,4 @@
-//! Judges registers with unique values and cas. Operations that are tied by cas form a *block*,
+//! Checks registers with unique values and cas. Operations that are tied by cas form a *block*,
 //! which is contiguous in every linearization.
 
 use checker_base::history::NEVER;

@@ -1,4 +1,4 @@
-//! Judges registers whose observed values have one possible writer each, exactly and in near-linear
+//! Checks registers whose observed values have one possible writer each, exactly and in near-linear
 //! time (Gibbons and Korach 1997).
 //!
 //! Here it is known which write each read observed. The *cluster* of a value is its write and its
@@ -19,7 +19,7 @@ pub(super) use self::blocks::Answer;
 pub(super) use self::zones::{Zones, zones, zones_of_all};
 use super::calls::Register;
 
-/// Judges a register whose observed values have one possible writer each.
+/// Checks a register whose observed values have one possible writer each.
 pub(super) fn blocks(register: &Register) -> Answer {
     match blocks::order(register) {
         Err(answer) => answer,

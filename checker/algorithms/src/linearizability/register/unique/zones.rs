@@ -1,4 +1,4 @@
-//! Judges registers without cas directly from the history, in a few passes and with little memory.
+//! Checks registers without cas directly from the history, in a few passes and with little memory.
 
 mod sparse;
 
@@ -383,7 +383,7 @@ mod tests {
         check(&[Cluster::INITIAL, Cluster::NONE], 4, true);
     }
 
-    /// Judges operations that follow one another, given as `key f value`.
+    /// Checks operations that follow one another, given as `key f value`.
     fn all(text: &str) -> Option<usize> {
         let mut recorder = Recorder::new();
         for line in text.lines() {

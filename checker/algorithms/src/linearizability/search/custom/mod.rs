@@ -1,4 +1,4 @@
-//! Judges objects by a specification from outside the crate.
+//! Checks objects by a specification from outside the crate.
 
 mod explain;
 #[cfg(test)]
@@ -34,7 +34,7 @@ const STEPS_PER_PROBE: u64 = 100_000;
 /// The most other operations that are suspected of a violation.
 const SUSPECTS_MAX: usize = 12;
 
-/// Judges objects of one history by one specification.
+/// Checks objects of one history by one specification.
 pub(in super::super) struct CustomSearch<'a, S: ?Sized> {
     history: &'a History,
     specification: &'a S,
@@ -81,8 +81,8 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
         Self { history, specification, consistency, exchanges, functions }
     }
 
-    /// Judges one object. Returns a linearization if one is asked for.
-    pub(in super::super) fn judge(
+    /// Checks one object. Returns a linearization if one is asked for.
+    pub(in super::super) fn evaluate(
         &self,
         object: &Object<'_>,
         budget: &Budget,

@@ -132,7 +132,7 @@ fn operations(random: &mut Random) -> Vec<Operation> {
     placed(timed.collect())
 }
 
-/// Judges random histories; `FAULTLINE_CASES` sets their number.
+/// Checks random histories; `FAULTLINE_CASES` sets their number.
 fn check(consistency: ObjectConsistency) {
     let cases = std::env::var("FAULTLINE_CASES").ok().and_then(|count| count.parse().ok());
     let (cases, mut valid) = (cases.unwrap_or(2_000), 0);

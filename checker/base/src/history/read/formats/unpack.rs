@@ -71,7 +71,7 @@ pub(crate) fn of_bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
     )
 }
 
-/// JSON lines are read in chunks. All other forms are collected before they are judged.
+/// JSON lines are read in chunks. All other forms are collected before they are checked.
 fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
     match form {
         None | Some(Form::JsonLines) => limits.bytes,

@@ -1,6 +1,6 @@
 //! Parses the usual JSON lines without an allocation.
 //!
-//! Reading takes most of the time of judging a long history. This parser accepts fields in any
+//! Reading takes most of the time of checking a long history. This parser accepts fields in any
 //! order, with integers, texts, `null`, booleans, and lists and maps of these. It leaves everything
 //! else (escapes, floats, fields of faults) to serde: `None` means *not supported here*,
 //! never *invalid*. A test shows that serde gives the same result for every accepted line.

@@ -14,7 +14,7 @@ use super::followed::Followed;
 use super::prefix::Prefix;
 use super::registers::Registers;
 use super::traces::Traces;
-use crate::judge::{JudgeOptions, JudgePlan};
+use crate::analysis::{AnalysisOptions, CheckPlan};
 use crate::settings::Settings;
 
 /// The most events that are kept while the model is unknown.
@@ -22,14 +22,14 @@ const UNDETERMINED_EVENTS_MAX: usize = 100_000;
 /// The most events of registers that are kept in case that a value repeats too early.
 const FALLBACK_EVENTS_MAX: u64 = 200_000;
 
-/// Judges a history event by event, and the traces of the nodes with it.
+/// Checks a history event by event, and the traces of the nodes with it.
 ///
-/// Registers are judged at every event ([`Registers`]). Everything else is judged whenever the
+/// Registers are checked at every event ([`Registers`]). Everything else is checked whenever the
 /// caller asks for it, on the events so far.
 #[derive(Debug)]
-pub struct Judge {
+pub struct Checker {
     registers: Option<Registers>,
-    /// The history of the registers, for keys that [`Registers`] cannot judge. Dropped after many
+    /// The history of the registers, for keys that [`Registers`] cannot check. Dropped after many
     /// events if there is no such key.
     fallback: Option<Prefix>,
     /// The history of everything but registers.
@@ -41,18 +41,18 @@ pub struct Judge {
     traces: Option<Traces>,
 }
 
-impl Judge {
-    /// Creates a judge for a history that begins with the next event. The history is judged by all
-    /// of these models, or by a guessed one if there is none. The model and the certificate in
+impl Checker {
+    /// Creates a checker for a history that begins with the next event. The history is checked by
+    /// all of these models, or by a guessed one if there is none. The model and the certificate in
     /// `base_options` are ignored.
-    pub fn new(models: &[Model], base_options: &JudgeOptions) -> Self {
+    pub fn new(models: &[Model], base_options: &AnalysisOptions) -> Self {
         Self::with_settings(models, &base_options.clone().into())
     }
 
     /// Like [`Self::new`], with all options.
     pub fn with_settings(models: &[Model], settings: &Settings) -> Self {
         let settings = &settings.merged();
-        // Only the offline judge lets objects begin with a value.
+        // Only the offline checker lets objects begin with a value.
         let begin_empty = settings.options.initial.is_empty();
         let is_register =
             |model: &Model| begin_empty && matches!(model, Model::Register | Model::CasRegister);
@@ -68,16 +68,16 @@ impl Judge {
         }
     }
 
-    /// Creates a judge for a run. Its history begins with the next event, and the directory of
+    /// Creates a checker for a run. Its history begins with the next event, and the directory of
     /// traces need not exist yet.
     ///
     /// # Errors
     ///
     /// If this version does not know the model of the plan.
     pub fn of_run(
-        plan: &JudgePlan,
+        plan: &CheckPlan,
         traces: &Path,
-        base_options: &JudgeOptions,
+        base_options: &AnalysisOptions,
     ) -> Result<Self, String> {
         Self::with_demands(plan, &Demands::default(), traces, base_options)
     }
@@ -89,17 +89,17 @@ impl Judge {
     /// If this version does not know the model of the plan.
     #[doc(hidden)]
     pub fn with_demands(
-        plan: &JudgePlan,
+        plan: &CheckPlan,
         demands: &Demands,
         traces: &Path,
-        base_options: &JudgeOptions,
+        base_options: &AnalysisOptions,
     ) -> Result<Self, String> {
         let (models, consistency) = plan.models(base_options)?;
-        let base = Settings::from(JudgeOptions { consistency, ..base_options.clone() });
+        let base = Settings::from(AnalysisOptions { consistency, ..base_options.clone() });
         let options = demands.options(&plan.options);
-        let judge = Self::with_settings(&models, &Settings { options, ..base });
+        let evaluate = Self::with_settings(&models, &Settings { options, ..base });
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());
-        Ok(Self { undetermined: None, traces: Some(traces), ..judge })
+        Ok(Self { undetermined: None, traces: Some(traces), ..evaluate })
     }
 
     /// Processes the next event. Returns a report if the events so far contain a violation and
@@ -129,7 +129,7 @@ impl Judge {
         Ok(None)
     }
 
-    /// Judges everything that is not judged at every event, if there is something new and the last
+    /// Checks everything that is not checked at every event, if there is something new and the last
     /// look is long enough ago. Looks at the history take at most a quarter of the time, and looks
     /// at the traces as much again. Call this several times a second.
     ///
@@ -153,7 +153,7 @@ impl Judge {
         self.registers.as_ref().map_or(0, Registers::live)
     }
 
-    /// Returns how far the history has been judged.
+    /// Returns how far the history has been checked.
     pub fn followed(&self) -> Followed {
         let mut followed = self.registers.as_ref().map(Registers::followed).unwrap_or_default();
         if self.fallback.as_ref().is_some_and(|fallback| fallback.left().is_none()) {
@@ -165,7 +165,7 @@ impl Judge {
         followed
     }
 
-    /// Chooses the judge by the operations so far. Only a write identifies a register.
+    /// Chooses the checker by the operations so far. Only a write identifies a register.
     fn decide(&mut self) {
         let waiting = self.undetermined.iter().flatten();
         let prefix = Some(Prefix::new(vec![], &self.settings));

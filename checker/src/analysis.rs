@@ -34,7 +34,7 @@ pub use self::run_file::{RUN_FORMAT, read_demands};
 pub use self::run_verdict::RunVerdict;
 pub use self::unknown::Unknown;
 use crate::checks;
-pub use crate::checks::plan::{Expectations, JudgePlan};
+pub use crate::checks::plan::{Expectations, CheckPlan, CheckPlan as JudgePlan};
 pub use crate::checks::{Class, check_names, violation_groups};
 use crate::prepare;
 use crate::properties::guard;
@@ -43,10 +43,10 @@ pub use crate::settings::Question;
 use checker_base::specification::{ObjectConsistency, Specification};
 use checker_base::verdict::{CheckReport, Verdict};
 
-pub use crate::settings::{JudgeOptions, Settings};
+pub use crate::settings::{AnalysisOptions, AnalysisOptions as JudgeOptions, Settings};
 
 /// Forwards to [`analyze`], and drops its warnings.
-pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
+pub fn judge(path: &Path, settings: &AnalysisOptions) -> Result<Judged, Error> {
     analyze(path, &settings.clone().into()).map(|analysis| analysis.judged)
 }
 

@@ -292,8 +292,8 @@ impl<'a> Case<'a> {
         let mut settings = self.settings.clone();
         (settings.base.certify, settings.base.measure_power) = (false, false);
         settings.base.limits.time = self.time_left().min(time_max);
-        let judged = check_history(other, Path::new(""), self.model, &settings);
-        judged.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)
+        let evaluated = check_history(other, Path::new(""), self.model, &settings);
+        evaluated.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)
     }
 
     /// Returns the reading of a possible refusal that is most likely to reverse the verdict. A pass

@@ -1,4 +1,4 @@
-//! Judges an object by searching with the specification of its model.
+//! Checks an object by searching with the specification of its model.
 
 use checker_base::history::Object;
 use checker_base::history::{History, NEVER};
@@ -43,20 +43,20 @@ macro_rules! with_specification {
 /// The most steps of the search that finds the culprit within a core.
 const STEPS_PER_CULPRIT: u64 = 200_000;
 
-/// Judges objects of one history and model.
-pub(in super::super) struct ObjectJudge<'a> {
+/// Checks objects of one history and model.
+pub(in super::super) struct ObjectChecker<'a> {
     history: &'a History,
     model: Model,
 }
 
-impl<'a> ObjectJudge<'a> {
-    /// Prepares to judge a history by a model.
+impl<'a> ObjectChecker<'a> {
+    /// Prepares to check a history by a model.
     pub(in super::super) fn new(history: &'a History, model: Model) -> Self {
         Self { history, model }
     }
 
-    /// Judges one object. Returns a linearization if one is asked for.
-    pub(in super::super) fn judge(
+    /// Checks one object. Returns a linearization if one is asked for.
+    pub(in super::super) fn evaluate(
         &self,
         object: &Object<'_>,
         budget: &Budget,
@@ -75,21 +75,21 @@ impl<'a> ObjectJudge<'a> {
 }
 
 fn test<S: SequentialSpecification>(
-    judge: &ObjectJudge<'_>,
+    evaluate: &ObjectChecker<'_>,
     object: &Object<'_>,
     budget: &Budget,
 ) -> Option<bool> {
-    let calls = Calls::<S>::read(judge.history, object).ok()?;
+    let calls = Calls::<S>::read(evaluate.history, object).ok()?;
     Some(matches!(search(&calls, budget, false).ok()?, SearchResult::Linearizable(_)))
 }
 
 fn decide<S: SequentialSpecification>(
-    judge: &ObjectJudge<'_>,
+    evaluate: &ObjectChecker<'_>,
     object: &Object<'_>,
     budget: &Budget,
     with_order: bool,
 ) -> Result<Decision<Contradiction>, Exhausted> {
-    let whole = match Calls::<S>::read(judge.history, object) {
+    let whole = match Calls::<S>::read(evaluate.history, object) {
         Ok(whole) => whole,
         Err(reason) => return Ok(Decision::Undecided(reason)),
     };
@@ -100,7 +100,7 @@ fn decide<S: SequentialSpecification>(
         }
         SearchResult::NotLinearizable { at, possible } => {
             let core = shrink::shrink(&whole, at, budget);
-            Decision::Invalid(Box::new(convict(judge, object, &whole, at, &possible, core, budget)))
+            Decision::Invalid(Box::new(convict(evaluate, object, &whole, at, &possible, core, budget)))
         }
     })
 }
@@ -108,7 +108,7 @@ fn decide<S: SequentialSpecification>(
 /// Builds the contradiction from a core. If the core ends at the same operation as the whole
 /// object, it reports the possible states of the whole, which are fewer.
 fn convict<S: SequentialSpecification>(
-    judge: &ObjectJudge<'_>,
+    evaluate: &ObjectChecker<'_>,
     object: &Object<'_>,
     whole: &Calls<S>,
     at: u32,
@@ -118,14 +118,14 @@ fn convict<S: SequentialSpecification>(
 ) -> Contradiction {
     let stuck = whole.calls[at as usize].operation;
     let places = core.calls.iter().map(|call| call.operation).collect();
-    let found = minimal(judge.history, judge.model, object, places, stuck);
+    let found = minimal(evaluate.history, evaluate.model, object, places, stuck);
     let Minimal { core: places, culprit } = found;
-    if matches!(judge.model, Model::Lock | Model::Mutex) {
-        let argument = explain_lock(judge.history, &places, culprit);
+    if matches!(evaluate.model, Model::Lock | Model::Mutex) {
+        let argument = explain_lock(evaluate.history, &places, culprit);
         return Contradiction { core: places, argument };
     }
     let states = if culprit == stuck {
-        describe_states(judge, whole, possible)
+        describe_states(evaluate, whole, possible)
     } else {
         let kept = core.calls.iter().filter(|d| places.contains(&d.operation)).copied();
         let core = core.only(kept.collect());
@@ -133,28 +133,28 @@ fn convict<S: SequentialSpecification>(
             Ok(SearchResult::NotLinearizable { at, possible })
                 if core.calls[at as usize].operation == culprit =>
             {
-                describe_states(judge, &core, &possible)
+                describe_states(evaluate, &core, &possible)
             }
             _ => Vec::new(),
         }
     };
     let open = |place: &u32| {
-        let operation = &judge.history.operations()[*place as usize];
-        let end = judge.history.operations()[culprit as usize].completed;
+        let operation = &evaluate.history.operations()[*place as usize];
+        let end = evaluate.history.operations()[culprit as usize].completed;
         operation.completed > end || operation.completed == NEVER
     };
     let open = places.iter().copied().filter(open).collect();
-    let evidence = Evidence { model: judge.model, culprit, states, core: &places, open };
-    let argument = explain(judge.history, &evidence);
+    let evidence = Evidence { model: evaluate.model, culprit, states, core: &places, open };
+    let argument = explain(evaluate.history, &evidence);
     Contradiction { core: places, argument }
 }
 
 fn describe_states<S: SequentialSpecification>(
-    judge: &ObjectJudge<'_>,
+    evaluate: &ObjectChecker<'_>,
     of: &Calls<S>,
     states: &[S::State],
 ) -> Vec<String> {
-    let values = judge.history.values();
+    let values = evaluate.history.values();
     states.iter().map(|state| of.specification.describe(state, values)).collect()
 }
 

@@ -11,8 +11,8 @@ use super::blame::Blame;
 use super::budget::{Budget, Exhausted};
 use super::decision::{Decision, Refutation};
 use super::minimal::is_proof_for_register;
-use super::register::{RegisterJudge, name_stale_read};
-use super::search::ObjectJudge;
+use super::register::{RegisterChecker, name_stale_read};
+use super::search::ObjectChecker;
 use super::{collections, parts};
 
 /// The most steps of a search that only improves an explanation: so many, and more for each
@@ -21,25 +21,25 @@ const BLAME_STEPS: u64 = 200_000;
 const BLAME_STEPS_PER_OPERATION: u64 = 32;
 
 /// Checks objects of one history and model.
-pub(super) struct Judge<'a> {
+pub(super) struct Checker<'a> {
     history: &'a History,
     model: Model,
     algorithm: Algorithm<'a>,
 }
 
 enum Algorithm<'a> {
-    Register(RegisterJudge<'a>),
+    Register(RegisterChecker<'a>),
     /// A specialised algorithm where one applies, or else this search.
-    Object(ObjectJudge<'a>),
+    Object(ObjectChecker<'a>),
 }
 
-impl<'a> Judge<'a> {
+impl<'a> Checker<'a> {
     pub(super) fn new(history: &'a History, model: Model) -> Self {
         let algorithm = match model {
             Model::Register | Model::CasRegister => {
-                Algorithm::Register(RegisterJudge::new(history))
+                Algorithm::Register(RegisterChecker::new(history))
             }
-            model => Algorithm::Object(ObjectJudge::new(history, model)),
+            model => Algorithm::Object(ObjectChecker::new(history, model)),
         };
         Self { history, model, algorithm }
     }
@@ -48,13 +48,13 @@ impl<'a> Judge<'a> {
     /// test cannot decide.
     pub(super) fn all_are_valid(&self) -> Option<usize> {
         match &self.algorithm {
-            Algorithm::Register(judge) => judge.all_are_valid(),
+            Algorithm::Register(evaluate) => evaluate.all_are_valid(),
             Algorithm::Object(_) => None,
         }
     }
 
     /// Decides an object and explains a violation. Returns a linearization if one is asked for.
-    pub(super) fn judge(
+    pub(super) fn evaluate(
         &self,
         object: &Object<'_>,
         budget: &Budget,
@@ -71,10 +71,10 @@ impl<'a> Judge<'a> {
 
     /// Adds the stale reads of all registers that were found invalid to their report.
     pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
-        if let Algorithm::Register(judge) = &self.algorithm
+        if let Algorithm::Register(evaluate) = &self.algorithm
             && report.verdict == Verdict::Invalid
         {
-            judge.count_stale_reads(report, budget);
+            evaluate.count_stale_reads(report, budget);
         }
     }
 
@@ -83,7 +83,7 @@ impl<'a> Judge<'a> {
     pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         let Self { history, model, .. } = *self;
         let search = match &self.algorithm {
-            Algorithm::Register(judge) => return judge.test(object, budget),
+            Algorithm::Register(evaluate) => return evaluate.test(object, budget),
             Algorithm::Object(search) => search,
         };
         if let Some(is_violated) = collections::is_violated(history, model, object) {
@@ -114,7 +114,7 @@ impl<'a> Judge<'a> {
     ) -> Result<Decision<Contradiction>, Exhausted> {
         let Self { history, model, .. } = *self;
         let search = match &self.algorithm {
-            Algorithm::Register(registers) => return registers.judge(object, budget, with_order),
+            Algorithm::Register(registers) => return registers.evaluate(object, budget, with_order),
             Algorithm::Object(search) => search,
         };
 
@@ -124,8 +124,8 @@ impl<'a> Judge<'a> {
         }
 
         // A search can take exponential time, so each independent part gets its own.
-        let search_part = |part: &Object<'_>| search.judge(part, budget, with_order);
-        parts::judge_parts(history, model, object, search_part)
+        let search_part = |part: &Object<'_>| search.evaluate(part, budget, with_order);
+        parts::check_parts(history, model, object, search_part)
     }
 
     /// Turns a contradiction into a violation that names the operation at fault.
@@ -134,7 +134,7 @@ impl<'a> Judge<'a> {
         let budget =
             budget.with_steps(BLAME_STEPS + BLAME_STEPS_PER_OPERATION * object.len() as u64);
         let test = |history: &History, object: &Object<'_>| {
-            Judge::new(history, model).test(object, &budget)
+            Checker::new(history, model).test(object, &budget)
         };
         let blame = Blame::new(history, object, &test);
         let is_register = matches!(self.algorithm, Algorithm::Register(_));

@@ -10,13 +10,13 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::error::Error;
-use crate::checks::plan::JudgePlan;
+use crate::checks::plan::CheckPlan;
 
 /// The newest format of run directories that this version reads, and the one that it writes. A
 /// change that older versions would misunderstand raises it.
 pub const RUN_FORMAT: u32 = 1;
 
-impl JudgePlan {
+impl CheckPlan {
     /// Reads the plan of a run directory.
     pub fn read(dir: &Path) -> Result<Self, Error> {
         Ok(RunFile::read(dir)?.plan)
@@ -34,7 +34,7 @@ pub fn read_demands(dir: &Path) -> Result<Demands, Error> {
 
 /// What the checker needs of `run.json`.
 pub(super) struct RunFile {
-    pub(super) plan: JudgePlan,
+    pub(super) plan: CheckPlan,
     /// Older runs have them only in their history.
     pub(super) demands: Option<Demands>,
     pub(super) skipped: Skipped,
@@ -68,7 +68,8 @@ struct Head {
 struct Run {
     #[serde(default)]
     nodes: Vec<String>,
-    judge: JudgePlan,
+    #[serde(rename = "judge")]
+evaluate: CheckPlan,
     demands: Option<Demands>,
     #[serde(default)]
     skipped: Skipped,
@@ -103,6 +104,6 @@ fn read_file(path: &Path) -> Result<RunFile, String> {
     // Every other run has a program or a system file.
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.directory.is_null();
-    let plan = JudgePlan { nodes: run.nodes, ..run.judge };
+    let plan = CheckPlan { nodes: run.nodes, ..run.evaluate };
     Ok(RunFile { plan, demands: run.demands, skipped: run.skipped, is_simulated })
 }

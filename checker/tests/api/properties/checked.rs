@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checker::judge::{Error, JudgeOptions, Judged, judge};
+use checker::analysis::{Error, AnalysisOptions, Judged, judge};
 use checker::models::Model;
 use checker::verdict::{CheckReport, Verdict};
 
@@ -10,16 +10,16 @@ const BANK: &str = r#"{"index":0,"time":0,"process":1,"type":"invoke","f":"read"
 {"index":1,"time":1,"process":1,"type":"ok","f":"read","value":{"a":11,"b":-1}}
 "#;
 
-/// Judges a bare history as a model.
-fn judge_as(path: &Path, model: Model) -> Result<Judged, Error> {
-    judge(path, &JudgeOptions { model: Some(model), ..JudgeOptions::default() })
+/// Checks a bare history as a model.
+fn check_as(path: &Path, model: Model) -> Result<Judged, Error> {
+    judge(path, &AnalysisOptions { model: Some(model), ..AnalysisOptions::default() })
 }
 
 #[test]
-fn a_history_is_judged_by_its_model() {
+fn a_history_is_checked_by_its_model() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), BANK).unwrap();
-    let judge = |model| judge_as(file.path(), model);
+    let judge = |model| check_as(file.path(), model);
     let result = judge(Model::Bank).unwrap().judgement;
     assert_eq!((result.verdict, result.checks[0].name.as_str()), (Verdict::Invalid, "bank"));
     // Any operation has a latency; a queue has no read.
@@ -43,7 +43,7 @@ fn violation_of_a_queue_that_redelivery_explains_names_the_check_for_brokers() {
         let text: String = f.into_iter().zip(values).enumerate().map(line).collect();
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        let check = judge_as(file.path(), Model::Queue).unwrap().judgement.checks.remove(0);
+        let check = check_as(file.path(), Model::Queue).unwrap().judgement.checks.remove(0);
         assert_eq!(check.verdict, Verdict::Invalid);
         check.violations[0].explanation.join(" ").contains("check it with the model `delivery`")
     };
@@ -62,7 +62,7 @@ fn a_run_names_its_checks_and_what_they_expect() {
             r#"{{"judge":{{"model":"bank","checks":["bank","no-such"],"options":{options}}}}}"#
         );
         std::fs::write(dir.path().join("run.json"), plan).unwrap();
-        let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+        let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
         assert_eq!(result.checks[0].verdict, expected, "{options}");
         assert_eq!(result.checks[1].verdict, Verdict::Unknown);
     }
@@ -84,7 +84,7 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
     let checks = r#"["strict-serializable","serializable","linearizable"]"#;
     let plan = format!(r#"{{"judge":{{"model":"list-append","checks":{checks}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
-    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
     let told: Vec<_> =
         result.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
     // The second transaction began when the first was over, and did not see it. A history without a
@@ -108,7 +108,7 @@ fn a_history_is_asked_for_all_that_makes_it_prove_something() {
     let names = |checks: &[CheckReport]| -> Vec<String> {
         checks.iter().map(|check| check.name.clone()).collect()
     };
-    let result = judge(dir.path(), &JudgeOptions::default()).unwrap().judgement;
+    let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
     assert_eq!(
         names(&result.checks),
         [
@@ -125,7 +125,7 @@ fn a_history_is_asked_for_all_that_makes_it_prove_something() {
             "run-complete"
         ]
     );
-    let bare = || judge_as(&path, Model::Bank).unwrap().judgement;
+    let bare = || check_as(&path, Model::Bank).unwrap().judgement;
     assert_eq!(names(&bare().checks), ["bank", "operations"]);
     let drive = r#"{"index":2,"time":2,"process":"nemesis","type":"info","f":"phase","value":{"phase":"drive"}}"#;
     std::fs::write(&path, format!("{BANK}{drive}\n")).unwrap();
@@ -134,14 +134,14 @@ fn a_history_is_asked_for_all_that_makes_it_prove_something() {
 }
 
 #[test]
-fn what_cannot_be_judged_or_proved_is_refused() {
+fn what_cannot_be_checked_or_proved_is_refused() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let cas = r#"{"index":0,"time":0,"process":1,"type":"invoke","f":"cas","value":3}"#;
     std::fs::write(file.path(), format!("{cas}\n")).unwrap();
-    let wrong = judge_as(file.path(), Model::CasRegister).unwrap_err().to_string();
+    let wrong = check_as(file.path(), Model::CasRegister).unwrap_err().to_string();
     assert!(wrong.ends_with("line 1: the value of a cas must be [old, new]"), "{wrong}");
     std::fs::write(file.path(), BANK).unwrap();
-    let question = JudgeOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
+    let question = AnalysisOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
     let wrong = judge(file.path(), &question).unwrap_err().to_string();
     assert!(wrong.contains("the checker for bank produces no proofs"), "{wrong}");
 }

@@ -1,10 +1,10 @@
-//! How a command judges a history file.
+//! How a command checks a history file.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use checker::judge::{Analysis, JudgeOptions, Settings};
+use checker::analysis::{Analysis, AnalysisOptions, Settings};
 use checker::models::{Family, Model};
 use checker::properties::CheckOptions;
 use checker::transactions::Consistency;
@@ -17,7 +17,7 @@ use super::field_arguments::FieldArguments;
 
 /// What a history file does not say itself.
 #[derive(Clone, Debug, Args)]
-pub(super) struct JudgeArguments {
+pub(super) struct ModelArguments {
     /// Model of the history (docs/checks.md), or a file that defines a custom object
     /// (docs/objects.md) [default: guessed from the operations]
     #[arg(long, value_name = "MODEL|FILE", value_parser = ChoiceParser)]
@@ -35,7 +35,7 @@ pub(super) struct JudgeArguments {
     pub(super) fields: FieldArguments,
 }
 
-impl JudgeArguments {
+impl ModelArguments {
     /// Returns the settings of the check, without limits.
     pub(super) fn settings(&self) -> Result<Settings, String> {
         let mut settings = Settings::default();
@@ -53,7 +53,7 @@ impl JudgeArguments {
             }
         };
         let consistency = self.consistency;
-        settings.base = JudgeOptions { model, object, consistency, ..JudgeOptions::default() };
+        settings.base = AnalysisOptions { model, object, consistency, ..AnalysisOptions::default() };
         Ok(settings)
     }
 
@@ -79,18 +79,18 @@ impl JudgeArguments {
     }
 
     /// Says which of these arguments had no effect, or are missing.
-    pub(super) fn advise(&self, Analysis { judged, warnings, .. }: &Analysis) {
+    pub(super) fn advise(&self, Analysis { checked, warnings, .. }: &Analysis) {
         for warning in warnings {
             err!("faultline: warning: {warning}");
         }
-        if !judged.initial.is_empty() {
+        if !checked.initial.is_empty() {
             err!(
                 "faultline: objects held values that no operation had written. If they did not \
                  start empty, add {}",
-                judged.initial
+                checked.initial
             );
         }
-        let model = judged.model;
+        let model = checked.model;
         if model.family() != Family::Transactions && self.consistency != Consistency::default() {
             err!("faultline: --consistency is for transactions and has no effect on a {model}");
         }

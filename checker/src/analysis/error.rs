@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use checker_base::models::Model;
 use checker_base::{history, trace};
 
-/// An error that makes it impossible to judge a run or history. All of them are malformed input.
+/// An error that makes it impossible to check a run or history. All of them are malformed input.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The history is malformed.
@@ -28,7 +28,7 @@ pub enum Error {
          the history"
     )]
     NoProofs {
-        /// What the history was to be judged as.
+        /// What the history was to be checked as.
         model: Model,
     },
     /// The history has an operation that the model does not know.

@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_combined_with_the_role_of_their_node() {
+    fn responses_are_combined_with_the_role_of_their_node() {
         let elections = BTreeMap::from([(1, 0), (2, 5)]);
         let timeline = Timeline { roles: vec![(1, 1, "leader"), (9, 2, "follower")] };
         let role = |time| timeline.role(time, &elections);

@@ -48,10 +48,10 @@ impl Request {
     }
 }
 
-/// A node's answer. Every answer but [`Response::Unknown`] is definite.
+/// A node's response. Every response but [`Response::Unknown`] is definite.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
-    /// The answer or refusal of the store. A refused request changed nothing. A refusal about the
+    /// The response or refusal of the store. A refused request changed nothing. A refusal about the
     /// session says nothing of earlier requests with the same number
     /// ([`kv::Refusal::is_of_session`](crate::kv::Refusal::is_of_session)).
     Outcome(Outcome),
@@ -158,7 +158,7 @@ pub struct ReadCounts {
     pub followed: u64,
 }
 
-/// The error of a request without an answer.
+/// The error of a request without a response.
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
     /// The request was not sent. It certainly has no effect.
@@ -220,20 +220,20 @@ impl Connection {
         self.quic.close_reason().is_some()
     }
 
-    /// Closes the connection. Pending requests get no answer.
+    /// Closes the connection. Pending requests get no response.
     pub fn close(&self) {
         self.quic.close(0u32.into(), b"client gone");
     }
 
-    /// Sends a request and waits for the answer, without a time limit.
+    /// Sends a request and waits for the response, without a time limit.
     pub async fn call(&self, request: &Request) -> Result<Response, CallError> {
         let (mut send, mut receive) = self.quic.open_bi().await.map_err(CallError::NotSent)?;
-        let no_answer = |error: &dyn std::fmt::Display| CallError::NoAnswer(error.to_string());
-        send.write_all(&encode(request)).await.map_err(|error| no_answer(&error))?;
+        let no_response = |error: &dyn std::fmt::Display| CallError::NoAnswer(error.to_string());
+        send.write_all(&encode(request)).await.map_err(|error| no_response(&error))?;
         let _ = send.finish(); // If the connection is lost, the read below fails.
         let bytes =
-            receive.read_to_end(FRAME_BYTES_MAX).await.map_err(|error| no_answer(&error))?;
-        decode(&bytes).map_err(|error| no_answer(&error))
+            receive.read_to_end(FRAME_BYTES_MAX).await.map_err(|error| no_response(&error))?;
+        decode(&bytes).map_err(|error| no_response(&error))
     }
 }
 
@@ -253,7 +253,7 @@ mod tests {
     /// The first byte is the frame version. The version of the content is part of the protocol's
     /// name.
     #[test]
-    fn the_bytes_of_requests_and_answers_never_change_within_a_version() {
+    fn the_bytes_of_requests_and_responses_never_change_within_a_version() {
         assert_eq!(CLIENT_ALPN, b"faultline-kv/4");
         let key = || "k".to_string();
         check(&Request::Query(Query::Read { key: key() }), &[2, 0, 0, 1, b'k']);

@@ -19,15 +19,15 @@ use crate::transport::{CLIENT_ALPN, Identity, PEER_ALPN, decode, encode, refusal
 /// The maximal size of a client's request. An entry must fit into a frame between nodes, with some
 /// overhead.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
-/// The maximal memory of all clients' requests, from their first byte to their answer. Beyond it
+/// The maximal memory of all clients' requests, from their first byte to their response. Beyond it
 /// large requests are refused.
 const REQUESTS_MEMORY_MAX: usize = 64 << 20;
-/// The maximal memory of the answers to all clients, until they have been received. Beyond it large
-/// answers are replaced by an error.
-pub(crate) const ANSWERS_MEMORY_MAX: usize = 64 << 20;
+/// The maximal memory of the responses to all clients, until they have been received. Beyond it
+/// large answers are replaced by an error.
+pub(crate) const RESPONSES_MEMORY_MAX: usize = 64 << 20;
 /// The memory of each step or key in a decoded request.
 const PART_BYTES: usize = 64;
-/// The time limit for receiving a request and for sending an answer. Slow clients must not reserve
+/// The time limit for receiving a request and for sending a response. Slow clients must not reserve
 /// memory for ever.
 const TRANSMISSION_MAX: Duration = Duration::from_secs(30);
 
@@ -47,7 +47,7 @@ pub(crate) enum NodeInput {
     Client {
         /// The request.
         request: Request,
-        /// The channel for the answer.
+        /// The channel for the response.
         reply: Reply,
     },
     /// An event about connections, for the trace.
@@ -61,10 +61,10 @@ pub(crate) enum NodeInput {
 pub(crate) struct Listener {
     identity: Arc<Identity>,
     inputs: SyncSender<NodeInput>,
-    /// Held by every pending answer, and dropped when the node ends.
+    /// Held by every pending response, and dropped when the node ends.
     answers: mpsc::WeakSender<()>,
     requests_memory: Budget,
-    answers_memory: Budget,
+    responses_memory: Budget,
 }
 
 impl Listener {
@@ -74,8 +74,8 @@ impl Listener {
         answers: mpsc::WeakSender<()>,
     ) -> Self {
         let requests_memory = Budget::new(REQUESTS_MEMORY_MAX);
-        let answers_memory = Budget::new(ANSWERS_MEMORY_MAX);
-        Self { identity, inputs, answers, requests_memory, answers_memory }
+        let responses_memory = Budget::new(RESPONSES_MEMORY_MAX);
+        Self { identity, inputs, answers, requests_memory, responses_memory }
     }
 
     /// Accepts connections until the endpoint is closed.
@@ -126,7 +126,7 @@ impl Listener {
         }
     }
 
-    /// Serves one request until its answer has been received.
+    /// Serves one request until its response has been received.
     async fn serve_request(&self, send: SendStream, mut receive: RecvStream) {
         let mut memory = self.requests_memory.reservation();
         let read = read_request(&mut receive, &mut memory);
@@ -136,15 +136,15 @@ impl Listener {
             Ok(Err(RequestError::Lost)) | Err(_) => return,
         };
         drop(memory);
-        // Without an answer the stream is reset, which tells the client that the outcome is
+        // Without a response the stream is reset, which tells the client that the outcome is
         // unknown.
         if let Some(answered) = answered {
-            let _ = tokio::time::timeout(TRANSMISSION_MAX, send_answer(send, answered)).await;
+            let _ = tokio::time::timeout(TRANSMISSION_MAX, send_response(send, answered)).await;
         }
     }
 
     async fn ask(&self, request: Request) -> Option<Answered> {
-        let (reply, answer) = Reply::new(&request, self.answers_memory.reservation());
+        let (reply, answer) = Reply::new(&request, self.responses_memory.reservation());
         match self.inputs.try_send(NodeInput::Client { request, reply }) {
             Ok(()) => answer.await.ok(),
             Err(TrySendError::Full(_)) => Some(self.refused("overloaded".into())),
@@ -153,7 +153,7 @@ impl Listener {
     }
 
     fn refused(&self, reason: String) -> Answered {
-        let reservation = self.answers_memory.reservation();
+        let reservation = self.responses_memory.reservation();
         Answered { response: Response::Refused { reason }, reservation }
     }
 }
@@ -214,8 +214,8 @@ async fn read_request(
     if memory.cover(2 * bytes.len() + decoded) { Ok(request) } else { refused(overloaded) }
 }
 
-/// Sends an answer and waits until it has been received.
-async fn send_answer(mut send: SendStream, answered: Answered) {
+/// Sends a response and waits until it has been received.
+async fn send_response(mut send: SendStream, answered: Answered) {
     let Answered { response, reservation } = answered;
     let bytes = encode(&response);
     drop(response);

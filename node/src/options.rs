@@ -21,7 +21,7 @@ pub struct Options {
     /// The initial voters of the cluster, the same at every start of every node. Other nodes wait
     /// until they are added.
     pub founders: BTreeSet<NodeId>,
-    /// The address of each node for clients, for answers that name the leader.
+    /// The address of each node for clients, for responses that name the leader.
     pub advertise: BTreeMap<NodeId, SocketAddr>,
     /// The data directory.
     pub data_dir: PathBuf,

@@ -1,11 +1,11 @@
-//! The way of an answer from the core to the client's connection.
+//! The way of a response from the core to the client's connection.
 
 use tokio::sync::oneshot;
 
 use crate::budget::Reservation;
 use crate::client::{Request, Response};
 
-/// The channel for the answer to one request.
+/// The channel for the response to one request.
 #[derive(Debug)]
 pub(crate) struct Reply {
     sender: oneshot::Sender<Answered>,
@@ -13,7 +13,7 @@ pub(crate) struct Reply {
     is_change: bool,
 }
 
-/// An answer with the memory that is reserved until it has been sent.
+/// A response with the memory that is reserved until it has been sent.
 #[derive(Debug)]
 pub(crate) struct Answered {
     pub(crate) response: Response,
@@ -21,7 +21,7 @@ pub(crate) struct Answered {
 }
 
 impl Reply {
-    /// Creates the channel. The answer takes its memory from the budget of `reservation`.
+    /// Creates the channel. The response takes its memory from the budget of `reservation`.
     pub(crate) fn new(
         request: &Request,
         reservation: Reservation,
@@ -31,8 +31,8 @@ impl Reply {
         (Self { sender, reservation, is_change }, answered)
     }
 
-    /// Sends the answer. If the budget is exhausted, a large answer is replaced by a refusal or,
-    /// after a change, by [`Response::Unknown`].
+    /// Sends the response. If the budget is exhausted, a large response is replaced by a refusal
+    /// or, after a change, by [`Response::Unknown`].
     pub(crate) fn send(mut self, response: Response) {
         let bytes = match &response {
             Response::Outcome(Ok(answer)) => answer.bytes(),
@@ -55,7 +55,7 @@ mod tests {
     use crate::kv::{Answer, Command, Object, Proposal, Query};
 
     #[test]
-    fn answer_without_memory_for_it_is_refused_and_that_of_a_change_is_unknown() {
+    fn response_without_memory_for_it_is_refused_and_that_of_a_change_is_unknown() {
         let budget = Budget::new(5_000);
         let send = |request: &Request, elements| {
             let (reply, mut answered) = Reply::new(request, budget.reservation());

@@ -26,8 +26,8 @@ const INPUTS_MAX: usize = 8_192;
 /// The time limit for a leadership transfer at shutdown: a few round trips, which save an election
 /// time-out.
 const TRANSFER_MAX: Duration = Duration::from_millis(200);
-/// The time limit at shutdown for the delivery of answers.
-const ANSWERS_MAX: Duration = Duration::from_millis(500);
+/// The time limit at shutdown for the delivery of responses.
+const RESPONSES_MAX: Duration = Duration::from_millis(500);
 /// How long a node that shuts down stays to notify its peers that it closes their connections. A
 /// connection is closed for good only after three probe time-outs (RFC 9000, 10.2), some 300 ms,
 /// but nothing waits for that.
@@ -86,7 +86,7 @@ pub fn run_after(
     let ended = drive(replica, ticker, &queue);
     drop((answers, queue));
     runtime.block_on(async {
-        let _ = tokio::time::timeout(ANSWERS_MAX, under_way.recv()).await;
+        let _ = tokio::time::timeout(RESPONSES_MAX, under_way.recv()).await;
         endpoint.close(0u32.into(), SHUTTING_DOWN.as_bytes());
         let _ = tokio::time::timeout(FAREWELL, endpoint.wait_idle()).await;
     });

@@ -19,7 +19,7 @@ use crate::client::{Request, Response};
 use crate::error::Error;
 use crate::id::NodeId;
 use crate::limits::LowerLimits;
-use crate::listener::{ANSWERS_MEMORY_MAX, SHUTTING_DOWN};
+use crate::listener::{RESPONSES_MEMORY_MAX, SHUTTING_DOWN};
 use crate::options::Options;
 use crate::raft::Message;
 use crate::replica::{Network, Replica, Ticker, open_storage, start};
@@ -33,9 +33,9 @@ pub struct SimulatedNode {
     replica: Replica,
     ticker: Ticker,
     outbox: Outbox,
-    /// The requests without an answer, by the caller's numbers.
+    /// The requests without a response, by the caller's numbers.
     asked: Vec<(u64, oneshot::Receiver<Answered>)>,
-    answers_memory: Budget,
+    responses_memory: Budget,
 }
 
 /// What a node sends.
@@ -80,7 +80,7 @@ impl SimulatedNode {
             ticker,
             outbox,
             asked: Vec::new(),
-            answers_memory: Budget::new(ANSWERS_MEMORY_MAX),
+            responses_memory: Budget::new(RESPONSES_MEMORY_MAX),
         })
     }
 
@@ -89,9 +89,9 @@ impl SimulatedNode {
         self.replica.receive(from, message);
     }
 
-    /// Delivers a request of a client. The answer carries the number.
+    /// Delivers a request of a client. The response carries the number.
     pub fn request(&mut self, number: u64, request: Request) {
-        let (reply, answer) = Reply::new(&request, self.answers_memory.reservation());
+        let (reply, answer) = Reply::new(&request, self.responses_memory.reservation());
         self.asked.push((number, answer));
         self.replica.request(request, reply);
     }
@@ -133,7 +133,7 @@ impl SimulatedNode {
     }
 }
 
-/// Takes the requests that have an answer. A request whose reply was dropped never gets one.
+/// Takes the requests that have a response. A request whose reply was dropped never gets one.
 fn answered(asked: &mut Vec<(u64, oneshot::Receiver<Answered>)>) -> Vec<(u64, Response)> {
     let mut answers = Vec::new();
     asked.retain_mut(|(number, answer)| match answer.try_recv() {

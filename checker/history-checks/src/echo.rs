@@ -1,4 +1,4 @@
-//! Echo: an answer is what was sent.
+//! Echo: a response is what was sent.
 
 use std::collections::BTreeMap;
 
@@ -14,16 +14,16 @@ pub const NAME: &str = "echo";
 /// Checks a history of `echo`.
 pub fn check(history: &History) -> Report {
     let echo = history.function("echo");
-    let is_answered = |place: &usize| {
+    let has_response = |place: &usize| {
         let operation = &history.operations()[*place];
         Some(operation.function) == echo && operation.outcome == Outcome::Ok
     };
-    let answered = (0..history.operations().len()).filter(is_answered).count();
+    let answered = (0..history.operations().len()).filter(has_response).count();
     let mut findings = Findings::default();
     let value = |place: usize| history.operations()[place].value;
     let silent = history.unanswered().map(|place| (place, value(place), ValueId::NIL));
     let others = history.arguments().map(|(place, sent)| (place, sent, value(place)));
-    for (place, sent, got) in silent.chain(others).filter(|(place, ..)| is_answered(place)) {
+    for (place, sent, got) in silent.chain(others).filter(|(place, ..)| has_response(place)) {
         if !is_echo(history.values(), sent, got) {
             findings.add("wrong response", || wrong(history, place, sent, got));
         }
@@ -37,7 +37,8 @@ pub fn check(history: &History) -> Report {
     findings.report(NAME, counted(answered, "response"), &doubts, figures)
 }
 
-/// Whether an answer is what was sent. Maelstrom records the whole body, with the answer in `echo`.
+/// Whether a response is what was sent. Maelstrom records the whole body, with the response in
+/// `echo`.
 fn is_echo(values: &Values, sent: ValueId, got: ValueId) -> bool {
     let sent = values.json(sent);
     let is_in_body = || match values.shape(got) {

@@ -2,7 +2,7 @@
 //! A follower that is permanently stuck serves no client, and the next fault may need it.
 //!
 //! After the final reads the harness asks every node that runs how far its log goes, until all
-//! agree or the time is over. It records the last answers in a line `logs`
+//! agree or the time is over. It records the last responses in a line `logs`
 //! (`docs/nemesis-lines.md`). Removed nodes are left out. So is a node that is behind, if a fault
 //! that stays active touches its links with the leader: no system can guarantee that it catches up.
 

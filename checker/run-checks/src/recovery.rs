@@ -8,7 +8,7 @@ use checker_base::history::{Access, Cause, History, Stage, View};
 use checker_base::nemesis::FaultLine;
 use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
 use checker_base::verdict::Verdict;
-use checker_timeline::answers::is_served;
+use checker_timeline::responses::is_served;
 use checker_timeline::conditions::conditions_at;
 use checker_timeline::faults::by_fault;
 use checker_timeline::host::Host;

@@ -1,4 +1,4 @@
-//! Histories as people write them, checked as intended: the answer of a server in the place of an
+//! Histories as people write them, checked as intended: the response of a server in the place of an
 //! argument, other names of operations, objects that do not begin empty.
 
 use std::path::Path;
@@ -15,13 +15,13 @@ use checker::{Model, Verdict};
 fn lines(operations: &str) -> String {
     let event = |(place, operation): (usize, &str)| {
         let words: Vec<_> = operation.split_whitespace().collect();
-        let [f, argument, answer] = words[..] else { panic!("{operation}") };
+        let [f, argument, response] = words[..] else { panic!("{operation}") };
         let line = |index, event_type, value| {
             format!(
                 r#"{{"index":{index},"time":{index},"process":0,"type":"{event_type}","f":"{f}","value":{value}}}"#
             ) + "\n"
         };
-        line(2 * place, "invoke", argument) + &line(2 * place + 1, "ok", answer)
+        line(2 * place, "invoke", argument) + &line(2 * place + 1, "ok", response)
     };
     operations.lines().enumerate().map(event).collect()
 }
@@ -64,7 +64,7 @@ fn is_refused(model: Option<Model>, operations: &str, values: [&str; 2]) {
 }
 
 #[test]
-fn answer_in_the_place_of_an_argument_is_refused() {
+fn response_in_the_place_of_an_argument_is_refused() {
     is_refused(None, "write 1 \"OK\"\nread null 1", ["1", "\"OK\""]);
     is_refused(None, "write 1 2\nread null 2", ["1", "2"]);
     is_refused(None, "add 1 2\nread null 2", ["1", "2"]);
@@ -89,7 +89,7 @@ txn [["r","x",null]] [["r","x",2]]"#,
 }
 
 #[test]
-fn no_certificate_proves_what_an_answer_hides() {
+fn no_certificate_proves_what_a_response_hides() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
     let certify = AnalysisOptions { certify: true, ..of_model(Model::Register) };
@@ -105,7 +105,7 @@ fn no_certificate_proves_what_an_answer_hides() {
 }
 
 #[test]
-fn conversion_keeps_argument_and_answer() {
+fn conversion_keeps_argument_and_response() {
     let text = lines("write 1 \"OK\"\nread null 1\ntxn [[\"r\",1,null]] [[\"r\",1,7]]\nadd null 5");
     let history = History::from_bytes(text.as_bytes(), Tuples::Values, Path::new("h")).unwrap();
     for format in [Format::Json, Format::Edn] {
@@ -120,7 +120,7 @@ fn conversion_keeps_argument_and_answer() {
 
 #[test]
 fn deleted_register_is_empty() {
-    let read = |answer| format!("write 1 1\ndelete null null\nread null {answer}");
+    let read = |response| format!("write 1 1\ndelete null null\nread null {response}");
     assert_eq!(checked(&lines(&read("null")), &AnalysisOptions::default()), Ok(Verdict::Valid));
     assert_eq!(checked(&lines(&read("1")), &AnalysisOptions::default()), Ok(Verdict::Invalid));
     let counted = "write 1 1\ndelete null 1\nread null null";
@@ -161,9 +161,9 @@ fn register_may_begin_with_a_value() {
 
 #[test]
 fn register_that_begins_with_a_value_is_checked_while_it_is_written() {
-    let found = |answer: &str| {
+    let found = |response: &str| {
         let mut online = Checker::new(&[Model::Register], &beginning(&["0"]));
-        for line in lines(&format!("read null {answer}")).lines() {
+        for line in lines(&format!("read null {response}")).lines() {
             online.push(&Event::parse(line.as_bytes()).unwrap()).unwrap();
         }
         online.look().unwrap().map(|report| report.verdict)
@@ -282,14 +282,14 @@ fn transaction_that_ended_without_a_value_read_something_unknown() {
         (Model::ListAppend, "append", "[1]"),
         (Model::MultiRegister, "w", "1"),
     ] {
-        let text = |answer: &str| {
+        let text = |response: &str| {
             lines(&format!(
                 r#"txn [["{write}","x",1]] null
-txn [["r","x",null],["{write}","y",1]] {answer}
+txn [["r","x",null],["{write}","y",1]] {response}
 txn [["r","x",null],["r","y",null]] [["r","x",{read}],["r","y",{read}]]"#
             ))
         };
-        let verdict = |answer: &str| checked(&text(answer), &of_model(model));
+        let verdict = |response: &str| checked(&text(response), &of_model(model));
         assert_eq!(verdict("null"), Ok(Verdict::Valid), "{model}");
         let nothing = format!(r#"[["r","x",null],["{write}","y",1]]"#);
         assert_eq!(verdict(&nothing), Ok(Verdict::Invalid), "{model}");

@@ -345,7 +345,7 @@ fn change_that_returns_false_may_have_happened_or_not() {
     assert_eq!(verdict(&read(3), Register), Invalid);
     let queue = "a,enqueue,1,true,1,2\na,enqueue,2,false,3,4\nb,dequeue,,1,5,6\nb,dequeue,,,7,8\n";
     assert_eq!(verdict(&format!("{head}{queue}"), Queue), Valid);
-    // An outcome says more than an answer.
+    // An outcome says more than a response.
     let told = "op,value,output,outcome,start,end\nwrite,1,false,ok,1,2\n";
     check(told, &["0 write - 1 ok 1 2"]);
     let objects = r#"{"op":"write","value":1,"output":{"ok":false},"start":1,"end":2}
@@ -372,7 +372,7 @@ fn result_without_an_end_is_refused() {
     for answered in ["cas,\"[1,2]\",true", "add,1,true", "write,2,true", "add,2,7"] {
         check_wrong(format!("{results}{answered},500,\n"), expected);
     }
-    // Go writes `false` where there is no answer, and a transaction repeats its steps.
+    // Go writes `false` where there is no response, and a transaction repeats its steps.
     check(
         format!("{results}cas,\"[1,2]\",false,500,\n"),
         &["0 write - 1 ok 100 200", "1 cas - [1,2] open 500 -"],

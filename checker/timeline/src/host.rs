@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 
 use self::noise::{Loss, Noise, Spread, losses, lost};
 use self::responses::Responses;
-use super::answers::is_served;
+use super::responses::is_served;
 
 /// Name of the check.
 pub const NAME: &str = "host";

@@ -136,7 +136,7 @@ impl QuietTime {
     /// Finds the last read of each node after the last change.
     fn quiet_reads(&self, history: &History, object: &Object<'_>) -> LastReads {
         let read = history.function("read");
-        let (mut last, mut answers, mut changed) = (BTreeMap::new(), BTreeMap::new(), self.begin);
+        let (mut last, mut responses, mut changed) = (BTreeMap::new(), BTreeMap::new(), self.begin);
         for (place, operation) in object.iter() {
             if Some(operation.function) == read && operation.invoked >= self.since {
                 let reader = reader(history.view(place as usize));
@@ -144,11 +144,11 @@ impl QuietTime {
                 if operation.outcome != Outcome::Ok {
                     continue;
                 }
-                let answer = content(history, operation.value);
-                if answers.get(&reader).is_some_and(|before| *before != answer) {
+                let response = content(history, operation.value);
+                if responses.get(&reader).is_some_and(|before| *before != response) {
                     changed = changed.max(history.time(operation.completed as usize));
                 }
-                answers.insert(reader, answer);
+                responses.insert(reader, response);
             }
         }
         let mut reads = LastReads::default();

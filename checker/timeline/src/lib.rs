@@ -3,7 +3,7 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
-pub mod answers;
+pub mod responses;
 pub mod baseline;
 pub mod conditions;
 pub mod demands;

@@ -2,7 +2,7 @@
 
 use checker_base::history::{History, View};
 
-use crate::answers::is_served;
+use crate::responses::is_served;
 
 /// What became of the requests that began at or after some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -337,17 +337,17 @@ impl<'a> ActionReader<'a> {
 
     /// Reads an operation on one element of a set: `x`, or `[x, result]`.
     fn member(&mut self, f: &str, value: ValueId, certain: bool) -> Result<Action, &'static str> {
-        let (element, answer) = match self.history.values().pair(value) {
-            Some((element, answer @ (ValueId::TRUE | ValueId::FALSE))) => {
-                (element, Some(answer == ValueId::TRUE))
+        let (element, response) = match self.history.values().pair(value) {
+            Some((element, response @ (ValueId::TRUE | ValueId::FALSE))) => {
+                (element, Some(response == ValueId::TRUE))
             }
             _ => (value, None),
         };
         let element = self.value(element);
         Ok(match f {
-            "add" => Action::Add(element, answer.filter(|_| certain)),
-            "remove" => Action::Remove(element, answer.filter(|_| certain)),
-            _ => Action::Contains(element, answer.ok_or("is not a pair [element, result]")?),
+            "add" => Action::Add(element, response.filter(|_| certain)),
+            "remove" => Action::Remove(element, response.filter(|_| certain)),
+            _ => Action::Contains(element, response.ok_or("is not a pair [element, result]")?),
         })
     }
 

@@ -123,7 +123,7 @@ trait Client: Clone + Send + 'static {
     /// Writes a key, and returns whether that was acknowledged.
     fn write(&mut self, key: String, value: i64) -> impl Future<Output = bool> + Send;
 
-    /// Reads a key linearizably, and returns whether there was an answer.
+    /// Reads a key linearizably, and returns whether there was a response.
     fn read(&mut self, key: String) -> impl Future<Output = bool> + Send;
 }
 

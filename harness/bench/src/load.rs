@@ -25,7 +25,7 @@ pub(super) struct LoadResult {
     pub(super) per_second: f64,
     pub(super) p50: Duration,
     pub(super) p99: Duration,
-    /// Operations without an answer.
+    /// Operations without a response.
     pub(super) failed: usize,
     /// CPU time of all nodes per operation.
     pub(super) cpu_per_operation: Duration,

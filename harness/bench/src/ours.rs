@@ -163,12 +163,12 @@ fn node_at(place: usize) -> NodeId {
 impl super::Client for Connection {
     async fn write(&mut self, key: String, value: i64) -> bool {
         let command = Proposal::Plain(Command::Write { key, value });
-        let answer = self.call(&Request::Propose(command)).await;
-        matches!(answer, Ok(Response::Outcome(Ok(Answer::Done))))
+        let response = self.call(&Request::Propose(command)).await;
+        matches!(response, Ok(Response::Outcome(Ok(Answer::Done))))
     }
 
     async fn read(&mut self, key: String) -> bool {
-        let answer = self.call(&Request::Query(Query::Read { key })).await;
-        matches!(answer, Ok(Response::Outcome(Ok(Answer::Object(_)))))
+        let response = self.call(&Request::Query(Query::Read { key })).await;
+        matches!(response, Ok(Response::Outcome(Ok(Answer::Object(_)))))
     }
 }

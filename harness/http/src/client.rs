@@ -22,7 +22,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::Unanswered::{self, NoAnswer, NotSent, TimedOut};
+use super::NoResponse::{self, NoAnswer, NotSent, TimedOut};
 use super::request::{BasicAuth, HttpRequest, TlsSpec};
 use super::tls::{Connector, Tls, rejection};
 use super::{ANSWER_BYTES_MAX, Received, within};
@@ -69,7 +69,7 @@ impl HttpClient {
         scope: &'a Scope,
         deadline: Instant,
         needs_body: bool,
-    ) -> Pin<Box<dyn Future<Output = Result<Received, Unanswered>> + Send + 'a>> {
+    ) -> Pin<Box<dyn Future<Output = Result<Received, NoResponse>> + Send + 'a>> {
         Box::pin(self.exchange(request, scope, deadline, needs_body))
     }
 
@@ -79,12 +79,12 @@ impl HttpClient {
         scope: &Scope,
         deadline: Instant,
         needs_body: bool,
-    ) -> Result<Received, Unanswered> {
+    ) -> Result<Received, NoResponse> {
         let (server, message) = rendered(request, scope).map_err(NotSent)?;
         let (connection, response) = self.send(&server, message, deadline).await?;
         let (is_unframed, has_tls) = (is_unframed(&response), server.tls.is_some());
-        let answer = timeout_at(deadline, received(response, scope)).await;
-        let answer = answer.map_err(|_| TimedOut)?.map_err(|error| {
+        let reply = timeout_at(deadline, received(response, scope)).await;
+        let reply = reply.map_err(|_| TimedOut)?.map_err(|error| {
             NoAnswer(if is_unframed && has_tls {
                 format!("{NO_CLOSE_NOTIFY}: {error}")
             } else {
@@ -93,19 +93,19 @@ impl HttpClient {
         })?;
         if !is_unframed {
             self.idle.insert(server, connection);
-            return Ok(Received::complete(answer));
+            return Ok(Received::complete(reply));
         }
-        let body = answer.text("text").unwrap_or_default().to_string();
-        let answer = Received::without_length(answer, body);
-        if needs_body && !has_tls && answer.unframed.is_some() {
+        let body = reply.text("text").unwrap_or_default().to_string();
+        let reply = Received::without_length(reply, body);
+        if needs_body && !has_tls && reply.unframed.is_some() {
             self.ping(&server, deadline).await.map_err(|_| NoAnswer(TRUNCATED.into()))?;
         }
-        Ok(answer)
+        Ok(reply)
     }
 
     /// Waits for any response to the request that has no effect (RFC 9110, 9.3.7). A connection
     /// alone proves nothing: proxies accept it, as does the kernel while a process exits.
-    async fn ping(&mut self, server: &Server, deadline: Instant) -> Result<(), Unanswered> {
+    async fn ping(&mut self, server: &Server, deadline: Instant) -> Result<(), NoResponse> {
         let message = hyper::Request::options("*").header(HOST, &server.address);
         let message = message.body(Full::default()).map_err(|error| NotSent(error.to_string()))?;
         let (_connection, response) = self.send(server, message, deadline).await?;
@@ -120,7 +120,7 @@ impl HttpClient {
         server: &Server,
         mut message: HttpMessage,
         deadline: Instant,
-    ) -> Result<(HttpConnection, Response<Incoming>), Unanswered> {
+    ) -> Result<(HttpConnection, Response<Incoming>), NoResponse> {
         if let Some(mut idle) = self.idle.remove(server).filter(|open| !open.sender.is_closed()) {
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
             message = match sent.map_err(|_| TimedOut)? {
@@ -168,7 +168,7 @@ impl HttpConnection {
         self,
         mut error: TrySendError<HttpMessage>,
         deadline: Instant,
-    ) -> Unanswered {
+    ) -> NoResponse {
         let is_unsent = error.take_message().is_some();
         let mut error = error.into_error();
         // Only the task knows why a connection ended before it had a request.
@@ -316,7 +316,7 @@ fn is_unframed(response: &Response<Incoming>) -> bool {
     response.body().size_hint().exact().is_none() && !is_chunked
 }
 
-/// Reads the whole answer, so that the connection can be used again.
+/// Reads the whole response, so that the connection can be used again.
 async fn received(response: Response<Incoming>, scope: &Scope) -> Result<Scope, String> {
     let (head, body) = response.into_parts();
     let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;

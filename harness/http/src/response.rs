@@ -6,14 +6,14 @@ use serde_json::Value;
 use thiserror::Error;
 use tokio::time::{Instant, timeout_at};
 
-use self::Unanswered::{NoAnswer, NotSent, TimedOut};
+use self::NoResponse::{NoAnswer, NotSent, TimedOut};
 
-/// The most bytes that are read of an answer. In a set of etcd each element takes some 100.
+/// The most bytes that are read of a response. In a set of etcd each element takes some 100.
 pub const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Why a request has no answer.
+/// Why a request has no response.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-pub enum Unanswered {
+pub enum NoResponse {
     /// Nothing of the request left, so it certainly has no effect.
     #[error("not sent: {0}")]
     NotSent(String),
@@ -25,7 +25,7 @@ pub enum Unanswered {
     TimedOut,
 }
 
-impl Unanswered {
+impl NoResponse {
     pub fn cause(&self) -> Cause {
         match self {
             NotSent(_) => Cause::NotSent,
@@ -63,6 +63,6 @@ impl Received {
 pub async fn within<T>(
     deadline: Instant,
     future: impl Future<Output = T>,
-) -> Result<T, Unanswered> {
+) -> Result<T, NoResponse> {
     timeout_at(deadline, future).await.map_err(|_| NotSent("no connection in time".into()))
 }

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// How long to wait for an answer. The probes of a system file have their own timeouts.
+/// How long to wait for a response. The probes of a system file have their own timeouts.
 const POLL_LIMIT: Duration = Duration::from_millis(300);
 /// How long a search for the leader waits for all nodes: two such polls and the pause between them.
 const ALL_NODES_LIMIT: Duration = Duration::from_millis(750);
@@ -59,7 +59,7 @@ impl Leader {
 pub(crate) struct Seen {
     /// When the node was asked, on the clock of the run.
     asked: Duration,
-    /// Since when it has claimed to lead, as far as its answers show.
+    /// Since when it has claimed to lead, as far as its responses show.
     leads_since: Option<Duration>,
     /// When it was asked for the latest of these claims.
     claimed: Option<Duration>,

@@ -25,14 +25,14 @@ pub(crate) fn filter(groups: &[Group]) -> Vec<sock_filter> {
         skip_unless(BPF_JEQ, ARCHITECTURE, 1 + 2 + held.len()),
         load(NUMBER_AT),
         skip_unless(BPF_JGE, X32, 1),
-        answer(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
+        reply(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
     ];
     for (place, call) in held.iter().enumerate() {
         // Over the other comparisons and the permission.
         program.push(skip_if(BPF_JEQ, call.number as u32, held.len() - place));
     }
-    program.push(answer(libc::SECCOMP_RET_ALLOW));
-    program.push(answer(libc::SECCOMP_RET_USER_NOTIF));
+    program.push(reply(libc::SECCOMP_RET_ALLOW));
+    program.push(reply(libc::SECCOMP_RET_USER_NOTIF));
     program
 }
 
@@ -50,7 +50,7 @@ fn skip_unless(comparison: u32, value: u32, count: usize) -> sock_filter {
     sock_filter { jt: 0, jf: skip.jt, ..skip }
 }
 
-fn answer(with: u32) -> sock_filter {
+fn reply(with: u32) -> sock_filter {
     sock_filter { code: (BPF_RET | BPF_K) as u16, jt: 0, jf: 0, k: with }
 }
 

@@ -63,7 +63,7 @@ pub struct Notification {
 
 /// The response to an intercepted system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum Reply {
     /// The kernel carries it out.
     Continue,
     /// It is not carried out, and returns this.
@@ -121,14 +121,14 @@ impl Listener {
         Ok(Some(Notification { id, thread, number: data.nr.into(), arguments: data.args }))
     }
 
-    /// Responds to a held call. Returns false if it has an answer, or is gone because its thread
+    /// Responds to a held call. Returns false if it has a response, or is gone because its thread
     /// was killed.
-    pub fn answer(&self, id: u64, answer: Answer) -> io::Result<bool> {
-        let (val, error, flags) = match answer {
-            Answer::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
-            Answer::Return(value) => (value.into(), 0, 0),
-            Answer::Fail(error) => (0, -error, 0),
-            Answer::Repeat => (0, -Self::REPEAT, 0),
+    pub fn reply(&self, id: u64, reply: Reply) -> io::Result<bool> {
+        let (val, error, flags) = match reply {
+            Reply::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
+            Reply::Return(value) => (value.into(), 0, 0),
+            Reply::Fail(error) => (0, -error, 0),
+            Reply::Repeat => (0, -Self::REPEAT, 0),
         };
         let mut response = seccomp_notif_resp { id, val, error, flags };
         let request = libc::SECCOMP_IOCTL_NOTIF_SEND;
@@ -141,7 +141,7 @@ impl Listener {
             return Ok(true);
         }
         let error = io::Error::last_os_error();
-        // The second error means that it has its answer, but has not run since.
+        // The second error means that it has its response, but has not run since.
         let is_over = matches!(error.raw_os_error(), Some(libc::ENOENT | libc::EINPROGRESS));
         if is_over { Ok(false) } else { Err(error) }
     }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::sync::mpsc::channel;
 use std::thread::{JoinHandle, spawn};
 
-use seccomp::{Answer, Call, Group, Listener, install};
+use seccomp::{Reply, Call, Group, Listener, install};
 
 /// Starts a thread whose calls are held, and returns it with the listener.
 fn held<T: Send + 'static>(
@@ -28,15 +28,15 @@ fn held_calls_follow_their_responses() {
         let written = [file.write(b"one").unwrap(), file.write(b"three").unwrap()];
         (synced, written, file.metadata().unwrap().len())
     });
-    for (number, group, answer) in [
-        (libc::SYS_fdatasync, Group::Fsync, Answer::Fail(libc::EIO)),
-        (libc::SYS_write, Group::Write, Answer::Return(2)),
-        (libc::SYS_write, Group::Write, Answer::Continue),
+    for (number, group, reply) in [
+        (libc::SYS_fdatasync, Group::Fsync, Reply::Fail(libc::EIO)),
+        (libc::SYS_write, Group::Write, Reply::Return(2)),
+        (libc::SYS_write, Group::Write, Reply::Continue),
     ] {
         let held = listener.receive().unwrap().unwrap();
         assert_eq!((held.number, Call::all(held.number).next().unwrap().group), (number, group));
-        assert!(listener.answer(held.id, answer).unwrap());
-        assert!(!listener.answer(held.id, answer).unwrap(), "nobody waits for a second answer");
+        assert!(listener.reply(held.id, reply).unwrap());
+        assert!(!listener.reply(held.id, reply).unwrap(), "nobody waits for a second answer");
     }
     assert_eq!(thread.join().unwrap(), (Err(Some(libc::EIO)), [2, 5], 5));
 }
@@ -54,7 +54,7 @@ fn calls_of_other_groups_and_threads_pass() {
     assert_eq!(Call::all(held.number).next().unwrap().group, Group::Rename);
     assert!(from.exists(), "it waits");
     std::fs::rename(&from, place.path().join("c")).unwrap();
-    listener.answer(held.id, Answer::Fail(libc::ENOSPC)).unwrap();
+    listener.reply(held.id, Reply::Fail(libc::ENOSPC)).unwrap();
     let error = thread.join().unwrap().unwrap_err();
     assert_eq!((error.kind(), to.exists()), (io::ErrorKind::StorageFull, false));
 }

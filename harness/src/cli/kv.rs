@@ -213,8 +213,8 @@ enum Reply {
 
 fn print_reply(ended: Reply) -> ExitCode {
     match ended {
-        Reply::Answered(Response::Outcome(Ok(answer))) => {
-            out!("{}", format_answer(&answer));
+        Reply::Answered(Response::Outcome(Ok(response))) => {
+            out!("{}", format_response(&response));
             ExitCode::Valid
         }
         Reply::Answered(Response::Outcome(Err(refusal))) => {
@@ -244,10 +244,10 @@ fn print_reply(ended: Reply) -> ExitCode {
     }
 }
 
-/// Formats an answer as JSON; a plain acknowledgement as `done`.
-fn format_answer(answer: &Answer) -> String {
+/// Formats a response as JSON; a plain acknowledgement as `done`.
+fn format_response(response: &Answer) -> String {
     let object = |object: &Option<Object>| object.as_ref().map_or(Value::Null, json_of);
-    let value = match answer {
+    let value = match response {
         Answer::Done => return "done".into(),
         Answer::Flag(flag) => json!(flag),
         Answer::Integer(sum) => json!(sum),
@@ -266,7 +266,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Asks until there is an answer or the time is up.
+    /// Asks until there is a response or the time is up.
     async fn ask(&self, request: &Request, timeout: Duration) -> Reply {
         let deadline = Instant::now() + timeout;
         let mut places: Vec<_> = self.nodes.iter().map(|(id, address)| (*id, *address)).collect();
@@ -310,9 +310,9 @@ impl Cluster {
         let connection =
             connection.map_err(|error| Reply::NotDone(format!("{node} at {address}: {error}")))?;
         let late = |_| unanswered(request, &format!("{node}: request timed out"));
-        let answer =
+        let response =
             tokio::time::timeout_at(deadline, connection.call(request)).await.map_err(late)?;
-        answer.map_err(|error| match &error {
+        response.map_err(|error| match &error {
             CallError::NotSent(_) => Reply::NotDone(error.to_string()),
             CallError::NoAnswer(_) => unanswered(request, &format!("{node}: {error}")),
         })
@@ -366,7 +366,7 @@ impl Cluster {
     }
 }
 
-/// Classifies a request without an answer. A read has no effect; anything else may have taken
+/// Classifies a request without a response. A read has no effect; anything else may have taken
 /// effect.
 fn unanswered(request: &Request, reason: &str) -> Reply {
     match request {
@@ -426,9 +426,9 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_formatted_as_json() {
+    fn responses_are_formatted_as_json() {
         let objects = vec![Some(Object::List(vec![1, 2])), None, Some(Object::Register(5))];
-        for (answer, text) in [
+        for (response, text) in [
             (Answer::Done, "done"),
             (Answer::Flag(true), "true"),
             (Answer::Element(None), "null"),
@@ -436,7 +436,7 @@ mod tests {
             (Answer::Object(None), "null"),
             (Answer::Objects(objects), "[[1,2],null,5]"),
         ] {
-            assert_eq!(format_answer(&answer), text);
+            assert_eq!(format_response(&response), text);
         }
     }
 }

@@ -217,7 +217,7 @@ pub(crate) fn main() -> ProcessExitCode {
     let arguments = cli.try_get_matches();
     let command = match arguments.and_then(|found| Cli::from_arg_matches(&found)) {
         Ok(cli) => cli.command,
-        Err(answer) => return explain_usage(&without_set_value(answer)),
+        Err(response) => return explain_usage(&without_set_value(response)),
     };
     // The reference node is a system under test.
     if !matches!(command, Command::Node(_)) {
@@ -289,13 +289,13 @@ fn declare_secrets(cli: &clap::Command) {
 }
 
 /// Prints the help that was asked for (exit 0), or what is wrong with the arguments (exit 2).
-fn explain_usage(answer: &clap::Error) -> ProcessExitCode {
-    if answer.use_stderr() {
+fn explain_usage(response: &clap::Error) -> ProcessExitCode {
+    if response.use_stderr() {
         // Without clap's colours, because the message quotes the arguments.
-        err!("{}", answer.render().to_string().trim_end());
+        err!("{}", response.render().to_string().trim_end());
         return ProcessExitCode::from(ExitCode::Usage as u8);
     }
-    console::note_loss(answer.print());
+    console::note_loss(response.print());
     ProcessExitCode::from(console::exit_code(ExitCode::Valid) as u8)
 }
 

@@ -143,8 +143,8 @@ fn committed_page_is_current() {
 fn wrong_usage_is_explained() {
     let said = |arguments: &str| {
         let words = std::iter::once("faultline").chain(arguments.split_whitespace());
-        let answer = Cli::try_parse_from(words).unwrap_err();
-        format!("$ faultline {arguments}\n{}", answer.render())
+        let response = Cli::try_parse_from(words).unwrap_err();
+        format!("$ faultline {arguments}\n{}", response.render())
     };
     let all = [
         "runn w.yaml",

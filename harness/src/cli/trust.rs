@@ -96,7 +96,7 @@ fn is_agreed(question: &str) -> bool {
         return false;
     }
     err!("{question} [y/N]");
-    let mut answer = String::new();
-    let _ = std::io::stdin().lock().read_line(&mut answer);
-    ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
+    let mut response = String::new();
+    let _ = std::io::stdin().lock().read_line(&mut response);
+    ["y", "yes"].contains(&response.trim().to_lowercase().as_str())
 }

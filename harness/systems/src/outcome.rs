@@ -37,8 +37,8 @@ pub struct Outcome {
 pub enum Ending {
     /// The system responded, and a retry would not change that.
     Answered,
-    /// No answer arrived.
-    Unanswered,
+    /// No response arrived.
+    NoResponse,
     /// The session has expired, and with it the knowledge whether an earlier attempt took effect.
     NoSession,
 }
@@ -96,7 +96,7 @@ impl Outcome {
             cause,
             leader: None,
             node: None,
-            ending: Ending::Unanswered,
+            ending: Ending::NoResponse,
             may_hide_zero: false,
         }
     }

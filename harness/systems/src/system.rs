@@ -99,7 +99,7 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// Returns the last response of a node that was not ready: of this one, or of any.
-    fn unready_answer(&self, _node: Option<&str>) -> Option<String> {
+    fn unready_response(&self, _node: Option<&str>) -> Option<String> {
         None
     }
 
@@ -181,14 +181,14 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
-    /// Carries out an action of the system file on a node. Returns the answer as evidence, or why
+    /// Carries out an action of the system file on a node. Returns the response as evidence, or why
     /// it was not done.
     async fn hook(&self, name: &str, _node: &str) -> Result<String, String> {
         Err(format!("there is no hook `{name}`"))
     }
 
-    /// Asks a node to add another to the members, or to remove it. Returns the answer as evidence,
-    /// or why the change was not made.
+    /// Asks a node to add another to the members, or to remove it. Returns the response as
+    /// evidence, or why the change was not made.
     async fn change_member(
         &self,
         _change: MemberChange,

@@ -52,7 +52,7 @@ fn initial_values_are_given_or_suggested() {
 }
 
 #[test]
-fn answer_in_the_place_of_an_argument_is_neither_checked_nor_proved() {
+fn response_in_the_place_of_an_argument_is_neither_checked_nor_proved() {
     let place = Place::new();
     let right = history(&[(0, "write", "1", "1"), (0, "read", "null", "1")]);
     place.file("h.jsonl", &right);

@@ -28,7 +28,7 @@ impl Server {
         Self { address: address.into(), child }
     }
 
-    /// Returns the status and the text of an answer.
+    /// Returns the status and the text of a response.
     fn get(&self, path: &str) -> (u16, String) {
         self.ask(path, &format!("Host: {}", self.address))
     }
@@ -36,10 +36,10 @@ impl Server {
     fn ask(&self, path: &str, header: &str) -> (u16, String) {
         let mut stream = TcpStream::connect(&self.address).unwrap();
         write!(stream, "GET {path} HTTP/1.1\r\n{header}\r\nConnection: close\r\n\r\n").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let status = answer.split(' ').nth(1).unwrap().parse().unwrap();
-        (status, answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        let status = response.split(' ').nth(1).unwrap().parse().unwrap();
+        (status, response)
     }
 }
 

@@ -54,7 +54,7 @@ fn run_shows_the_response_of_a_node_that_is_not_ready() {
 }
 
 #[test]
-fn end_of_a_long_answer_is_shown_because_exceptions_stand_there() {
+fn end_of_a_long_response_is_shown_because_exceptions_stand_there() {
     let program = "printf 'Traceback%0900d no quorum' 0 >&2; exit 1";
     let ask = format!("command: [sh, -c, \"{program}\"], when: exit == 0, within: 6s");
     let old = "ready: { tcp: { port: 8000 } }";

@@ -243,7 +243,7 @@ fn nodes_that_differ_at_one_index_get_only_the_stall_limit() {
 #[test]
 fn node_has_the_time_of_the_workload_to_reach_the_state_of_the_others() {
     let Some(place) = toy() else { return };
-    // n1 is behind in its first 60 answers, which take more than the default of ten seconds.
+    // n1 is behind in its first 60 responses, which take more than the default of ten seconds.
     let lags = "#!/bin/sh\necho >> \"$0.$1\"\n\
                 if [ $1 = n1 ] && [ $(wc -l < \"$0.$1\") -le 60 ]; then echo old; else echo new; fi\n";
     place.script("lags", lags);

@@ -133,15 +133,15 @@ impl ProcessClocks {
         job: impl FnOnce(&mut Tracer) -> T + Send + 'static,
     ) -> io::Result<T> {
         let failed = || io::Error::other("the tracer has failed");
-        let (reply, answer) = channel();
+        let (reply, response) = channel();
         self.jobs
             .send(Box::new(move |tracer| drop(reply.send(job(tracer)))))
             .map_err(|_| failed())?;
         loop {
             ptrace::wake(self.tracer);
-            match answer.recv_timeout(WAKE_AGAIN) {
+            match response.recv_timeout(WAKE_AGAIN) {
                 Err(RecvTimeoutError::Timeout) => {}
-                answer => return answer.map_err(|_| failed()),
+                response => return response.map_err(|_| failed()),
             }
         }
     }

@@ -20,7 +20,7 @@ const WALL_WAITS: [&str; 2] = ["lock_pi", "queue"];
 
 struct Program {
     child: Child,
-    answers: Lines<BufReader<ChildStdout>>,
+    responses: Lines<BufReader<ChildStdout>>,
 }
 
 impl Program {
@@ -37,10 +37,10 @@ impl Program {
         assert!(compiler.status().unwrap().success());
         let mut command = Command::new(program);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let answers = BufReader::new(child.stdout.take().unwrap()).lines();
-        let mut program = Self { child, answers };
+        let responses = BufReader::new(child.stdout.take().unwrap()).lines();
+        let mut program = Self { child, responses };
         program.begin("sleep", Clock::Wall, 0);
-        program.answer();
+        program.response();
         Some(program)
     }
 
@@ -56,7 +56,7 @@ impl Program {
     fn compute(&mut self, wait: &str, clock: Clock, milliseconds: i64) {
         let number = u8::from(clock == Clock::Monotonic);
         self.say(&format!("{wait} {number} {milliseconds} 1"));
-        assert_eq!(self.answer(), "computed");
+        assert_eq!(self.response(), "computed");
     }
 
     fn begin(&mut self, wait: &str, clock: Clock, milliseconds: i64) {
@@ -86,8 +86,8 @@ impl Program {
         writeln!(self.child.stdin.as_ref().unwrap(), "{line}").unwrap();
     }
 
-    fn answer(&mut self) -> String {
-        self.answers.next().expect("it answers").unwrap()
+    fn response(&mut self) -> String {
+        self.responses.next().expect("it answers").unwrap()
     }
 }
 
@@ -116,7 +116,7 @@ fn wait_ends_when_the_changed_clock_shows_its_deadline() {
             let shift = Shift::default().at_rate(rate, clock.now()).jumped(by);
             clocks.set_shift(clock, shift).unwrap();
             program.begin(wait, clock, 5);
-            assert_eq!(program.answer(), "reached", "{wait}, {clock:?}, {by}, {rate}");
+            assert_eq!(program.response(), "reached", "{wait}, {clock:?}, {by}, {rate}");
         }
     }
     assert_eq!(unsupported.try_recv().ok(), None);
@@ -130,7 +130,7 @@ fn pending_wait_follows_a_jump() {
         program.block(wait, clock, HOUR_MS);
         jump(&clocks, clock, HOUR / 2);
         jump(&clocks, clock, HOUR / 2);
-        assert_eq!(program.answer(), "reached", "{wait}, {clock:?}");
+        assert_eq!(program.response(), "reached", "{wait}, {clock:?}");
     }
     assert_eq!(unsupported.try_recv().ok(), None);
 }
@@ -141,7 +141,7 @@ fn wait_from_before_the_take_over_follows_a_jump() {
         let Some(mut program) = Program::start() else { return };
         program.block(wait, Clock::Wall, HOUR_MS);
         jump(&program.take_over().0, Clock::Wall, HOUR + HOUR / 60);
-        assert_eq!(program.answer(), "reached", "{wait}");
+        assert_eq!(program.response(), "reached", "{wait}");
     }
 }
 
@@ -154,7 +154,7 @@ fn heal_prolongs_no_wait() {
         program.block(wait, Clock::Wall, HOUR_MS);
         clocks.heal(Clock::Wall, |_| Shift::default()).unwrap();
         jump(&clocks, Clock::Wall, HOUR);
-        assert_eq!(program.answer(), "early", "{wait}");
+        assert_eq!(program.response(), "early", "{wait}");
     }
     jump(&clocks, Clock::Wall, 23 * HOUR);
     program.compute("futex", Clock::Wall, HOUR_MS);
@@ -164,9 +164,9 @@ fn heal_prolongs_no_wait() {
     program.wait_until_blocked();
     // A deadline counts as computed before the heal only for a second.
     jump(&clocks, Clock::Wall, if healed.elapsed().as_secs() < 1 { HOUR } else { 25 * HOUR });
-    assert_ne!(program.answer(), "failed");
+    assert_ne!(program.response(), "failed");
     program.begin("futex", Clock::Wall, 5);
-    assert_eq!(program.answer(), "reached");
+    assert_eq!(program.response(), "reached");
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn what_cannot_follow_a_clock_is_reported_once_that_is_skewed() {
         let Some(mut program) = Program::start() else { return };
         let (clocks, unsupported) = program.take_over();
         program.begin(call, Clock::Monotonic, 0);
-        if program.answer() == "failed" {
+        if program.response() == "failed" {
             writeln!(std::io::stderr(), "skipped: the kernel allows no {name}").unwrap();
             continue;
         }

@@ -19,15 +19,15 @@ const DAY: i64 = 86_400 * S;
 struct Program {
     child: Child,
     questions: ChildStdin,
-    answers: Lines<BufReader<ChildStdout>>,
+    responses: Lines<BufReader<ChildStdout>>,
 }
 
 impl Program {
     fn start(command: &mut Command) -> Self {
         let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = piped.spawn().unwrap();
-        let (questions, answers) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
-        let mut program = Self { child, questions, answers: BufReader::new(answers).lines() };
+        let (questions, responses) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+        let mut program = Self { child, questions, responses: BufReader::new(responses).lines() };
         program.ask();
         program
     }
@@ -35,12 +35,12 @@ impl Program {
     /// Returns the time of day and the monotonic time since the program began.
     fn ask(&mut self) -> [i64; 2] {
         writeln!(self.questions).unwrap();
-        self.answer()
+        self.response()
     }
 
-    fn answer(&mut self) -> [i64; 2] {
-        let answer = self.answers.next().expect("it answers").unwrap();
-        let (wall, monotonic) = answer.split_once(' ').unwrap();
+    fn response(&mut self) -> [i64; 2] {
+        let response = self.responses.next().expect("it answers").unwrap();
+        let (wall, monotonic) = response.split_once(' ').unwrap();
         [wall, monotonic].map(|time| time.parse().unwrap())
     }
 
@@ -190,6 +190,6 @@ fn stopped_process_stays_stopped() {
     let (asked, resumed) = (clocks.calls(Clock::Wall).unwrap(), Clock::Wall.now());
     assert_eq!(asked, 0);
     rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
-    assert!(program.answer()[0] >= resumed + DAY);
+    assert!(program.response()[0] >= resumed + DAY);
     program.assert_wall(DAY);
 }

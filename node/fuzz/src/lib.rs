@@ -23,7 +23,7 @@ pub fn peer_frames(mut bytes: &[u8]) {
     }
 }
 
-/// Feeds a client's request to a store, and decodes the answer of a node.
+/// Feeds a client's request to a store, and decodes the response of a node.
 pub fn client_frames(bytes: &[u8]) {
     let _ = read::<Response>(bytes);
     let mut store = Store::default();

@@ -22,7 +22,7 @@ pub enum Proposal {
         session: u64,
         /// The command's number within the session.
         sequence: u64,
-        /// The client acknowledges the answers to all numbers below this one.
+        /// The client acknowledges the responses to all numbers below this one.
         answered: u64,
         /// The command.
         command: Command,
@@ -189,7 +189,7 @@ pub enum Query {
     },
 }
 
-/// The answer to a command or a query.
+/// The response to a command or a query.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     /// The command took effect.
@@ -213,17 +213,18 @@ pub enum Answer {
     Entries(Vec<(u64, i64)>),
 }
 
-/// The answer to a command or a query, or the reason for refusing it.
+/// The response to a command or a query, or the reason for refusing it.
 pub type Outcome = Result<Answer, Refusal>;
 
 impl Proposal {
-    /// Refuses a command whose answer is too large in any state, so that it need not enter the log.
+    /// Refuses a command whose response is too large in any state, so that it need not enter the
+    /// log.
     ///
     /// # Errors
     ///
     /// [`Refusal::AnswerTooLarge`].
     pub fn check(&self) -> Result<(), Refusal> {
-        check_answer(&Limits::CURRENT, SLOT_BYTES * self.steps())
+        check_response(&Limits::CURRENT, SLOT_BYTES * self.steps())
     }
 
     /// The number of steps, 1 for anything but a transaction.
@@ -259,7 +260,7 @@ impl Answer {
     }
 }
 
-/// Checks the size of an answer before it is built.
-pub(super) fn check_answer(limits: &Limits, bytes: usize) -> Result<(), Refusal> {
+/// Checks the size of a response before it is built.
+pub(super) fn check_response(limits: &Limits, bytes: usize) -> Result<(), Refusal> {
     if bytes > limits.answer_bytes { Err(Refusal::AnswerTooLarge) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Limits on the size of objects, answers and remembered answers.
+//! Limits on the size of objects, answers and remembered responses.
 //!
 //! A small command can ask for many copies of a large object. The store computes the size of an
 //! answer first and refuses a command that would exceed a limit, before it allocates anything.
@@ -7,29 +7,29 @@
 //! are. So each entry of the log names the limits that hold for it (`entry.rs`).
 //!
 //! Sizes do not depend on the allocator. They count [`ELEMENT_BYTES`] for each element, the length
-//! of a lock's owner, and [`SLOT_BYTES`] for each object in an answer.
+//! of a lock's owner, and [`SLOT_BYTES`] for each object in a response.
 
 /// The maximal size of an object: 262,144 elements of a list, set or queue. Every object fits into
-/// an answer.
+/// a response.
 pub const OBJECT_BYTES_MAX: usize = 2 << 20;
-/// The maximal size of a transaction's answer. It fits into a frame even if every element takes ten
-/// bytes there.
+/// The maximal size of a transaction's response. It fits into a frame even if every element takes
+/// ten bytes there.
 pub const ANSWER_BYTES_MAX: usize = 3 << 20;
 
-/// The maximal number of sessions. It leaves room for registrations whose answers were lost.
+/// The maximal number of sessions. It leaves room for registrations whose responses were lost.
 pub const SESSIONS_MAX: usize = 4_096;
-/// The maximal number of remembered answers of a session. The harness's clients need one.
+/// The maximal number of remembered responses of a session. The harness's clients need one.
 pub const RESULTS_MAX: usize = 64;
-/// A session whose remembered answers have this size takes no further command until the client
+/// A session whose remembered responses have this size takes no further command until the client
 /// acknowledges some.
 pub const SESSION_BYTES_MAX: usize = 1 << 20;
-/// The maximal size of the remembered answers of all sessions. Beyond it the least recently used
-/// sessions with answers are removed.
+/// The maximal size of the remembered responses of all sessions. Beyond it the least recently used
+/// sessions with responses are removed.
 pub const SESSIONS_BYTES_MAX: usize = 64 << 20;
 
 /// The size of an element.
 pub(super) const ELEMENT_BYTES: usize = 8;
-/// The size of an answer, or of each object in it, without the object's content.
+/// The size of a response, or of each object in it, without the object's content.
 pub(super) const SLOT_BYTES: usize = 64;
 
 /// The sizes up to which a command is executed.
@@ -37,11 +37,11 @@ pub(super) const SLOT_BYTES: usize = 64;
 pub struct Limits {
     /// The maximal size of an object.
     pub(super) object_bytes: usize,
-    /// The maximal size of an answer.
+    /// The maximal size of a response.
     pub(super) answer_bytes: usize,
-    /// The size of a session's answers from which on the client must acknowledge some.
+    /// The size of a session's responses from which on the client must acknowledge some.
     pub(super) session_bytes: usize,
-    /// The maximal size of the answers of all sessions.
+    /// The maximal size of the responses of all sessions.
     pub(super) sessions_bytes: usize,
 }
 
@@ -54,7 +54,7 @@ impl Limits {
         sessions_bytes: SESSIONS_BYTES_MAX,
     };
     /// The limits of entries that name none. Commit aaf388e had no limits and acknowledged such
-    /// commands. Only an answer of this size was never acknowledged: it exceeds a frame of 4 MiB
+    /// commands. Only a response of this size was never acknowledged: it exceeds a frame of 4 MiB
     /// even if every object takes a single byte there.
     pub const UNNAMED: Self = Self {
         object_bytes: usize::MAX,

@@ -17,8 +17,8 @@
 //!
 //! A client that retries a command must not have it executed twice (dissertation, 6.3). It
 //! registers a *session* and numbers its commands. A [`Proposal::Once`] is executed when it is
-//! first applied; later copies get the remembered answer. `session.rs` describes how long answers
-//! are kept, and `limits.rs` all limits.
+//! first applied; later copies get the remembered response. `session.rs` describes how long
+//! responses are kept, and `limits.rs` all limits.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

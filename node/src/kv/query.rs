@@ -8,7 +8,7 @@ use super::object::Object;
 use super::refusal::Refusal;
 use super::store::Store;
 
-/// The maximal encoded size of an answer: a frame of 4 MiB less its head.
+/// The maximal encoded size of a response: a frame of 4 MiB less its head.
 const ENCODED_BYTES_MAX: usize = (4 << 20) - 64;
 
 /// The most elements that a poll returns, whatever its limit is.
@@ -38,7 +38,7 @@ impl Store {
         })
     }
 
-    /// The size of the answer to a query.
+    /// The size of the response to a query.
     fn query_bytes(&self, query: &Query) -> usize {
         let bytes = |key: &String| SLOT_BYTES + self.objects.get(key).map_or(0, Object::bytes);
         match query {
@@ -48,7 +48,7 @@ impl Store {
         }
     }
 
-    /// Whether the encoded answer to a query fits into a frame. Stops counting when it does not.
+    /// Whether the encoded response to a query fits into a frame. Stops counting when it does not.
     fn fits_frame(&self, query: &Query) -> bool {
         let keys = match query {
             Query::Read { key } => std::slice::from_ref(key),

@@ -29,17 +29,17 @@ pub enum Refusal {
     /// have been executed before that.
     #[error("no such session")]
     NoSession,
-    /// The client has acknowledged the answer to this command. The command may have been executed
+    /// The client has acknowledged the response to this command. The command may have been executed
     /// before that.
     #[error("answered before")]
     Answered,
-    /// The session holds too many unacknowledged answers, or too many bytes of them.
+    /// The session holds too many unacknowledged responses, or too many bytes of them.
     #[error("too many unacknowledged")]
     Unacknowledged,
     /// The object would have more than [`OBJECT_BYTES_MAX`] bytes.
     #[error("the object would exceed {OBJECT_BYTES_MAX} bytes")]
     ObjectTooLarge,
-    /// The answer would have more than [`ANSWER_BYTES_MAX`] bytes.
+    /// The response would have more than [`ANSWER_BYTES_MAX`] bytes.
     #[error("the answer would exceed {ANSWER_BYTES_MAX} bytes")]
     AnswerTooLarge,
 }

@@ -1,4 +1,4 @@
-//! Client sessions: remembered answers, by which a retried command is not executed again.
+//! Client sessions: remembered responses, by which a retried command is not executed again.
 //!
 //! Every replica removes the same sessions and answers at the same entry of the log. At most
 //! [`SESSIONS_MAX`] sessions are kept; a new one replaces the least recently used. A session keeps
@@ -21,7 +21,7 @@ use super::refusal::Refusal;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Sessions {
     by_id: BTreeMap<u64, Session>,
-    /// The size of all remembered answers. Not part of a snapshot; see [`Self::restored`].
+    /// The size of all remembered responses. Not part of a snapshot; see [`Self::restored`].
     #[serde(skip)]
     bytes: usize,
 }
@@ -31,11 +31,11 @@ pub(super) struct Sessions {
 struct Session {
     /// The index of its last entry. No two sessions share one.
     used: u64,
-    /// The client has acknowledged the answers to all numbers below this one.
+    /// The client has acknowledged the responses to all numbers below this one.
     answered: u64,
-    /// The remembered answers, by command number.
+    /// The remembered responses, by command number.
     results: BTreeMap<u64, Outcome>,
-    /// The size of these answers. Not part of a snapshot.
+    /// The size of these responses. Not part of a snapshot.
     #[serde(skip)]
     bytes: usize,
 }
@@ -61,7 +61,7 @@ impl Sessions {
         index
     }
 
-    /// Looks up a command, and removes the answers below `answered`.
+    /// Looks up a command, and removes the responses below `answered`.
     pub(super) fn admit(
         &mut self,
         limits: &Limits,
@@ -77,7 +77,7 @@ impl Sessions {
         self.admission(limits, id, sequence, answered)
     }
 
-    /// How to treat a command of a client that acknowledges the answers below `answered`.
+    /// How to treat a command of a client that acknowledges the responses below `answered`.
     pub(super) fn admission(
         &self,
         limits: &Limits,
@@ -114,7 +114,7 @@ impl Sessions {
         }
     }
 
-    /// Whether one more answer may exceed the limit of all sessions.
+    /// Whether one more response may exceed the limit of all sessions.
     pub(super) fn may_evict(&self, limits: &Limits) -> bool {
         self.bytes.saturating_add(limits.answer_bytes) > limits.sessions_bytes
     }
@@ -139,7 +139,7 @@ impl Sessions {
 }
 
 impl Session {
-    /// Removes the answers below `answered`. Returns their size.
+    /// Removes the responses below `answered`. Returns their size.
     fn acknowledge(&mut self, answered: u64) -> usize {
         if answered <= self.answered {
             return 0;
@@ -152,7 +152,7 @@ impl Session {
         bytes
     }
 
-    /// Whether the client must acknowledge more than the answers below `answered` before it may
+    /// Whether the client must acknowledge more than the responses below `answered` before it may
     /// send more commands.
     fn is_full(&self, limits: &Limits, answered: u64) -> bool {
         let kept = || self.results.range(answered..).map(|(_, outcome)| outcome);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
-use super::command::{Command, Proposal, Step, check_answer};
+use super::command::{Command, Proposal, Step, check_response};
 use super::limits::{ELEMENT_BYTES, Limits, SLOT_BYTES};
 use super::object::Object;
 use super::refusal::Refusal;
@@ -51,8 +51,8 @@ impl Store {
         }
     }
 
-    /// Checks the sizes of the objects and of the answer. For a transaction it checks the kinds of
-    /// the objects too.
+    /// Checks the sizes of the objects and of the response. For a transaction it checks the kinds
+    /// of the objects too.
     pub(super) fn check_size(&self, limits: &Limits, command: &Command) -> Result<(), Refusal> {
         let elements = match command {
             Command::Transaction { steps } => return self.check_steps(limits, steps),
@@ -104,7 +104,7 @@ impl Store {
             object.bytes += added_bytes;
             check_object(limits, object.bytes)?;
         }
-        check_answer(limits, answer_bytes)
+        check_response(limits, answer_bytes)
     }
 }
 

@@ -24,14 +24,14 @@ pub enum Input {
     },
     /// A client proposes a command.
     Propose {
-        /// The number of the request, for the answer.
+        /// The number of the request, for the response.
         id: RequestId,
         /// The command, opaque to Raft.
         command: Vec<u8>,
     },
     /// A client asks for a linearizable read.
     Read {
-        /// The number of the request, for the answer.
+        /// The number of the request, for the response.
         id: RequestId,
         /// Whether a follower asks the leader for the read index and serves the read itself,
         /// instead of naming the leader.
@@ -40,14 +40,14 @@ pub enum Input {
     /// An operator changes the members. The response is sent when the last entry of the change is
     /// committed.
     ChangeMembers {
-        /// The number of the request, for the answer.
+        /// The number of the request, for the response.
         id: RequestId,
         /// The new voters. Nodes that are not voters yet must have caught up as learners.
         voters: BTreeSet<NodeId>,
         /// The new learners.
         learners: BTreeSet<NodeId>,
     },
-    /// Starts a leadership transfer if this node leads. It has no answer and may fail.
+    /// Starts a leadership transfer if this node leads. It has no response and may fail.
     TransferLeadership {
         /// The next leader; `None` chooses the voter with the longest matching log.
         to: Option<NodeId>,
@@ -194,7 +194,7 @@ pub struct ConfirmedRead {
     pub leased: bool,
 }
 
-/// The answer to a request without a result.
+/// The response to a request without a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// This node is not the leader. The request has no effect.

@@ -176,6 +176,6 @@ impl Raft {
         self.effects.apply.push(Apply::Restore(snapshot.clone()));
         self.snapshot = Some(snapshot);
         self.maybe_end_repair();
-        self.maybe_answer_forwarded();
+        self.maybe_respond_to_forwarded();
     }
 }

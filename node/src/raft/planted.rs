@@ -282,7 +282,7 @@ impl Raft {
         }
     }
 
-    /// Counts the lease from the answers, with a clock that is ten times too slow.
+    /// Counts the lease from the responses, with a clock that is ten times too slow.
     fn lease_drift(&mut self, input: Input) {
         self.config.lease_ticks = Some(10 * self.config.election_timeout_ticks.end);
         if let Role::Leader(leadership) = &mut self.role {

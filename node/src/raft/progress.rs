@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_is_one_message_until_an_answer_or_a_heartbeat() {
+    fn a_probe_is_one_message_until_a_response_or_a_heartbeat() {
         let mut progress = Progress::unknown(LogIndex(5), 0);
         assert!(progress.may_send(&LIMITS));
         progress.sent(LogIndex(6), 9);

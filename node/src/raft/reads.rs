@@ -126,12 +126,12 @@ impl Raft {
     pub(super) fn handle_read_index_reply(&mut self, from: NodeId, id: RequestId, index: LogIndex) {
         if let Some(read) = self.forwarded.get_mut(&id).filter(|read| read.asked == from) {
             read.read_index = Some(index);
-            self.maybe_answer_forwarded();
+            self.maybe_respond_to_forwarded();
         }
     }
 
     /// Releases the forwarded reads whose read index is committed here.
-    pub(super) fn maybe_answer_forwarded(&mut self) {
+    pub(super) fn maybe_respond_to_forwarded(&mut self) {
         let commit = self.commit;
         let ready = |read: &mut ForwardedRead| read.read_index.is_some_and(|index| index <= commit);
         let done = self.forwarded.extract_if(.., |_, read| ready(read));

@@ -241,7 +241,7 @@ impl Raft {
             self.hand_out(self.commit);
         }
         self.maybe_end_repair();
-        self.maybe_answer_forwarded();
+        self.maybe_respond_to_forwarded();
         self.maybe_finish_change();
     }
 

@@ -1,4 +1,4 @@
-//! Client requests and their answers.
+//! Client requests and their responses.
 
 use std::collections::BTreeSet;
 

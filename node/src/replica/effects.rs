@@ -20,7 +20,7 @@ impl Replica {
         }
         self.maybe_acknowledge_early();
         if let Some(waiter) = self.transfer.take() {
-            self.transfer = waiter.maybe_answer(&self.raft);
+            self.transfer = waiter.maybe_respond(&self.raft);
         }
         if self.disk_space == DiskSpace::Available {
             self.maybe_end_repair()?;
@@ -81,7 +81,7 @@ impl Replica {
             self.trace_state()?; // Those who load it must have the state of those who took it.
         }
         for read in reads {
-            self.answer_read(read, ticker);
+            self.respond_to_read(read, ticker);
         }
         for (id, answer) in answers {
             self.answer(id, |node| node.response(answer));

@@ -82,7 +82,7 @@ impl Replica {
         self.trace.write(vec![Record { term, event }])
     }
 
-    pub(super) fn answer_read(
+    pub(super) fn respond_to_read(
         &mut self,
         ConfirmedRead { id, leased }: ConfirmedRead,
         ticker: &mut Ticker,

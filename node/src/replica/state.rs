@@ -22,7 +22,7 @@ pub(crate) const BATCH_INPUTS_MAX: usize = 256;
 /// The maximal number of refused connections in the trace.
 const REFUSALS_TRACED_MAX: u32 = 64;
 
-/// A client that waits for an answer.
+/// A client that waits for a response.
 pub(super) struct Waiting {
     pub(super) request: Request,
     pub(super) reply: Reply,

@@ -1,5 +1,5 @@
-//! The answer to a client that asked for a leadership transfer. The core gives none: the outcome is
-//! derived from which node leads afterwards.
+//! The response to a client that asked for a leadership transfer. The core gives none: the outcome
+//! is derived from which node leads afterwards.
 
 use crate::client::Response;
 use crate::id::{NodeId, Term};
@@ -30,7 +30,7 @@ impl TransferWaiter {
     }
 
     /// Answers the client if the outcome is known. Otherwise the client keeps waiting.
-    pub(crate) fn maybe_answer(self, raft: &Raft) -> Option<Self> {
+    pub(crate) fn maybe_respond(self, raft: &Raft) -> Option<Self> {
         let Some(response) = self.response(raft.term(), raft.leader(), raft.transfer_state())
         else {
             return Some(self);
@@ -83,7 +83,7 @@ mod tests {
         ticks: u32,
         expected: &str,
     ) {
-        let (reply, _answer) = Reply::new(&Request::Status, Budget::new(0).reservation());
+        let (reply, _response) = Reply::new(&Request::Status, Budget::new(0).reservation());
         let mut waiter = TransferWaiter::new(NodeId(2), Term(5), 1, reply);
         (0..ticks).for_each(|_| waiter.tick());
         let words = match waiter.response(Term(term), leader.map(NodeId), transfer) {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use quinn::{ClientConfig, Connecting, Connection, ConnectionError, Endpoint};
 use tokio::task::JoinSet;
 
-/// The time limit for the first answer. It allows 300 ms of latency each way, and is short enough
+/// The time limit for the first response. It allows 300 ms of latency each way, and is short enough
 /// to retry soon after a heal.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(800);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(800);
 /// The interval between attempts to connect.
 const DIAL_EVERY: Duration = Duration::from_millis(150);
 
@@ -22,7 +22,7 @@ pub enum ConnectError {
     #[error("handshake failed: {0}")]
     Handshake(#[from] ConnectionError),
     /// The node did not respond in time.
-    #[error("no response within {} ms", ANSWER_TIMEOUT.as_millis())]
+    #[error("no response within {} ms", RESPONSE_TIMEOUT.as_millis())]
     TimedOut,
 }
 
@@ -37,7 +37,7 @@ pub async fn connect(
     address: SocketAddr,
     name: &str,
 ) -> Result<Connection, ConnectError> {
-    Ok(first_answer(endpoint.connect_with(config, address, name)?).await?.await?)
+    Ok(first_response(endpoint.connect_with(config, address, name)?).await?.await?)
 }
 
 /// Dials the node named `name` until it responds. Calls `unanswered` whenever an attempt gets no
@@ -64,7 +64,7 @@ pub async fn dial(
         tokio::select! {
             _ = next.tick() => {
                 let connecting = endpoint.connect_with(config.clone(), address, name)?;
-                attempts.spawn(first_answer(connecting));
+                attempts.spawn(first_response(connecting));
             }
             Some(ended) = attempts.join_next() => match ended.expect("a dial neither panics nor is aborted") {
                 Err(ConnectError::TimedOut) => unanswered(),
@@ -77,8 +77,8 @@ pub async fn dial(
 }
 
 /// Waits until the node has responded with its side of the handshake.
-async fn first_answer(mut connecting: Connecting) -> Result<Connecting, ConnectError> {
-    match tokio::time::timeout(ANSWER_TIMEOUT, connecting.handshake_data()).await {
+async fn first_response(mut connecting: Connecting) -> Result<Connecting, ConnectError> {
+    match tokio::time::timeout(RESPONSE_TIMEOUT, connecting.handshake_data()).await {
         Ok(Ok(_)) => Ok(connecting),
         Ok(Err(error)) => Err(error.into()),
         Err(_) => Err(ConnectError::TimedOut),

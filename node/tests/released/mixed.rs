@@ -14,7 +14,7 @@ use crate::support::options;
 
 const TICK: Duration = Duration::from_millis(10);
 
-/// Sends requests at once and returns the answers.
+/// Sends requests at once and returns the responses.
 fn ask(node: &mut SimulatedNode, requests: impl IntoIterator<Item = Request>) -> Vec<Response> {
     for (number, request) in requests.into_iter().enumerate() {
         node.request(number as u64, request);

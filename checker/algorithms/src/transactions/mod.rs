@@ -48,7 +48,7 @@ use self::graph::Graph;
 use self::levels::{Contradiction, Decision};
 pub use self::micro::InvalidTransaction;
 pub(crate) use self::micro::Transactions;
-use self::polygraph::{Answer, Isolation};
+use self::polygraph::{Solution, Isolation};
 pub use self::registers::Assumptions;
 pub use self::scans::{has_scans, with_point_reads};
 use self::states::ListStates;
@@ -178,8 +178,8 @@ struct Search {
     unsearched: Vec<Anomaly>,
     /// Whether any transaction depends on another.
     any_dependency: bool,
-    /// The answer about a level that `levels/` or `polygraph/` decided.
-    level: Option<LevelAnswer>,
+    /// The response about a level that `levels/` or `polygraph/` decided.
+    level: Option<LevelResult>,
     /// The anomalies that are cycles through a key which a scan did not find.
     phantoms: Vec<Anomaly>,
     /// Whether no violation is known without the keys that scans did not find.
@@ -199,8 +199,8 @@ impl Search {
     }
 }
 
-/// The answer about a level, if no anomaly proved a violation before.
-enum LevelAnswer {
+/// The response about a level, if no anomaly proved a violation before.
+enum LevelResult {
     Holds,
     Violated(Contradiction),
     Undecided,
@@ -331,17 +331,17 @@ impl Case<'_> {
             return;
         }
         match polygraph::decide(&self.transactions, versions, &search.live, isolation, budget) {
-            Answer::Order(order) => {
+            Solution::Order(order) => {
                 search.order = Some(order);
                 search.unsearched.clear();
             }
-            Answer::Impossible(found, contradiction) => {
+            Solution::Impossible(found, contradiction) => {
                 search.anomalies.push(found);
-                search.level = Some(LevelAnswer::Violated(contradiction));
+                search.level = Some(LevelResult::Violated(contradiction));
             }
             // Without open orders of versions, the search for cycles was complete.
-            Answer::Undecided if search.exact && !is_list => {}
-            Answer::Undecided => search.level = Some(LevelAnswer::Undecided),
+            Solution::Undecided if search.exact && !is_list => {}
+            Solution::Undecided => search.level = Some(LevelResult::Undecided),
         }
     }
 
@@ -363,15 +363,15 @@ impl Case<'_> {
             Some(match levels::decide(transactions, versions, *consistency, steps_max, budget) {
                 // The search for cycles did the rest.
                 Decision::Holds if *consistency == Consistency::StrongReadCommitted => return,
-                Decision::Holds => LevelAnswer::Holds,
-                Decision::Undecided => LevelAnswer::Undecided,
+                Decision::Holds => LevelResult::Holds,
+                Decision::Undecided => LevelResult::Undecided,
                 Decision::Forbidden(found) => {
                     search.anomalies.extend(found);
                     return;
                 }
                 Decision::Contradiction(contradiction) => {
                     search.anomalies.push(contradiction.anomaly(*consistency));
-                    LevelAnswer::Violated(contradiction)
+                    LevelResult::Violated(contradiction)
                 }
             });
     }

@@ -10,7 +10,7 @@ use super::anomaly::Anomaly;
 use super::consistency::{Consistency, RuledOut};
 use super::findings::{FoundAnomaly, Results};
 use super::versions::DuplicateWrite;
-use super::{Case, LevelAnswer, Search, explain};
+use super::{Case, LevelResult, Search, explain};
 
 impl Case<'_> {
     pub(super) fn findings(&self, search: Search) -> Results {
@@ -25,7 +25,7 @@ impl Case<'_> {
         let name = self.consistency.name().to_string();
         if !convicting.is_empty() {
             let contradiction = match &search.level {
-                Some(LevelAnswer::Violated(contradiction)) => Some(contradiction),
+                Some(LevelResult::Violated(contradiction)) => Some(contradiction),
                 _ => None,
             };
             let violation =
@@ -57,17 +57,17 @@ impl Case<'_> {
     pub(super) fn limit_reached(&self, search: &Search) -> Option<String> {
         let forbidden = |anomaly: &&Anomaly| anomaly.all_ruled_out().has(self.consistency);
         match (&search.level, search.unsearched.iter().find(forbidden)) {
-            (Some(LevelAnswer::Holds), _) => None,
+            (Some(LevelResult::Holds), _) => None,
             (_, Some(anomaly)) => {
                 Some(format!("a limit was reached before {anomaly} could be ruled out"))
             }
-            (Some(LevelAnswer::Undecided), _) if search.any_dependency => Some(
+            (Some(LevelResult::Undecided), _) if search.any_dependency => Some(
                 "too many orders of the versions are possible to try them all; a read of each key \
                  in the transactions that write it would decide it, and often a last read of \
                  every key does, or a longer time limit"
                     .into(),
             ),
-            (Some(LevelAnswer::UnknownSources), _) => Some(
+            (Some(LevelResult::UnknownSources), _) => Some(
                 "reads of null may have seen too many different deletes to try them all; a write \
                  of a unique value in the place of each delete would decide it, or a longer time \
                  limit"
@@ -86,7 +86,7 @@ impl Case<'_> {
             let detail = format!("{scope}; none depends on another, so the result is unknown");
             return (Verdict::Unknown, detail);
         }
-        let holds = matches!(search.level, Some(LevelAnswer::Holds));
+        let holds = matches!(search.level, Some(LevelResult::Holds));
         let proved = match &search.order {
             Some(_) => "one order explains all".to_string(),
             None if holds => format!("an order of the versions fits {}", self.consistency),

@@ -5,7 +5,7 @@ use super::budget::Budget;
 use super::levels::{self, Decision};
 use super::polygraph::{self, Isolation};
 use super::versions::Versions;
-use super::{Case, Consistency, LevelAnswer, Search};
+use super::{Case, Consistency, LevelResult, Search};
 
 /// The steps of a quick search for a level: so many, and more for each micro-operation.
 const QUICK_STEPS: (u64, u64) = (100_000, 32);
@@ -37,7 +37,7 @@ impl Case<'_> {
         budget: Budget,
     ) {
         let lacks_order =
-            search.order.is_none() && matches!(search.level, Some(LevelAnswer::Holds));
+            search.order.is_none() && matches!(search.level, Some(LevelResult::Holds));
         if lacks_order && self.consistency == Consistency::RepeatableRead {
             let serial = Isolation::of(Consistency::Serializable);
             let found = polygraph::find_order(
@@ -72,7 +72,7 @@ impl Case<'_> {
         let holds =
             order.is_some() || models.into_iter().take_while(|_| !budget.is_late()).any(has_level);
         if holds {
-            (search.order, search.level) = (order.map(|it| it.0), Some(LevelAnswer::Holds));
+            (search.order, search.level) = (order.map(|it| it.0), Some(LevelResult::Holds));
         }
         holds
     }

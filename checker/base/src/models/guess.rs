@@ -39,7 +39,7 @@ impl Model {
         match self {
             Self::Register | Self::CasRegister => {
                 let has_changes = history.functions().any(|f| f != "read");
-                (has_changes || !answers(history, "read").any(is_map))
+                (has_changes || !responses(history, "read").any(is_map))
                     && !micro(&["r", "w", "append"])
             }
             Self::MultiRegister => micro(&["read", "write"]),
@@ -47,7 +47,7 @@ impl Model {
             // A `delivery` has one message, where this has entries.
             Self::Stream => {
                 let is_list = |id: &ValueId| values.list(*id).is_some();
-                answers(history, "poll")
+                responses(history, "poll")
                     .all(|id| values.list(id).is_some_and(|list| list.iter().all(is_list)))
             }
             // The steps of a `stream`.
@@ -58,21 +58,21 @@ impl Model {
                 history.operations().iter().all(|operation| is_text(operation.value))
             }
             Self::Counter | Self::CounterBounds | Self::EventualCounter => {
-                answers(history, "read").all(ValueId::is_scalar)
+                responses(history, "read").all(ValueId::is_scalar)
             }
             // Messages that are broadcast arrive some time later.
             Self::Set if history.function("broadcast").is_some() => false,
             Self::Set | Self::SetFull | Self::List => {
-                !answers(history, "read").any(is_map) && !micro(&["r", "w"])
+                !responses(history, "read").any(is_map) && !micro(&["r", "w"])
             }
             Self::Lock => {
                 let is_token = |id| values.as_integer(token_in(values, id).unwrap_or(id)).is_some();
                 let tokens = history.field("token");
                 let mut named = (0..history.operations().len()).map(|place| tokens.get(place));
-                answers(history, "acquire").any(is_token) || named.any(is_token)
+                responses(history, "acquire").any(is_token) || named.any(is_token)
             }
             Self::Bank => {
-                history.function("transfer").is_some() || answers(history, "read").any(is_map)
+                history.function("transfer").is_some() || responses(history, "read").any(is_map)
             }
             _ => true,
         }
@@ -97,7 +97,7 @@ fn of_transactions(history: &History) -> Option<Model> {
 }
 
 /// Returns the results of all successful operations of a function.
-fn answers<'a>(history: &'a History, f: &'a str) -> impl Iterator<Item = ValueId> + 'a {
+fn responses<'a>(history: &'a History, f: &'a str) -> impl Iterator<Item = ValueId> + 'a {
     let function = history.function(f);
     let operations = history.operations().iter().filter(move |o| Some(o.function) == function);
     operations.filter(|o| o.outcome == Outcome::Ok).map(|o| o.value)

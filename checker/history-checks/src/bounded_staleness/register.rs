@@ -64,7 +64,7 @@ pub(super) struct Read<'a> {
 pub(super) struct Found<'r> {
     pub(super) read: &'r Read<'r>,
     pub(super) value: Value,
-    /// How old the initial value was, which would have been the oldest answer.
+    /// How old the initial value was, which would have been the oldest response.
     pub(super) oldest: Option<Staleness>,
 }
 

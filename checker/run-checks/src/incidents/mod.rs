@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{History, Outcome, Stage, View};
 use checker_base::sort::SharedSort;
-use checker_timeline::answers::is_served;
+use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
 use checker_timeline::gaps::{self, Gap};

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use checker_base::history::{History, View};
 use checker_base::sort::SharedSort;
-use checker_timeline::answers::is_served;
+use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::leaders::Leaders;

@@ -3,7 +3,7 @@
 use checker_base::history::{History, Outcome, View};
 use checker_base::quantiles::duration;
 use checker_base::text::seconds;
-use checker_timeline::answers::is_served;
+use checker_timeline::responses::is_served;
 use checker_timeline::conditions::{Premise, healthy_stretches};
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::faults::faults;

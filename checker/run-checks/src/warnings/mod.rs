@@ -5,7 +5,7 @@ mod faults;
 
 use checker_base::history::History;
 use checker_base::report::{Warning, WarningKind as Kind};
-use checker_timeline::answers::is_served;
+use checker_timeline::responses::is_served;
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;

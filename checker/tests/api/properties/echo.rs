@@ -1,15 +1,15 @@
-//! Echoes: an answer is what was sent.
+//! Echoes: a response is what was sent.
 
 use checker::models::Model;
 
 use super::support::{check_invalid, check_unknown, check_valid, done};
 
-fn echo(sent: &str, answer: &str) -> String {
-    done(1, "echo", sent, answer, "")
+fn echo(sent: &str, response: &str) -> String {
+    done(1, "echo", sent, response, "")
 }
 
 #[test]
-fn equal_answers_are_valid() {
+fn equal_responses_are_valid() {
     for value in ["7", "\"hello\"", "[1,{\"a\":2}]", "{\"echo\":1}"] {
         check_valid(Model::Echo, &echo(value, value));
     }
@@ -19,16 +19,16 @@ fn equal_answers_are_valid() {
 }
 
 #[test]
-fn another_answer_is_a_violation() {
+fn another_response_is_a_violation() {
     let text = echo("7", "7") + &echo("8", "7");
     check_invalid(Model::Echo, &text, "process 1 on n1 sent 8 and got 7", &["1 echo 7 ok"]);
-    for (sent, answer) in [("8", "null"), ("8", "\"8\""), ("[8]", "[9]"), ("{\"a\":1}", "{}")] {
-        let report = super::support::evaluate(Model::Echo, &echo(sent, answer));
-        assert_eq!(super::support::figure(&report, "wrong"), 1, "{sent} {answer}");
+    for (sent, response) in [("8", "null"), ("8", "\"8\""), ("[8]", "[9]"), ("{\"a\":1}", "{}")] {
+        let report = super::support::evaluate(Model::Echo, &echo(sent, response));
+        assert_eq!(super::support::figure(&report, "wrong"), 1, "{sent} {response}");
     }
 }
 
 #[test]
-fn without_an_answer_nothing_is_proved() {
+fn without_a_response_nothing_is_proved() {
     check_unknown(Model::Echo, "1 invoke echo 8; 1 info echo 8;", "no request got a response");
 }

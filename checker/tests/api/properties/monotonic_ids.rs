@@ -34,11 +34,11 @@ fn identifier_that_was_asked_for_later_is_greater() {
 fn identifiers_of_overlapping_requests_may_have_either_order() {
     let overlap = "1 invoke generate; 2 invoke generate; 1 ok generate 8; 2 ok generate 7;";
     check_valid(Model::MonotonicIds, &(overlap.to_string() + &generate(3, "9")));
-    // The second request began before anybody had the first answer, and the third after both.
+    // The second request began before anybody had the first response, and the third after both.
     let text = overlap.to_string() + &generate(3, "8");
     let culprits = ["1 generate -> 8 ok", "3 generate -> 8 ok"];
     check_invalid(Model::MonotonicIds, &text, "8 is not greater than 8", &culprits);
-    // No client got an identifier from a request without an answer.
+    // No client got an identifier from a request without a response.
     let lost = generate(1, "7") + "2 invoke generate; 2 info generate;" + &generate(3, "8");
     check_valid(Model::MonotonicIds, &lost);
 }

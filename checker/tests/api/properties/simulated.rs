@@ -18,7 +18,7 @@ struct Request {
     f: &'static str,
     argument: String,
     /// What the server returned, or that it refused.
-    answer: Option<Result<String, ()>>,
+    response: Option<Result<String, ()>>,
 }
 
 /// Records what four clients see of a server, which decides when a request reaches it. It gets the
@@ -49,24 +49,24 @@ fn simulate(
                 processes = processes.max(process + 1);
                 let (f, argument) = ask(random, client);
                 record(&mut now, format!("{process} invoke {f} {argument}"));
-                clients[client] = Some(Request { client, process, f, argument, answer: None });
+                clients[client] = Some(Request { client, process, f, argument, response: None });
             }
             Some(request) if random.below(12) == 0 => {
                 record(
                     &mut now,
                     format!("{} info {} {}", request.process, request.f, request.argument),
                 );
-                lost.extend(request.answer.is_none().then_some(request));
+                lost.extend(request.response.is_none().then_some(request));
             }
-            Some(mut request) if request.answer.is_none() => {
-                request.answer = Some(serve(random, now, &request));
+            Some(mut request) if request.response.is_none() => {
+                request.response = Some(serve(random, now, &request));
                 clients[client] = Some(request);
             }
-            Some(Request { process, f, argument, answer, .. }) => {
+            Some(Request { process, f, argument, response, .. }) => {
                 idle[client] = Some(process);
                 record(
                     &mut now,
-                    match answer {
+                    match response {
                         Some(Ok(result)) => format!("{process} ok {f} {result}"),
                         _ => format!("{process} refused {f} {argument}"),
                     },

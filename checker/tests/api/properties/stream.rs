@@ -264,7 +264,7 @@ fn consumer_may_jump_if_it_lost_its_assignment_and_whenever_it_is_subscribed() {
     let subscribed = ["3 invoke subscribe [0]", "3 ok subscribe [0]"];
     let again = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[0 1]]}]]"];
     assert_eq!(polls(&[subscribed, again].concat()).verdict, Verdict::Valid);
-    // Within one answer there is no excuse.
+    // Within one response there is no excuse.
     let within = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[0 1] [2 4]]}]]"];
     assert_eq!(figure(&polls(&[subscribed, within].concat()), "skipped"), 1);
 }
@@ -278,7 +278,7 @@ fn change_feed_has_null_for_what_was_deleted() {
 #[test]
 fn committed_offset_skips_no_entry_that_was_not_committed() {
     let commit = |offset: &str| done(3, "commit", offset, offset, "k");
-    let committed = |answer: &str| done(4, "committed", "null", answer, "k");
+    let committed = |response: &str| done(4, "committed", "null", response, "k");
     let text = sent() + &poll(3, "0", "[[3,10],[5,11],[9,12]]") + &committed("null") + &commit("5");
     // A lower offset only lets consumers get entries again.
     check_valid(Model::Stream, &(text.clone() + &committed("5") + &commit("9") + &committed("5")));

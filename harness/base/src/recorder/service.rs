@@ -23,7 +23,7 @@ const SAMPLE: u32 = 30;
 pub struct Service {
     /// Whether it served any.
     pub served: bool,
-    /// Whether it left any without an answer, or has not responded for a while.
+    /// Whether it left any without a response, or has not responded for a while.
     pub unserved: bool,
 }
 

@@ -32,7 +32,7 @@ impl<'a> Login<'a> {
     }
 
     /// Returns the `Authorization` header that a refusal asks for, if there can be one.
-    pub(super) fn answer(&self, client: &Client, refusal: &Reply) -> Result<Option<String>> {
+    pub(super) fn response(&self, client: &Client, refusal: &Reply) -> Result<Option<String>> {
         // A server to which the registry has redirected can only get an anonymous token.
         let is_registry = refusal.origin == client.origin();
         let credential = if is_registry { self.credential().as_ref().ok() } else { None };

@@ -112,7 +112,7 @@ impl<'a> Registry<'a> {
         if reply.status() != 401 {
             return Ok(reply);
         }
-        let Some(authorization) = self.login.answer(&self.client, &reply)? else {
+        let Some(authorization) = self.login.response(&self.client, &reply)? else {
             return Ok(reply);
         };
         self.authorizations.borrow_mut().insert(reply.origin, authorization);

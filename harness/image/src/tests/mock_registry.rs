@@ -66,13 +66,13 @@ fn cached_tag_is_used_with_a_warning_only_if_the_registry_is_unavailable() {
         200 => proper,
         status => response(status, "Retry-After: 3600", b""),
     });
-    let pull = |answer| {
-        status.store(answer, Ordering::SeqCst);
+    let pull = |reply| {
+        status.store(reply, Ordering::SeqCst);
         user.pull(&reference)
     };
     assert_error(pull(429), &["429 Too Many Requests", "try again in 3600 s"]);
     assert!(!pull(200).unwrap().messages.contains("stale"));
-    for image in [429, 503].map(|answer| pull(answer).unwrap()) {
+    for image in [429, 503].map(|reply| pull(reply).unwrap()) {
         assert!(image.messages.contains("may be stale"), "{image:?}");
     }
     assert_error(pull(404), &["has no latest in the repository db"]);

@@ -141,8 +141,8 @@ fn password_comes_from_the_configuration_of_docker_or_its_helper() {
     user.configure_docker(&json!({"credHelpers": {host: "test"}}));
     user.install("docker-credential-test", "cat >/dev/null; echo locked; exit 1");
     assert_error(user.pull(&reference), &["docker-credential-test failed: locked"]);
-    let answer = json!({"Username": "user", "Secret": "secret"});
-    user.install("docker-credential-test", &format!("grep -q {host} && echo '{answer}'"));
+    let response = json!({"Username": "user", "Secret": "secret"});
+    user.install("docker-credential-test", &format!("grep -q {host} && echo '{response}'"));
     assert_eq!(user.pull(&reference).unwrap().messages, "");
 }
 

@@ -72,16 +72,16 @@ impl LossyFilesystem {
     pub(super) fn after(
         &self,
         decision: Decision,
-        answer: impl FnOnce(&Self, Result<(), Errno>) + Send + 'static,
+        response: impl FnOnce(&Self, Result<(), Errno>) + Send + 'static,
     ) {
         match decision {
-            Decision::Proceed => answer(self, Ok(())),
-            Decision::Fail(error) | Decision::Lose(error) => answer(self, Err(errno(error))),
+            Decision::Proceed => response(self, Ok(())),
+            Decision::Fail(error) | Decision::Lose(error) => response(self, Err(errno(error))),
             Decision::Wait(wait) => {
                 let filesystem = self.clone();
                 std::thread::spawn(move || {
                     wait();
-                    answer(&filesystem, Ok(()));
+                    response(&filesystem, Ok(()));
                 });
             }
         }
@@ -120,7 +120,7 @@ impl LossyFilesystem {
                 disk.write(inode, offset, data)
             })
         });
-        let answer = move |result| match result {
+        let response = move |result| match result {
             Ok(()) => reply.written(length),
             Err(error) => reply.error(error),
         };
@@ -130,9 +130,9 @@ impl LossyFilesystem {
                 if let Some(open) = lock(&self.handles).open.get_mut(&handle.0) {
                     open.syncing_writers.insert(thread);
                 }
-                self.sync_unless_held(inode, handle, !flags.contains(OFlags::SYNC), answer);
+                self.sync_unless_held(inode, handle, !flags.contains(OFlags::SYNC), response);
             }
-            result => answer(result),
+            result => response(result),
         }
     }
 
@@ -142,7 +142,7 @@ impl LossyFilesystem {
         handle: FileHandle,
         thread: u32,
         data_only: bool,
-        answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
+        response: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {
         let ends_write = lock(&self.handles)
             .open
@@ -156,8 +156,8 @@ impl LossyFilesystem {
             self.lose_writes(inode, handle, errno(error));
         }
         self.after(decision, move |this, injected| match injected {
-            Ok(()) => this.sync_unless_held(inode, handle, data_only, answer),
-            failed => answer(failed),
+            Ok(()) => this.sync_unless_held(inode, handle, data_only, response),
+            failed => response(failed),
         });
     }
 
@@ -167,14 +167,14 @@ impl LossyFilesystem {
         inode: Inode,
         handle: FileHandle,
         data_only: bool,
-        answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
+        response: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {
         let mut disk = lock(&self.disk);
         let is_held = disk.aim != Aim::Off
             && disk.journal.changed().any(|(changed, old)| changed == inode && old.written > 0);
         if !is_held {
             drop(disk);
-            return answer(self.sync(inode, handle, data_only));
+            return response(self.sync(inode, handle, data_only));
         }
         disk.aim = Aim::Holding;
         let shared = self.disk.clone();
@@ -182,7 +182,7 @@ impl LossyFilesystem {
             while !lock(&shared).is_off {
                 std::thread::sleep(PAUSE);
             }
-            answer(Err(Errno::EIO));
+            response(Err(Errno::EIO));
         });
     }
 

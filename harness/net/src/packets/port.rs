@@ -182,8 +182,8 @@ impl Port {
         stranger.connect(self.address)?;
         stranger.set_read_timeout(Some(REFUSAL_TIMEOUT))?;
         stranger.send(b"?")?;
-        let answer = stranger.recv(&mut [0]);
-        Ok(answer.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused))
+        let response = stranger.recv(&mut [0]);
+        Ok(response.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused))
     }
 }
 

@@ -198,8 +198,8 @@ async fn idle_link_preserves_datagrams_sizes_and_ecn_marks() {
     let source = received[0].source;
     assert!(received.iter().all(|received| received.ecn == ECT0 && received.source == source));
     ends.b.send(source, b"answer").await;
-    let answer = ends.a.receive().await;
-    assert_eq!((answer[0].text(), answer[0].source), ("answer", entrance));
+    let response = ends.a.receive().await;
+    assert_eq!((response[0].text(), response[0].source), ("answer", entrance));
     assert_eq!(ends.network.passed(), BTreeMap::from([(link("a", "b"), 13), (link("b", "a"), 1)]));
 }
 
@@ -413,8 +413,8 @@ async fn rebound_dialer_sends_and_receives_through_a_new_port() {
     // Datagrams to the old port are lost, as behind a NAT that has lost its mapping.
     ends.b.send(before, b"lost").await;
     ends.b.send(after, b"answer").await;
-    let answer = ends.a.receive().await;
-    assert_eq!((answer[0].text(), answer[0].source), ("answer", ends.network.entrance("a", "b")));
+    let response = ends.a.receive().await;
+    assert_eq!((response[0].text(), response[0].source), ("answer", ends.network.entrance("a", "b")));
 }
 
 #[tokio::test]

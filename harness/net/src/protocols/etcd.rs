@@ -1,6 +1,6 @@
 //! The protocol between members of etcd (`server/etcdserver/api/rafthttp`). A member asks another
-//! for two streams, whose answers never end: one of appended entries, one of all other messages. A
-//! message that has no stream is posted. TLS cannot be read.
+//! for two streams, whose responses never end: one of appended entries, one of all other messages.
+//! A message that has no stream is posted. TLS cannot be read.
 
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -37,10 +37,10 @@ enum Stream {
 #[derive(Debug)]
 pub(super) struct Etcd {
     requests: Messages,
-    answers: Messages,
-    /// The requests without an answer.
+    responses: Messages,
+    /// The requests without a response.
     asked: VecDeque<Asked>,
-    /// The stream that is the body of the current answer.
+    /// The stream that is the body of the current response.
     stream: Option<Stream>,
     /// What came of a request whose message is not complete, and its body.
     request: Vec<u8>,
@@ -57,7 +57,7 @@ impl Default for Etcd {
     fn default() -> Self {
         Self {
             requests: Messages::new(false),
-            answers: Messages::new(true),
+            responses: Messages::new(true),
             asked: VecDeque::new(),
             stream: None,
             request: Vec::new(),
@@ -74,17 +74,17 @@ impl Decoder for Etcd {
         let mut pieces = Vec::new();
         let sent = |etcd: &mut Self| match from {
             End::Dialer => etcd.requests.next(),
-            End::Listener => etcd.answers.next(),
+            End::Listener => etcd.responses.next(),
         };
         match from {
             End::Dialer => self.requests.push(bytes),
-            End::Listener => self.answers.push(bytes),
+            End::Listener => self.responses.push(bytes),
         }
         loop {
             match (sent(self), from) {
                 (Ok(None), _) => return pieces,
                 (Ok(Some(part)), End::Dialer) => self.request(part, &mut pieces),
-                (Ok(Some(part)), End::Listener) => self.answer(part, &mut pieces),
+                (Ok(Some(part)), End::Listener) => self.response(part, &mut pieces),
                 (Err(Unreadable), _) => self.give_up(from, &mut pieces),
             }
         }
@@ -94,7 +94,7 @@ impl Decoder for Etcd {
         let begun = self.begun(from);
         let unread = match from {
             End::Dialer => self.requests.rest(),
-            End::Listener => self.answers.rest(),
+            End::Listener => self.responses.rest(),
         };
         [begun, unread].concat()
     }
@@ -150,7 +150,7 @@ impl Etcd {
     fn begun(&mut self, end: End) -> Vec<u8> {
         match end {
             End::Dialer => std::mem::take(&mut self.request),
-            End::Listener => self.answers.data_bytes(&std::mem::take(&mut self.rest)),
+            End::Listener => self.responses.data_bytes(&std::mem::take(&mut self.rest)),
         }
     }
 
@@ -159,7 +159,7 @@ impl Etcd {
         matches!(self.asked.back(), Some(Asked::Posted | Asked::Snapshot))
     }
 
-    fn answer(&mut self, part: Part, pieces: &mut Vec<Piece>) {
+    fn response(&mut self, part: Part, pieces: &mut Vec<Piece>) {
         match &part {
             Part::Answer(status) => {
                 let asked = self.asked.pop_front();
@@ -178,13 +178,13 @@ impl Etcd {
                 }
             }
             Part::End if self.stream.take().is_some() => {
-                let rest = self.answers.data_bytes(&std::mem::take(&mut self.rest));
-                let end = self.answers.bytes(&part);
+                let rest = self.responses.data_bytes(&std::mem::take(&mut self.rest));
+                let end = self.responses.bytes(&part);
                 return pieces.push(Piece::End([rest, end].concat()));
             }
             Part::End | Part::Request(..) => {}
         }
-        pieces.push(Piece::Bytes(self.answers.bytes(&part)));
+        pieces.push(Piece::Bytes(self.responses.bytes(&part)));
     }
 
     /// Takes all whole messages from the stream. Each becomes a chunk of its own.
@@ -204,7 +204,7 @@ impl Etcd {
             match next {
                 Ok(Some((message, whole))) => {
                     let bytes = &before[..before.len() - left.bytes.len()];
-                    let bytes = self.answers.data_bytes(whole.as_deref().unwrap_or(bytes));
+                    let bytes = self.responses.data_bytes(whole.as_deref().unwrap_or(bytes));
                     pieces.push(Piece::Message(message.into(), bytes));
                 }
                 Ok(None) if wanted as u64 <= MESSAGE_BYTES_MAX => {
@@ -213,7 +213,7 @@ impl Etcd {
                 }
                 Ok(None) | Err(Unreadable) => {
                     self.stream = None;
-                    let bytes = self.answers.data_bytes(before);
+                    let bytes = self.responses.data_bytes(before);
                     return pieces.extend([Piece::Unreadable, Piece::Bytes(bytes)]);
                 }
             }

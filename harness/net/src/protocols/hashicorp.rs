@@ -1,5 +1,5 @@
 //! The protocol of the library hashicorp/raft, which Consul and Nomad use without TLS unless they
-//! are configured to. A request is a byte for its type and a map in MessagePack. The answer to it
+//! are configured to. A request is a byte for its type and a map in MessagePack. The response to it
 //! is the text of an error, which may be empty, and another map.
 
 use std::collections::VecDeque;
@@ -12,9 +12,9 @@ use rmpv::decode::read_value_ref;
 use super::message_pack::Pairs;
 use super::{Decoder, End, Entry, Message, Order, Piece, Says, Unreadable};
 
-/// The most bytes that wait for the rest of a request or an answer.
+/// The most bytes that wait for the rest of a request or a response.
 const WAITING_MAX: usize = 16 << 20;
-/// The most requests that wait for their answers.
+/// The most requests that wait for their responses.
 const UNANSWERED_MAX: usize = 1 << 16;
 /// The types of entries that list the members. Protocol versions before 3 use the first two.
 const CONFIGURATIONS: [u64; 3] = [2, 3, 5];
@@ -26,7 +26,7 @@ const TIMEOUT_NOW: u8 = 3;
 /// The last type of request.
 const REQUEST_PRE_VOTE: u8 = 4;
 
-/// A request without an answer.
+/// A request without a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asked {
     /// A leader wants a follower to have its log up to this index.
@@ -48,7 +48,7 @@ pub(super) struct Hashicorp {
     has_begun: bool,
     is_unreadable: bool,
     requests: Pairs,
-    answers: Pairs,
+    responses: Pairs,
     asked: VecDeque<Asked>,
     /// How much of a snapshot is still to come.
     snapshot: u64,
@@ -61,7 +61,7 @@ impl Decoder for Hashicorp {
         if !self.is_unreadable {
             let read = match from {
                 End::Dialer => self.requests(&mut pieces),
-                End::Listener => self.answers(&mut pieces),
+                End::Listener => self.responses(&mut pieces),
             };
             self.is_unreadable = read.is_err()
                 || self.waiting(from).bytes().len() > WAITING_MAX
@@ -84,7 +84,7 @@ impl Hashicorp {
     fn waiting(&mut self, end: End) -> &mut Pairs {
         match end {
             End::Dialer => &mut self.requests,
-            End::Listener => &mut self.answers,
+            End::Listener => &mut self.responses,
         }
     }
 
@@ -102,9 +102,9 @@ impl Hashicorp {
         Ok(())
     }
 
-    fn answers(&mut self, pieces: &mut Vec<Piece>) -> Result<(), Unreadable> {
-        while let Some(bytes) = self.answers.take_pair() {
-            pass_on(self.answer(&bytes), bytes, pieces)?;
+    fn responses(&mut self, pieces: &mut Vec<Piece>) -> Result<(), Unreadable> {
+        while let Some(bytes) = self.responses.take_pair() {
+            pass_on(self.response(&bytes), bytes, pieces)?;
         }
         Ok(())
     }
@@ -163,9 +163,9 @@ impl Hashicorp {
         Ok(Message { kind: Some(kind), term, says, order: Order::Request, in_turn: true })
     }
 
-    fn answer(&mut self, mut bytes: &[u8]) -> Result<Message, Unreadable> {
-        let (_error, answer) = (value(&mut bytes)?, value(&mut bytes)?);
-        let agrees = |name| field(&answer, name) == Some(&ValueRef::Boolean(true));
+    fn response(&mut self, mut bytes: &[u8]) -> Result<Message, Unreadable> {
+        let (_error, response) = (value(&mut bytes)?, value(&mut bytes)?);
+        let agrees = |name| field(&response, name) == Some(&ValueRef::Boolean(true));
         let asked = self.asked.pop_front().ok_or(Unreadable)?;
         let (kind, term, says) = match asked {
             Asked::Append { term, last } if agrees("Success") => {
@@ -181,7 +181,7 @@ impl Hashicorp {
             Asked::TimeoutNow => (None, 0, Says::Nothing),
         };
         // The reply to a pre-vote repeats the term to come.
-        let current = if asked == Asked::PreVote { 0 } else { number(&answer, "Term") };
+        let current = if asked == Asked::PreVote { 0 } else { number(&response, "Term") };
         Ok(Message { kind, term, says, order: Order::Reply { term: current }, in_turn: true })
     }
 }
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_and_their_answers_are_read() {
+    fn requests_and_their_responses_are_read() {
         let entry = map(&[("Index", 7.into()), ("Term", 3.into()), ("Data", "x".into())]);
         let append = [
             ("Term", 4.into()),
@@ -309,10 +309,10 @@ mod tests {
         assert_eq!((entries[0].index, entries[0].term), (7, 3));
         assert_eq!((pre_vote.term, &pre_vote.says), (0, &Says::Nothing));
 
-        let answer = |name, agrees: bool| bytes(&["".into(), map(&[(name, agrees.into())])]);
-        let answers =
-            ["Granted", "Success", "Success", "Granted"].map(|name| answer(name, true)).concat();
-        let said = read(&mut decoder, End::Listener, &answers);
+        let response = |name, agrees: bool| bytes(&["".into(), map(&[(name, agrees.into())])]);
+        let responses =
+            ["Granted", "Success", "Success", "Granted"].map(|name| response(name, true)).concat();
+        let said = read(&mut decoder, End::Listener, &responses);
         let said: Vec<_> = said.into_iter().map(|message| (message.term, message.says)).collect();
         let nothing = || (0, Says::Nothing);
         assert_eq!(said, [(4, Says::Votes), nothing(), (4, Says::Has(7)), nothing()]);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn endless_requests_without_answers_end_the_reading() {
+    fn endless_requests_without_responses_end_the_reading() {
         let sent = request(REQUEST_VOTE, &[]).repeat(UNANSWERED_MAX + 1);
         assert!(Hashicorp::default().read(End::Dialer, &sent).contains(&Piece::Unreadable));
     }

@@ -2,17 +2,17 @@
 
 use super::Unreadable;
 
-/// The longest head of a request, an answer or a chunk.
+/// The longest head of a request, a response or a chunk.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 64;
 const LINE_END: &[u8] = b"\r\n";
 
-/// A part of a request or an answer.
+/// A part of a request or a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     /// A request: its method and path.
     Request(String, String),
-    /// An answer: its status.
+    /// A response: its status.
     Answer(u16),
     /// A part of the body.
     Data(Vec<u8>),
@@ -155,9 +155,9 @@ impl Messages {
     fn head(&mut self) -> Result<Option<Part>, Unreadable> {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
         let (length, part) = if self.is_server {
-            let mut answer = httparse::Response::new(&mut headers);
-            let parsed = answer.parse(&self.buffer).map_err(|_| Unreadable)?;
-            (parsed, answer.code.map(Part::Answer))
+            let mut response = httparse::Response::new(&mut headers);
+            let parsed = response.parse(&self.buffer).map_err(|_| Unreadable)?;
+            (parsed, response.code.map(Part::Answer))
         } else {
             let mut request = httparse::Request::new(&mut headers);
             let parsed = request.parse(&self.buffer).map_err(|_| Unreadable)?;
@@ -209,7 +209,7 @@ mod tests {
                         POST /raft HTTP/1.1\r\nContent-Length: 0\r\n\r\n";
         let data = |text: &str| Part::Data(text.into());
         assert_eq!(parts(false, requests), [post(), data("abc"), Part::End, post(), Part::End]);
-        let answers = "HTTP/1.1 204 No Content\r\n\r\n\
+        let responses = "HTTP/1.1 204 No Content\r\n\r\n\
                        HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
                        3\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\nHTTP/1.1 404 Gone\r\n\r\n";
         let expected = [
@@ -221,7 +221,7 @@ mod tests {
             Part::Answer(404),
             Part::End,
         ];
-        assert_eq!(parts(true, answers), expected);
+        assert_eq!(parts(true, responses), expected);
         let mut tls = Messages::new(false);
         tls.push(&[0x16, 3, 1, 2, 0]);
         assert_eq!(tls.next(), Err(Unreadable));
@@ -230,11 +230,11 @@ mod tests {
 
     #[test]
     fn heads_without_an_end_are_given_up() {
-        let answer = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+        let response = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
         for begun in [
             "HTTP/1.1 200 OK\r\nx: ".into(),
-            format!("{answer}1;"),
-            format!("{answer}1\r\nx\r\n1;"),
+            format!("{response}1;"),
+            format!("{response}1\r\nx\r\n1;"),
         ] {
             let mut messages = Messages::new(true);
             messages.push(begun.as_bytes());

@@ -81,7 +81,7 @@ struct Message {
     term: u64,
     says: Says,
     order: Order,
-    /// Whether it is a request or the answer to one, so that the connection waits for it. Nodes
+    /// Whether it is a request or the response to one, so that the connection waits for it. Nodes
     /// make several requests at once, and their order means nothing.
     in_turn: bool,
 }

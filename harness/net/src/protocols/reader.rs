@@ -90,7 +90,7 @@ impl Connections {
         let (from, to) = (segment.from, segment.to);
         let Reading { protocol, nodes, .. } = &self.transcript.reading;
         let Some(names) = nodes.get(from.ip()).zip(nodes.get(to.ip())) else { return };
-        if segment.opens && !segment.answers {
+        if segment.opens && !segment.responses {
             let link = (names.0.clone(), names.1.clone());
             self.open.insert((from, to), Connection::new(Conversation::new(*protocol, link)));
         }

@@ -6,9 +6,9 @@
 //! the connection. From the stand-in of the sender it dials the real receiver. So no node needs to
 //! know of it.
 //!
-//! Messages in a stream are independent of each other. Requests and their answers are not: while
+//! Messages in a stream are independent of each other. Requests and their responses are not: while
 //! one is late, the connection waits, and if one is lost, the connection ends, as it would without
-//! any answer.
+//! any response.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;

@@ -68,7 +68,8 @@ struct Sent {
     dialer: u8,
     listener: u8,
     /// Whether the listener sent it.
-    answers: bool,
+    #[serde(rename = "answers")]
+responses: bool,
     #[serde(deserialize_with = "base64")]
     data: Vec<u8>,
 }
@@ -93,7 +94,7 @@ fn post((dialer, listener, message): &Post) -> Sent {
     let head = format!("POST /raft HTTP/1.1\r\nContent-Length: {}\r\n\r\n", message.len());
     let connection = 100 + u16::from(*dialer) * 10 + u16::from(*listener);
     let data = [head.as_bytes(), message].concat();
-    Sent { connection, dialer: *dialer, listener: *listener, answers: false, data }
+    Sent { connection, dialer: *dialer, listener: *listener, responses: false, data }
 }
 
 /// Lets members post messages. Returns what the checks say.
@@ -127,15 +128,15 @@ fn checked(protocol: Protocol, said: Vec<Sent>) -> Vec<CheckReport> {
     let (directory, reading) = (reading.directory.clone(), Reading { protocol, ..reading });
     let (segments, received) = sync_channel(said.len() * 2 + 1);
     let mut sent: HashMap<(u16, bool), u32> = HashMap::new();
-    for Sent { connection, dialer, listener, answers, data } in said {
+    for Sent { connection, dialer, listener, responses, data } in said {
         let dialer = SocketAddrV4::new(address(dialer), 40_000 + connection);
         let listener = SocketAddrV4::new(address(listener), 2380);
-        let (from, to) = if answers { (listener, dialer) } else { (dialer, listener) };
+        let (from, to) = if responses { (listener, dialer) } else { (dialer, listener) };
         let say = |number, opens: bool, data| {
-            let answers = answers || !opens;
-            segments.send(Some(Segment { from, to, opens, answers, number, data })).unwrap();
+            let responses = responses || !opens;
+            segments.send(Some(Segment { from, to, opens, responses, number, data })).unwrap();
         };
-        let next = sent.entry((connection, answers)).or_insert_with(|| {
+        let next = sent.entry((connection, responses)).or_insert_with(|| {
             say(0, true, vec![]);
             1
         });
@@ -249,13 +250,13 @@ fn chunk(data: &[u8]) -> Vec<u8> {
 #[test]
 fn term_that_goes_back_on_a_stream_is_found() {
     let asked = b"GET /raft/stream/msgapp/1 HTTP/1.1\r\n\r\n".to_vec();
-    let answer = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     for (terms, verdict) in [([2, 3], Verdict::Valid), ([3, 2], Verdict::Invalid)] {
         let [first, second] = terms.map(|term| chunk(&append(term)));
         let asked =
-            Sent { connection: 1, dialer: 1, listener: 2, answers: false, data: asked.clone() };
-        let data = [&answer[..], &first, &second].concat();
-        let reports = checked_bytes(vec![asked.clone(), Sent { answers: true, data, ..asked }]);
+            Sent { connection: 1, dialer: 1, listener: 2, responses: false, data: asked.clone() };
+        let data = [&response[..], &first, &second].concat();
+        let reports = checked_bytes(vec![asked.clone(), Sent { responses: true, data, ..asked }]);
         let report = reports.iter().find(|report| report.name == "term-monotone").unwrap();
         assert_eq!(report.verdict, verdict, "{report:?}");
     }
@@ -288,7 +289,7 @@ fn relay_says_the_same_as_the_members() {
     let mut count = 0;
     for connection in 6..=17 {
         let of_connection = recorded.iter().filter(|sent| sent.connection == connection);
-        let end = |answers| if answers { End::Listener } else { End::Dialer };
+        let end = |responses| if responses { End::Listener } else { End::Dialer };
         let said: Vec<_> =
             of_connection.map(|sent| (end(sent.answers), sent.data.clone())).collect();
         let (messages, sent) = relayed(&said);
@@ -322,8 +323,8 @@ fn command_of_a_client_never_comes_twice() {
         chunk(&[&(message.len() as u64).to_be_bytes()[..], &message].concat())
     });
     let asked = b"GET /raft/stream/message/1 HTTP/1.1\r\n\r\n".to_vec();
-    let answer = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
-    let stream = [&answer[..], &command, &heartbeat].concat();
+    let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let stream = [&response[..], &command, &heartbeat].concat();
     let (said, _) = relayed(&[(End::Dialer, asked), (End::Listener, stream)]);
 
     let place = tempfile::tempdir().unwrap();
@@ -340,29 +341,29 @@ fn command_of_a_client_never_comes_twice() {
 #[test]
 fn any_number_can_be_read_on_a_stream() {
     let asked = b"GET /raft/stream/msgapp/1 HTTP/1.1\r\n\r\n".to_vec();
-    let answer = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     let last = message(APPEND, 2, u64::MAX - 1, 0, Some((2, u64::MAX, "a")));
     let last = [&[2][..], &(last.len() as u64).to_be_bytes(), &last].concat();
     // So many entries follow the last one, of which the first is empty.
     let more = |count: u64| [&[1][..], &count.to_be_bytes(), &[0; 16]].concat();
-    let stream = [&answer[..], &chunk(&last), &chunk(&more(1))].concat();
+    let stream = [&response[..], &chunk(&last), &chunk(&more(1))].concat();
     let said = [(End::Dialer, asked.clone()), (End::Listener, stream)];
     assert_eq!(relayed(&said).0.len(), 2);
 
     let mut decoder = super::decoder(Protocol::EtcdRaft);
     decoder.read(End::Dialer, &asked);
-    let endless = [&answer[..], &chunk(&last), &chunk(&more(u64::MAX))].concat();
+    let endless = [&response[..], &chunk(&last), &chunk(&more(u64::MAX))].concat();
     assert!(decoder.read(End::Listener, &endless).contains(&Piece::Unreadable));
 }
 
 #[test]
 fn beginning_of_a_message_is_handed_out() {
     let asked = b"GET /raft/stream/msgapp/1 HTTP/1.1\r\n\r\n";
-    let answer = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+    let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     let half = chunk(&append(2)[..12]);
     for (protocol, said, torn) in [
         (Protocol::EtcdRaft, vec![], b"GET /raft/str".to_vec()),
-        (Protocol::EtcdRaft, vec![(End::Dialer, &asked[..]), (End::Listener, answer)], half),
+        (Protocol::EtcdRaft, vec![(End::Dialer, &asked[..]), (End::Listener, response)], half),
         (Protocol::HashicorpRaft, vec![], vec![0, 0x81]),
     ] {
         let end = said.last().map_or(End::Dialer, |(end, _)| *end);

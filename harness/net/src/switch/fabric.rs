@@ -418,9 +418,9 @@ impl Fabric {
         // A partition that rejects responds as a host on which nothing listens.
         if is_refused
             && self.is_refusing(link)
-            && let Some(answer) = packets.refusal()
+            && let Some(response) = packets.refusal()
         {
-            self.ports[link.0].send(&answer);
+            self.ports[link.0].send(&response);
         }
     }
 

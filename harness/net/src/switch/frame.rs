@@ -245,10 +245,10 @@ impl<'a> Packets<'a> {
     pub(super) fn sent(&self) -> Option<protocols::Segment> {
         let Segment { from, to, .. } = self.segment()?;
         let (flags, data) = (self.tcp_flags(), self.bytes[self.data..].to_vec());
-        let (opens, answers) = (flags & SYN != 0, flags & ACK != 0);
+        let (opens, responses) = (flags & SYN != 0, flags & ACK != 0);
         (opens || !data.is_empty()).then(|| {
             let number = self.tcp_number(4);
-            protocols::Segment { from, to, opens, answers, number, data }
+            protocols::Segment { from, to, opens, responses, number, data }
         })
     }
 
@@ -325,7 +325,7 @@ impl<'a> Packets<'a> {
     }
 
     /// Returns the frame with which a host responds if nothing listens there: a TCP reset, or ICMP
-    /// port unreachable for UDP. `None` if no answer is due, as for multicast, and for IPv6.
+    /// port unreachable for UDP. `None` if no response is due, as for multicast, and for IPv6.
     pub(super) fn refusal(&self) -> Option<Vec<u8>> {
         let is_unicast = self.destination()[0] & 1 == 0;
         let protocol = self.protocol()?;
@@ -360,7 +360,7 @@ impl<'a> Packets<'a> {
             reset[13] = RST | ACK;
         }
         reset[12] = 5 << 4;
-        let mut frame = self.answer(TCP, &reset);
+        let mut frame = self.response(TCP, &reset);
         let sum = checksum::of_transport(&frame[IP..]);
         frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
         Some(frame)
@@ -372,8 +372,8 @@ impl<'a> Packets<'a> {
         let mut reset = [0; 20];
         reset[..12].copy_from_slice(&self.bytes[self.transport..self.transport + 12]);
         (reset[12], reset[13]) = (5 << 4, RST | ACK);
-        let mut frame = self.answer(TCP, &reset);
-        // An answer goes back. This one goes on.
+        let mut frame = self.response(TCP, &reset);
+        // A response goes back. This one goes on.
         frame[ETHERNET..ETHERNET + 12].copy_from_slice(&self.bytes[ETHERNET..ETHERNET + 12]);
         frame[IP + 12..IP + 20].copy_from_slice(&self.bytes[IP + 12..IP + 20]);
         let sum = checksum::of_transport(&frame[IP..]);
@@ -388,11 +388,11 @@ impl<'a> Packets<'a> {
         message.extend_from_slice(&self.bytes[IP..self.transport + 8]);
         let sum = checksum::of(&message);
         message[2..4].copy_from_slice(&sum.to_be_bytes());
-        self.answer(ICMP, &message)
+        self.response(ICMP, &message)
     }
 
     /// Builds a frame from the receiver of these packets to their sender.
-    fn answer(&self, protocol: u8, content: &[u8]) -> Vec<u8> {
+    fn response(&self, protocol: u8, content: &[u8]) -> Vec<u8> {
         let swapped = |at: usize, length: usize| {
             let (first, second) = self.bytes[at..at + 2 * length].split_at(length);
             [second, first].concat()

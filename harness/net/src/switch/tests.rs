@@ -184,12 +184,12 @@ fn nodes_and_clients_reach_each_other_over_tcp_and_udp() {
         for (from, to) in [("n1", "n2"), ("n2", "n1"), (CLIENTS, "n1"), ("n2", CLIENTS)] {
             let (mut dialed, mut accepted) = connect(&lab.switch, from, to);
             assert_eq!(accepted.peer_addr().unwrap().ip(), lab.switch.address(from));
-            let mut answer = [0; 4];
+            let mut response = [0; 4];
             dialed.write_all(b"ping").unwrap();
-            accepted.read_exact(&mut answer).unwrap();
-            accepted.write_all(&answer).unwrap();
-            dialed.read_exact(&mut answer).unwrap();
-            assert_eq!(&answer, b"ping");
+            accepted.read_exact(&mut response).unwrap();
+            accepted.write_all(&response).unwrap();
+            dialed.read_exact(&mut response).unwrap();
+            assert_eq!(&response, b"ping");
         }
         lab.send("to n2");
         assert_eq!(receive(&lab.n2), "to n2");

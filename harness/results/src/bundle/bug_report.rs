@@ -219,7 +219,7 @@ fn operations(about: &About, violation: &Violation) -> String {
 fn row(operation: &OperationReport) -> String {
     let OperationReport { process, node, operation, outcome, invoked, completed } = operation;
     let answered = completed.map_or_else(String::new, |time| format!("{} s", seconds(time)));
-    // `cas 1 -> 2` is what was asked, `read -> 1` has the answer.
+    // `cas 1 -> 2` is what was asked, `read -> 1` has the response.
     let (request, value) = match operation.split_once(" -> ") {
         Some((request, value)) if !request.starts_with("cas") => (request, Some(value)),
         // The history shows what was returned.
@@ -228,14 +228,14 @@ fn row(operation: &OperationReport) -> String {
         }
         _ => (operation.as_str(), None),
     };
-    let answer = match (outcome.as_str(), value) {
+    let response = match (outcome.as_str(), value) {
         ("ok", Some(value)) => markdown_code(value),
         ("ok", None) => "done".into(),
         ("fail", _) => "refused".into(),
         _ => "none".into(),
     };
     format!(
-        "| {} s | {answered} | {process} | {} | {} | {answer} |\n",
+        "| {} s | {answered} | {process} | {} | {} | {response} |\n",
         seconds(*invoked),
         markdown(node.as_deref().unwrap_or("")),
         markdown_code(request).replace('|', "\\|"),

@@ -465,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn cause_distinguishes_wrong_answers_unavailability_and_slow_hosts() {
+    fn cause_distinguishes_wrong_responses_unavailability_and_slow_hosts() {
         let told = |verdict, names: &[&str]| {
             let mut checked = run_verdict(Verdict::Valid);
             checked.verdict = verdict;

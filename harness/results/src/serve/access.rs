@@ -19,7 +19,7 @@ impl Access {
         Self { token: token.map(|token| Sha256::digest(token).into()) }
     }
 
-    /// Returns the answer to a request that is not permitted.
+    /// Returns the response to a request that is not permitted.
     pub(super) fn refusal(&self, headers: &HeaderMap) -> Option<Response> {
         let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
         match self.token {

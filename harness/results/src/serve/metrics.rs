@@ -1,7 +1,7 @@
 //! The figures of runs in Prometheus' text format.
 //!
-//! A run may go on for days. So each answer reads only what its history has got since the last one,
-//! and keeps sums.
+//! A run may go on for days. So each response reads only what its history has got since the last
+//! one, and keeps sums.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -21,7 +21,7 @@ use crate::old_runs::{OldRun, RESULTS, list};
 
 /// How many runs have figures: the newest ones.
 const RUNS_MAX: usize = 20;
-/// The most bytes that are read of a history for one answer.
+/// The most bytes that are read of a history for one response.
 const BYTES_MAX: u64 = 64 << 20;
 /// The most names and outcomes of operations that a run has figures for.
 const OPERATIONS_MAX: usize = 1_000;
@@ -90,7 +90,7 @@ impl Sums {
         let mut lines = BufReader::new(reader.take(BYTES_MAX));
         let mut line = Vec::new();
         while lines.read_until(b'\n', &mut line)? > 0 {
-            // The rest of a line that is being written comes with the next answer.
+            // The rest of a line that is being written comes with the next response.
             if line.pop() != Some(b'\n') {
                 break;
             }

@@ -57,7 +57,7 @@ pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> s
     serve(listener, router).await
 }
 
-/// Refuses strangers, and forbids other sites to use the answers.
+/// Refuses strangers, and forbids other sites to use the responses.
 async fn guard(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
     let mut response = match server.access.refusal(request.headers()) {
         Some(refusal) => refusal,
@@ -91,7 +91,7 @@ async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
         let (campaigns, runs) = (campaigns::names(directory)?, list(directory)?);
         Ok(Html(report::runs_page(&campaigns, &runs, &search, &result)).into_response())
     };
-    answer(&server, page).await
+    response(&server, page).await
 }
 
 /// Gives the figures of the newest runs to Prometheus.
@@ -101,12 +101,12 @@ async fn metrics(State(server): State<Arc<Server>>) -> Response {
         let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
         Ok((kind, metrics.text(directory)?).into_response())
     };
-    answer(&server, text).await
+    response(&server, text).await
 }
 
 /// Shows a run: its report, or how far it is.
 async fn page(State(server): State<Arc<Server>>, Parts(name): Parts<String>) -> Response {
-    answer(&server, move |directory| run_page(directory, &name)).await
+    response(&server, move |directory| run_page(directory, &name)).await
 }
 
 /// Shows a log or a trace as text.
@@ -114,7 +114,7 @@ async fn file(
     State(server): State<Arc<Server>>,
     Parts((name, part, file)): Parts<(String, String, String)>,
 ) -> Response {
-    answer(&server, move |directory| run_file(directory, &name, &part, &file)).await
+    response(&server, move |directory| run_file(directory, &name, &part, &file)).await
 }
 
 /// Shows a campaign with what it found so far.
@@ -123,7 +123,7 @@ async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>)
         let campaign = campaigns::find(directory, &name)?.ok_or(Failure::Absent)?;
         Ok(Html(report::campaign_page(&campaign)?).into_response())
     };
-    answer(&server, page).await
+    response(&server, page).await
 }
 
 /// Shows a recorded trial. The address is that of the file in the directory, so that the links of
@@ -136,7 +136,7 @@ async fn trial(
         let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
         run_page(&trial, &run)
     };
-    answer(&server, page).await
+    response(&server, page).await
 }
 
 /// Shows a log or a trace of a trial as text.
@@ -148,7 +148,7 @@ async fn trial_file(
         let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
         run_file(&trial, &run, &part, &file)
     };
-    answer(&server, page).await
+    response(&server, page).await
 }
 
 fn run_page(directory: &Path, name: &str) -> Result<Response, Failure> {
@@ -170,7 +170,7 @@ async fn compare(State(server): State<Arc<Server>>, words: Words) -> Response {
         let runs = [find(directory, first)?, find(directory, second)?];
         Ok(Html(report::comparison_page(&runs, &limits())?).into_response())
     };
-    answer(&server, page).await
+    response(&server, page).await
 }
 
 fn limits() -> InputLimits {
@@ -217,8 +217,8 @@ fn find(directory: &Path, name: &str) -> Result<OldRun, Failure> {
     Ok(run)
 }
 
-/// Builds an answer beside the event loop, when it is its turn.
-async fn answer(
+/// Builds a response beside the event loop, when it is its turn.
+async fn response(
     server: &Server,
     build: impl FnOnce(&Path) -> Result<Response, Failure> + Send + 'static,
 ) -> Response {

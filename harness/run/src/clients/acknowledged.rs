@@ -122,24 +122,24 @@ impl Acknowledged {
     }
 
     /// Whether nodes agree on an object, and none lacks anything that was acknowledged to clients.
-    pub(super) fn is_known_to_all(&self, key: &str, answers: &[Option<&Value>]) -> bool {
+    pub(super) fn is_known_to_all(&self, key: &str, responses: &[Option<&Value>]) -> bool {
         let contents = self.0.lock().expect("no client panics");
         let nothing = Content::default();
         let Content { elements, certain, uncertain, .. } = contents.get(key).unwrap_or(&nothing);
         // The checker allows these, and not all sums between them.
         let sums = PossibleSums::new(*certain, uncertain.iter().copied());
-        let set = |answer: &Value| -> Option<BTreeSet<i64>> {
-            Some(answer.as_array()?.iter().filter_map(Value::as_i64).collect())
+        let set = |response: &Value| -> Option<BTreeSet<i64>> {
+            Some(response.as_array()?.iter().filter_map(Value::as_i64).collect())
         };
-        let is_whole = |answer: &Value| match set(answer) {
+        let is_whole = |response: &Value| match set(response) {
             Some(set) => elements.is_subset(&set),
-            None => answer.as_i64().is_some_and(|sum| sums.contain(sum.into())),
+            None => response.as_i64().is_some_and(|sum| sums.contain(sum.into())),
         };
         let is_same = |a: &Value, b: &Value| a == b || set(a).is_some() && set(a) == set(b);
-        let Some(answers) = answers.iter().copied().collect::<Option<Vec<_>>>() else {
+        let Some(responses) = responses.iter().copied().collect::<Option<Vec<_>>>() else {
             return false;
         };
-        answers.iter().all(|answer| is_whole(answer) && is_same(answer, answers[0]))
+        responses.iter().all(|response| is_whole(response) && is_same(response, responses[0]))
     }
 }
 
@@ -167,7 +167,7 @@ mod tests {
         note("sum", Action::Add(5), EventType::Ok);
         note("sum", Action::Add(-2), EventType::Info);
         note("sum", Action::Add(9), EventType::Fail);
-        for (key, answers, expected) in [
+        for (key, responses, expected) in [
             ("set", [json!([1]), json!([1])], true),
             ("set", [json!([1, 2]), json!([2, 1])], true),
             ("set", [json!([1, 2]), json!([1])], false),
@@ -181,7 +181,7 @@ mod tests {
             ("sum", [json!(14), json!(14)], false),
             ("untouched", [json!(0), json!(0)], true),
         ] {
-            let [a, b] = &answers;
+            let [a, b] = &responses;
             assert_eq!(acknowledged.is_known_to_all(key, &[Some(a), Some(b)]), expected, "{a} {b}");
         }
         assert!(!acknowledged.is_known_to_all("set", &[Some(&json!([1])), None]));

@@ -8,7 +8,7 @@ use faultline_systems::Outcome;
 use super::runner::ClientProcess;
 
 impl ClientProcess {
-    /// Performs an operation, and what a consumer does with the answer.
+    /// Performs an operation, and what a consumer does with the response.
     pub(super) async fn perform_as_consumer(&mut self, operation: Operation) -> Outcome {
         let (key, action) = (operation.key.clone(), operation.action.clone());
         let outcome = self.perform(operation).await;

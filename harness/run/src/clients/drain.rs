@@ -43,7 +43,7 @@ struct Queue {
     changed: Instant,
     /// Since when the queue has been empty.
     empty_since: Option<Instant>,
-    is_answered: bool,
+    has_response: bool,
     is_drained: bool,
 }
 
@@ -94,7 +94,7 @@ impl Drain {
             take,
             changed: now,
             empty_since: None,
-            is_answered: false,
+            has_response: false,
             is_drained: false,
         };
         let queues: Vec<_> = takes.into_iter().map(|take| Mutex::new(queue(take))).collect();
@@ -147,7 +147,7 @@ impl Drain {
     /// Returns the keys of queues that responded, and are not drained.
     fn left(&self) -> Vec<String> {
         let queues = self.queues.iter().map(locked);
-        let left = queues.filter(|queue| queue.is_answered && !queue.is_drained);
+        let left = queues.filter(|queue| queue.has_response && !queue.is_drained);
         left.filter_map(|queue| queue.take.key.clone()).collect()
     }
 }
@@ -157,7 +157,7 @@ impl Queue {
     fn note(&mut self, asked: Instant, outcome: &Outcome, quiet_time: Duration) -> bool {
         let now = Instant::now();
         let is_ok = outcome.event_type == EventType::Ok;
-        self.is_answered |= is_ok;
+        self.has_response |= is_ok;
         if is_ok && outcome.value.is_null() {
             // Others may have taken something meanwhile.
             if asked >= self.changed {
@@ -191,7 +191,7 @@ mod tests {
         let unanswered = Outcome::unanswered(EventType::Info, &take, "timed out");
         let now = Instant::now();
         let mut queue =
-            Queue { take, changed: now, empty_since: None, is_answered: false, is_drained: false };
+            Queue { take, changed: now, empty_since: None, has_response: false, is_drained: false };
         let mut look = |outcome: &Outcome, quiet_time: Duration| {
             let taken = queue.note(Instant::now(), outcome, quiet_time);
             (taken, queue.is_drained)

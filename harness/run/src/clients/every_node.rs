@@ -50,9 +50,9 @@ impl ClientPool {
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(start + *begin) => {}
             }
-            let answers;
-            (readers, answers) = read_all(readers, &reads, start + end, stop).await;
-            self.keep_lagging(&mut reads, &answers);
+            let responses;
+            (readers, responses) = read_all(readers, &reads, start + end, stop).await;
+            self.keep_lagging(&mut reads, &responses);
             if reads.is_empty() {
                 return;
             }
@@ -74,12 +74,12 @@ impl ClientPool {
         let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
         let (mut responding, mut deadline, mut pause) = (None, None, PAUSE);
         loop {
-            let answers;
-            (readers, answers) =
+            let responses;
+            (readers, responses) =
                 read_all(readers, &reads, Instant::now() + start_limit, stop).await;
             // A node without a response is not behind, and the later phases report it.
-            let have_responded = answers.iter().flatten().all(Option::is_some);
-            self.keep_lagging(&mut reads, &answers);
+            let have_responded = responses.iter().flatten().all(Option::is_some);
+            self.keep_lagging(&mut reads, &responses);
             if reads.is_empty() || !have_responded {
                 return None;
             }
@@ -99,7 +99,7 @@ impl ClientPool {
         let reader = |(index, node): (usize, &String)| {
             let mut client = ClientProcess::new(self, index, workload, 0);
             client.routing = Routing::Pinned;
-            // A retry asks another node, whose answer says nothing about this one.
+            // A retry asks another node, whose response says nothing about this one.
             client.retry_for = None;
             client.turn_to(Some(node));
             client
@@ -108,11 +108,11 @@ impl ClientPool {
     }
 
     /// Removes the reads of the objects that all nodes know.
-    fn keep_lagging(&self, reads: &mut Vec<Operation>, answers: &[Answers]) {
+    fn keep_lagging(&self, reads: &mut Vec<Operation>, responses: &[Responses]) {
         let mut place = 0..;
         reads.retain(|read| {
             let place = place.next().expect("there is no end");
-            let of_each: Vec<_> = answers.iter().map(|of_node| of_node[place].as_ref()).collect();
+            let of_each: Vec<_> = responses.iter().map(|of_node| of_node[place].as_ref()).collect();
             !self.acknowledged.is_known_to_all(read.key.as_deref().unwrap_or_default(), &of_each)
         });
     }
@@ -142,8 +142,8 @@ fn rounds(workload: &Workload, limit: Duration) -> Vec<Duration> {
     early.take_while(|time| *time < last_but_one).chain([last_but_one, limit]).collect()
 }
 
-/// The answers of a node, as far as it gave any.
-type Answers = Vec<Option<Value>>;
+/// The responses of a node, as far as it gave any.
+type Responses = Vec<Option<Value>>;
 
 /// Lets every reader perform all reads, side by side.
 async fn read_all(
@@ -151,18 +151,18 @@ async fn read_all(
     reads: &[Operation],
     deadline: Instant,
     stop: &CancellationToken,
-) -> (Vec<ClientProcess>, Vec<Answers>) {
+) -> (Vec<ClientProcess>, Vec<Responses>) {
     let mut reading = JoinSet::new();
     for (index, mut reader) in readers.into_iter().enumerate() {
         let (reads, stop) = (reads.to_vec(), stop.clone());
         reading.spawn(async move {
-            let answers = read_each_once(&mut reader, &reads, deadline, &stop).await;
-            (index, reader, answers)
+            let responses = read_each_once(&mut reader, &reads, deadline, &stop).await;
+            (index, reader, responses)
         });
     }
     let mut done = reading.join_all().await;
     done.shared_sort_by_key(|(index, ..)| *index);
-    done.into_iter().map(|(_, reader, answers)| (reader, answers)).unzip()
+    done.into_iter().map(|(_, reader, responses)| (reader, responses)).unzip()
 }
 
 /// Performs reads until each has succeeded once, or the time is over.
@@ -171,8 +171,8 @@ async fn read_each_once(
     reads: &[Operation],
     deadline: Instant,
     stop: &CancellationToken,
-) -> Answers {
-    let mut answers = vec![None; reads.len()];
+) -> Responses {
+    let mut responses = vec![None; reads.len()];
     let mut open: VecDeque<_> = (0..reads.len()).collect();
     while let Some(place) = open.pop_front()
         && Instant::now() < deadline
@@ -180,13 +180,13 @@ async fn read_each_once(
     {
         let outcome = reader.perform(reads[place].clone()).await;
         if outcome.event_type == EventType::Ok {
-            answers[place] = Some(outcome.value);
+            responses[place] = Some(outcome.value);
         } else {
             open.push_back(place);
             tokio::time::sleep(PAUSE).await;
         }
     }
-    answers
+    responses
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Clients: they send operations and classify each answer as *ok*, *fail* or *info*.
+//! Clients: they send operations and classify each response as *ok*, *fail* or *info*.
 
 mod acknowledged;
 mod active_keys;

@@ -317,12 +317,12 @@ impl ClientProcess {
             may_take_effect |= outcome.event_type == EventType::Info;
             match outcome.ending {
                 Ending::Answered => return outcome,
-                Ending::Unanswered if Instant::now() + RETRY_PAUSE < deadline => {
+                Ending::NoResponse if Instant::now() + RETRY_PAUSE < deadline => {
                     tokio::time::sleep(RETRY_PAUSE).await;
                     self.follow(&outcome);
                     continue;
                 }
-                Ending::Unanswered | Ending::NoSession => {}
+                Ending::NoResponse | Ending::NoSession => {}
             }
             return given_up(outcome, may_take_effect);
         }

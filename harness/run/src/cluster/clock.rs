@@ -124,9 +124,9 @@ async fn request<T>(
     fault: &Sender<Request>,
     request: impl FnOnce(oneshot::Sender<T>) -> Request,
 ) -> T {
-    let (reply, answer) = oneshot::channel();
+    let (reply, response) = oneshot::channel();
     fault.send(request(reply)).expect("the thread waits for requests");
-    answer.await.expect("the thread always replies")
+    response.await.expect("the thread always replies")
 }
 
 /// The state of the thread. The tracer reports its own failure, so a change of a clock need not.

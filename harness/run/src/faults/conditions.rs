@@ -100,7 +100,7 @@ impl FaultInjector {
         self.system.cluster.running().is_empty() && !self.active.iter().any(starves)
     }
 
-    /// The members by the newest status that a node has reported. Without an answer they are as
+    /// The members by the newest status that a node has reported. Without a response they are as
     /// they were: a cluster that hangs has not changed them.
     fn members(&self) -> Option<Members> {
         let board = self.system.observer.board();

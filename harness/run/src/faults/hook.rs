@@ -26,9 +26,9 @@ pub(super) fn failed_hook(what: &str, node: &str, error: &str) -> NodeLine {
 }
 
 /// The responses to a hook, by node.
-struct HookAnswers {
+struct HookResponses {
     name: String,
-    answers: Vec<(String, String)>,
+    responses: Vec<(String, String)>,
 }
 
 #[async_trait]
@@ -41,29 +41,29 @@ impl Request for Hook {
         roles: &Roles,
     ) -> anyhow::Result<Injection> {
         let nodes = plan::targets(&self.node, view)?;
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for node in &nodes {
-            let answer = operator.hook(&self.name, node).await;
-            let answer = answer.map_err(|why| HookError {
+            let response = operator.hook(&self.name, node).await;
+            let response = response.map_err(|why| HookError {
                 message: format!("{} on {node}: {why}", self.name),
                 hook: failed_hook(&format!("the hook `{}`", self.name), node, &why),
             })?;
-            answers.push((node.clone(), answer));
+            responses.push((node.clone(), response));
         }
         let action = format!("{} {}", self.name, roles.describe_all(&nodes));
-        let line = |(node, answer): &(String, String)| NodeLine::new(node).detail("answer", answer);
-        let lines = answers.iter().map(line).collect();
-        Ok(Injection::on_nodes(action, lines, HookAnswers { name: self.name.clone(), answers }))
+        let line = |(node, response): &(String, String)| NodeLine::new(node).detail("answer", response);
+        let lines = responses.iter().map(line).collect();
+        Ok(Injection::on_nodes(action, lines, HookResponses { name: self.name.clone(), responses }))
     }
 }
 
 #[async_trait]
-impl Injected for HookAnswers {
+impl Injected for HookResponses {
     /// Reports the responses. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
-        let words = |(node, answer): &(String, String)| format!("{node} responded with {answer}");
-        let answers = self.answers.iter().map(words).collect::<Vec<_>>().join("; ");
-        let effect = format!("{}: {answers}", self.name);
+        let words = |(node, response): &(String, String)| format!("{node} responded with {response}");
+        let responses = self.responses.iter().map(words).collect::<Vec<_>>().join("; ");
+        let effect = format!("{}: {responses}", self.name);
         Effect { effective: true, healed: true, effect, evidence: FaultLine::default() }
     }
 }

@@ -17,8 +17,8 @@ const INSIST_LIMIT: Duration = Duration::from_secs(5);
 /// How long it repeats the request that changes members back. That one has to succeed, and other
 /// faults may keep the cluster without a leader for long.
 const UNDO_LIMIT: Duration = Duration::from_secs(20);
-/// How long to wait for one answer: it comes when both steps of a change are committed.
-const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+/// How long to wait for one response: it comes when both steps of a change are committed.
+const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Changes members and transfers leadership, as an operator of the cluster would. Every action has
@@ -76,7 +76,7 @@ impl OperatorActions {
         self.system.fault_commands()
     }
 
-    /// Carries out an action of the system file on a node. Returns its answer.
+    /// Carries out an action of the system file on a node. Returns its response.
     pub(super) async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
         self.system.hook(name, node).await
     }
@@ -99,7 +99,7 @@ impl Session {
         let patience = Patience::new(INSIST_LIMIT);
         loop {
             let handed_over = match self.current_leader().await {
-                Ok(leader) => self.operator.transfer(&leader, to, ANSWER_LIMIT).await,
+                Ok(leader) => self.operator.transfer(&leader, to, RESPONSE_LIMIT).await,
                 Err(refusal) => Err(refusal),
             };
             match handed_over {
@@ -133,13 +133,13 @@ impl Session {
 
     async fn edit_once(&mut self, edit: &Edit) -> Result<Known, Refusal> {
         let leader = self.current_leader().await?;
-        let now = self.operator.members(&leader, ANSWER_LIMIT).await;
+        let now = self.operator.members(&leader, RESPONSE_LIMIT).await;
         let now = now.ok_or_else(|| Refusal::NotNow(format!("{leader} does not respond")))?;
-        self.operator.change_members(&leader, &edit.of(&now), ANSWER_LIMIT).await
+        self.operator.change_members(&leader, &edit.of(&now), RESPONSE_LIMIT).await
     }
 
     async fn current_leader(&self) -> Result<String, Refusal> {
-        let leader = self.observer.find_leader(ANSWER_LIMIT).await;
+        let leader = self.observer.find_leader(RESPONSE_LIMIT).await;
         let leader = leader.ok_or_else(|| Refusal::NotNow("no leader was found".into()))?;
         Ok(leader.node)
     }
@@ -150,7 +150,7 @@ impl Session {
         loop {
             let leader = self.leader().await?.node;
             // A leader that was just killed does not respond, and has a successor soon.
-            match self.operator.members(&leader, ANSWER_LIMIT).await {
+            match self.operator.members(&leader, RESPONSE_LIMIT).await {
                 Some(members) => return Ok(members),
                 None => ensure!(Instant::now() < deadline, "{leader} does not respond"),
             }
@@ -158,8 +158,8 @@ impl Session {
     }
 }
 
-/// Repeats a request until it is carried out or declined. Requests are idempotent, so a lost answer
-/// does no harm.
+/// Repeats a request until it is carried out or declined. Requests are idempotent, so a lost
+/// response does no harm.
 struct Patience {
     deadline: Instant,
 }

@@ -12,9 +12,9 @@ const STATUS_LIMIT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Asks the nodes until every member has committed the whole log, at most for `limit`. Records the
-/// last answers. Does not wait for nodes that active faults touch: only the others are `untouched`.
-/// Only our own node reports how far its log goes. `is_judged` says whether a member that is behind
-/// by then is wrong: other programs may need longer.
+/// last responses. Does not wait for nodes that active faults touch: only the others are
+/// `untouched`. Only our own node reports how far its log goes. `is_judged` says whether a member
+/// that is behind by then is wrong: other programs may need longer.
 pub(super) async fn record_log_positions(
     system: &dyn System,
     nodes: &[String],
@@ -46,7 +46,7 @@ pub(super) async fn record_log_positions(
     }
 }
 
-/// The answers of all nodes.
+/// The responses of all nodes.
 #[derive(Default)]
 struct Logs {
     nodes: BTreeMap<String, Option<Status>>,

@@ -79,7 +79,7 @@ impl TestBed {
     }
 
     /// Waits for a node until a deadline within a limit, and says why it is not ready, if so.
-    /// Returns None if a process died or restarted meanwhile, which may change the answer.
+    /// Returns None if a process died or restarted meanwhile, which may change the response.
     async fn wait_for(
         &mut self,
         node: &str,
@@ -118,7 +118,7 @@ impl TestBed {
         if let Ok(ready) = self.injector.until_death(timeout_at(deadline, ready)).await? {
             return Some(ready);
         }
-        let response = self.system.unready_answer(Some(node)).unwrap_or_default();
+        let response = self.system.unready_response(Some(node)).unwrap_or_default();
         let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
         let (limit, response) = (duration_words(limit), response.unwrap_or_default());
         Some(Err(format!("was not ready {limit} after the heal{response}")))

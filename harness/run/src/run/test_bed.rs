@@ -212,11 +212,11 @@ fn show_start(system: Arc<dyn System>) -> AbortOnDropHandle<()> {
         let mut last = None;
         loop {
             tokio::time::sleep(START_PAUSE).await;
-            let answer = system.unready_answer(None);
-            if let Some(answer) = answer.as_ref().filter(|_| answer != last) {
-                err!("faultline: waiting until all nodes are ready; {answer}");
+            let response = system.unready_response(None);
+            if let Some(response) = response.as_ref().filter(|_| response != last) {
+                err!("faultline: waiting until all nodes are ready; {response}");
             }
-            last = answer;
+            last = response;
         }
     }))
 }

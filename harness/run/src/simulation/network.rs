@@ -30,7 +30,7 @@ pub(super) enum Frame {
     /// A client's request, with its number. It is sent over a connection to the process `pid`;
     /// without one, a connection is asked for first.
     Request { call: u64, pid: Option<u32>, request: Box<Request> },
-    /// A node's answer. None if it knows nothing of the connection.
+    /// A node's response. None if it knows nothing of the connection.
     Answer { call: u64, pid: u32, response: Option<Box<Response>> },
     /// A sign of life.
     Probe,

@@ -19,8 +19,8 @@ use tokio::sync::{oneshot, watch};
 use super::host::{Host, HostInput, HostStart};
 use super::network::{Arrival, Frame, SimulatedNetwork};
 
-/// What a client hears of a call: which process responded, and its answer. Without one, the process
-/// has opened a connection, or does not know the one that was used.
+/// What a client hears of a call: which process responded, and its response. Without one, the
+/// process has opened a connection, or does not know the one that was used.
 pub(super) type Heard = (u32, Option<Box<Response>>);
 
 /// A simulation, shared by all that act on it.
@@ -142,8 +142,8 @@ impl World {
                 if pid == Some(current) {
                     self.hosts[to].deliver(HostInput::Request(call, *request));
                 } else if !process.is_stopped {
-                    let answer = Frame::Answer { call, pid: current, response: None };
-                    self.network.send(to, from, answer, self.now);
+                    let reply = Frame::Answer { call, pid: current, response: None };
+                    self.network.send(to, from, reply, self.now);
                 }
             }
             Frame::Answer { call, pid, response } => {

@@ -7,7 +7,7 @@ const MUCH_RARER: f64 = 0.25;
 /// The rates that can be distinguished from others with few runs.
 const RATE_MIN: f64 = 0.1;
 const RATE_MAX: f64 = 0.9;
-/// How much more likely one answer must be than the other: each is wrong in about 10 % of cases.
+/// How much more likely one response must be than the other: each is wrong in about 10 % of cases.
 const ODDS: f64 = 9.0;
 
 /// Says whether a case with these `runs` shows the violation about as often as `before`, once that
@@ -34,14 +34,14 @@ mod tests {
 
     #[test]
     fn clear_cases_need_two_runs_and_rare_violations_more() {
-        let answers = |percent: u32, runs: &[(u32, u32)]| {
+        let responses = |percent: u32, runs: &[(u32, u32)]| {
             let before = Rate { hits: percent, runs: 100 };
-            let answer = |&(hits, runs): &(u32, u32)| comes_back(Rate { hits, runs }, before, 10);
-            Vec::from_iter(runs.iter().map(answer))
+            let response = |&(hits, runs): &(u32, u32)| comes_back(Rate { hits, runs }, before, 10);
+            Vec::from_iter(runs.iter().map(response))
         };
-        assert_eq!(answers(100, &[(1, 1), (2, 2), (0, 2)]), [None, Some(true), Some(false)]);
-        assert_eq!(answers(100, &[(3, 4), (4, 5)]), [None, Some(true)]);
-        assert_eq!(answers(50, &[(0, 3), (0, 4)]), [None, Some(false)]);
-        assert_eq!(answers(10, &[(0, 9), (0, 10)]), [None, Some(false)]);
+        assert_eq!(responses(100, &[(1, 1), (2, 2), (0, 2)]), [None, Some(true), Some(false)]);
+        assert_eq!(responses(100, &[(3, 4), (4, 5)]), [None, Some(true)]);
+        assert_eq!(responses(50, &[(0, 3), (0, 4)]), [None, Some(false)]);
+        assert_eq!(responses(10, &[(0, 9), (0, 10)]), [None, Some(false)]);
     }
 }

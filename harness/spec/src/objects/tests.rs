@@ -255,7 +255,7 @@ struct Open {
     ended: Option<Option<Value>>,
 }
 
-/// Records a few clients of a correct object, some of whose answers are wrong.
+/// Records a few clients of a correct object, some of whose responses are wrong.
 fn recorded(object: &ObjectFile, random: &mut Random) -> History {
     let (mut recorder, mut state) = (Recorder::new(), object.initial());
     let names: Vec<_> = object.operations().collect();
@@ -277,7 +277,7 @@ fn recorded(object: &ObjectFile, random: &mut Random) -> History {
         };
         let may_be_lost = random.chance(infos);
         if open.ended.is_none() && !may_be_lost {
-            open.ended = Some(answer(object, &mut state, &open, random));
+            open.ended = Some(response(object, &mut state, &open, random));
             *slot = Some(open);
             continue;
         }
@@ -302,7 +302,7 @@ fn recorded(object: &ObjectFile, random: &mut Random) -> History {
 }
 
 /// Carries out an operation. Returns a result that fits, or nothing if the state forbids it.
-fn answer(
+fn response(
     object: &ObjectFile,
     state: &mut Value,
     open: &Open,

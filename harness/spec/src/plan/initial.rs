@@ -35,11 +35,11 @@ pub fn initial_states(workload: &Workload) -> Vec<InitialState> {
 }
 
 impl InitialState {
-    /// Whether an answer to `look` shows the initial state, or nothing if the object is empty.
-    pub fn is_in(&self, answer: &Value) -> Option<bool> {
+    /// Whether a response to `look` shows the initial state, or nothing if the object is empty.
+    pub fn is_in(&self, response: &Value) -> Option<bool> {
         let held = match self.look.action {
-            Action::Transaction(_) => &answer[0][2],
-            _ => answer,
+            Action::Transaction(_) => &response[0][2],
+            _ => response,
         };
         let is_empty = [json!(null), json!(0), json!([])].contains(held) && *held != self.value;
         (!is_empty).then(|| sorted(held) == sorted(&self.value))
@@ -73,13 +73,13 @@ mod tests {
             let states = initial_states(&of_kind(kind, &format!("keys: 2, initial: {initial}")));
             assert_eq!(states.len(), 2, "{kind}");
             let state = &states[1];
-            let answer = |held: &Value| match state.look.action {
+            let response = |held: &Value| match state.look.action {
                 Action::Transaction(_) => json!([["r", "k1", held]]),
                 _ => held.clone(),
             };
-            assert_eq!(state.is_in(&answer(&empty)), None, "{kind}");
-            assert_eq!(state.is_in(&answer(&full)), Some(true), "{kind}");
-            assert_eq!(state.is_in(&answer(&other)), Some(false), "{kind}");
+            assert_eq!(state.is_in(&response(&empty)), None, "{kind}");
+            assert_eq!(state.is_in(&response(&full)), Some(true), "{kind}");
+            assert_eq!(state.is_in(&response(&other)), Some(false), "{kind}");
             let values = state.fill.len();
             assert_eq!(values, state.value.as_array().map_or(1, Vec::len), "{kind}");
         }

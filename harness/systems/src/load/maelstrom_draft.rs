@@ -8,7 +8,7 @@ use faultline_spec::workload::{LatencyDistribution, Topology, duration_words};
 use faultline_spec::yaml::in_line;
 use serde_json::{Value, json};
 
-/// How long a client waits for an answer, as in Maelstrom.
+/// How long a client waits for a response, as in Maelstrom.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Clients of `lin-kv` wait ten times the latency, and at least this long.
 const LIN_KV_TIMEOUT_MIN: Duration = Duration::from_secs(1);

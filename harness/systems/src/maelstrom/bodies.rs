@@ -110,17 +110,17 @@ impl Bodies {
         })
     }
 
-    /// Classifies the body of an answer.
-    pub(super) fn outcome(self, operation: &Operation, mut answer: Value) -> Outcome {
-        if answer["type"] == "error" {
-            return self.error(operation, &answer);
+    /// Classifies the body of a response.
+    pub(super) fn outcome(self, operation: &Operation, mut response: Value) -> Outcome {
+        if response["type"] == "error" {
+            return self.error(operation, &response);
         }
-        if let Err(why) = self.check(operation, &answer) {
+        if let Err(why) = self.check(operation, &response) {
             return malformed(operation, &why);
         }
         match self.api() {
             Api::TxnListAppend | Api::TxnRwRegister => {
-                for step in steps(&mut answer) {
+                for step in steps(&mut response) {
                     if let Some(number) = step.get(1).and_then(Value::as_u64) {
                         step[1] = format!("k{number}").into();
                     }
@@ -132,27 +132,27 @@ impl Bodies {
             }
             Api::Kafka => {
                 // Go writes null for an empty map.
-                if let Some(logs @ Value::Null) = answer.get_mut("msgs") {
+                if let Some(logs @ Value::Null) = response.get_mut("msgs") {
                     *logs = json!({});
                 }
                 for field in ["msgs", "offsets"] {
-                    rename(&mut answer, field, |key| format!("k{key}"));
+                    rename(&mut response, field, |key| format!("k{key}"));
                 }
             }
             Api::LinKv | Api::Set => {
-                return Outcome::ok(self.completion(operation, &answer));
+                return Outcome::ok(self.completion(operation, &response));
             }
-            Api::UniqueIds => return Outcome::ok(scalar(&answer["id"])),
+            Api::UniqueIds => return Outcome::ok(scalar(&response["id"])),
             Api::PnCounter | Api::Echo | Api::Adapter => {}
         }
-        bodies::classify(operation, &answer)
+        bodies::classify(operation, &response)
     }
 
     /// Returns the value that completes an operation on a register or a set. A read keeps values of
     /// any type, so that the checker reports them.
-    fn completion(self, operation: &Operation, answer: &Value) -> Value {
+    fn completion(self, operation: &Operation, response: &Value) -> Value {
         let Some((field, _)) = self.result(operation) else { return operation.value() };
-        match (self.api(), &answer[field]) {
+        match (self.api(), &response[field]) {
             (Api::Set, elements) => elements.as_array().into_iter().flatten().map(scalar).collect(),
             (_, Value::Null) => Value::Null,
             (_, value) => scalar(value),
@@ -161,26 +161,26 @@ impl Bodies {
 
     /// Classifies an error. Only of a register does code 20, "key does not exist", reveal the
     /// state.
-    fn error(self, operation: &Operation, answer: &Value) -> Outcome {
-        if answer["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
-            let text = shortened(answer["text"].as_str().unwrap_or_default(), 200);
+    fn error(self, operation: &Operation, response: &Value) -> Outcome {
+        if response["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
+            let text = shortened(response["text"].as_str().unwrap_or_default(), 200);
             return Outcome::unanswered(EventType::Fail, operation, format!("error 20: {text}"));
         }
-        bodies::classify(operation, answer)
+        bodies::classify(operation, response)
     }
 
     /// Checks the form of a response that is no error.
-    fn check(self, operation: &Operation, answer: &Value) -> Result<(), String> {
+    fn check(self, operation: &Operation, response: &Value) -> Result<(), String> {
         let result = self.result(operation);
         if self.api() != Api::Adapter {
             let request = self.request(operation);
-            return schema::check(request["type"].as_str().unwrap_or_default(), result, answer);
+            return schema::check(request["type"].as_str().unwrap_or_default(), result, response);
         }
-        let missing = result.filter(|(field, _)| answer.get(field).is_none());
+        let missing = result.filter(|(field, _)| response.get(field).is_none());
         missing.map_or(Ok(()), |(field, _)| Err(format!("it has no field `{field}`")))
     }
 
-    /// Returns the field of an answer with what the operation returns.
+    /// Returns the field of a response with what the operation returns.
     fn result(self, operation: &Operation) -> Option<(&'static str, Type)> {
         Some(match (&operation.action, self.api()) {
             (Action::Read { .. }, _) if self.broadcasts() => ("messages", Type::List),
@@ -247,10 +247,10 @@ mod tests {
 
     use super::*;
 
-    fn check(bodies: Bodies, action: Action, request: Value, answer: Value, expected: Value) {
+    fn check(bodies: Bodies, action: Action, request: Value, response: Value, expected: Value) {
         let operation = Operation::on("k3", action);
         assert_eq!(bodies.request(&operation), request);
-        let outcome = bodies.outcome(&operation, answer);
+        let outcome = bodies.outcome(&operation, response);
         assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, expected));
     }
 
@@ -304,8 +304,8 @@ mod tests {
         );
         for logs in [json!({}), json!({ "3": null }), Value::Null] {
             let poll = Operation::on("k3", Action::Poll { from: json!(4) });
-            let answer = json!({ "type": "poll_ok", "msgs": logs });
-            let outcome = of(ObjectKind::Stream).outcome(&poll, answer);
+            let response = json!({ "type": "poll_ok", "msgs": logs });
+            let outcome = of(ObjectKind::Stream).outcome(&poll, response);
             assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, json!([])));
         }
         let insert = || Action::Insert { element: 9, tells: false };
@@ -348,8 +348,8 @@ mod tests {
             (json!(5), json!(5)),
             (Value::Null, json!("null")),
         ] {
-            let answer = json!({ "type": "generate_ok", "id": id });
-            check(of(ObjectKind::UniqueIds), Action::Generate, generate.clone(), answer, expected);
+            let response = json!({ "type": "generate_ok", "id": id });
+            check(of(ObjectKind::UniqueIds), Action::Generate, generate.clone(), response, expected);
         }
     }
 

@@ -52,7 +52,7 @@ impl MaelstromClient {
     async fn call(&self, node: &str, request: Value, limit: Duration) -> Response {
         let sent = self.links.call(&self.name, node, request);
         let mut sent = sent.ok_or((Cause::NotSent, "not sent: the node does not run"))?;
-        let why = match timeout(limit, sent.answer()).await {
+        let why = match timeout(limit, sent.response()).await {
             Ok(Some(body)) => return Ok(body),
             Ok(None) => return Err((Cause::Disconnected, "the node ended")),
             Err(_) if sent.saw_stray() => {

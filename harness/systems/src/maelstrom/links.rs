@@ -54,7 +54,7 @@ struct State {
 pub(super) struct Sent {
     links: MaelstromLinks,
     id: CallId,
-    answer: oneshot::Receiver<Map<String, Value>>,
+    response: oneshot::Receiver<Map<String, Value>>,
 }
 
 impl MaelstromLinks {
@@ -168,7 +168,7 @@ impl MaelstromLinks {
         Some(sent)
     }
 
-    /// Numbers a request, and waits for its answer.
+    /// Numbers a request, and waits for its response.
     fn request(
         &self,
         state: &mut State,
@@ -176,9 +176,9 @@ impl MaelstromLinks {
         node: &str,
         mut body: Value,
     ) -> (Sent, Message) {
-        let (id, answer) = state.calls.open(client, node);
+        let (id, response) = state.calls.open(client, node);
         body["msg_id"] = id.msg_id.into();
-        (Sent { links: self.clone(), id, answer }, Message::new(client, node, body))
+        (Sent { links: self.clone(), id, response }, Message::new(client, node, body))
     }
 
     fn post(&self, state: &mut State, message: Message) {
@@ -292,8 +292,8 @@ impl State {
         if is_service(to) {
             // Two services would respond to each other for ever.
             if !is_service(from) {
-                let answer = self.services.answer(to, from, body);
-                self.send(Message::new(to, from, answer), now);
+                let response = self.services.response(to, from, body);
+                self.send(Message::new(to, from, response), now);
             }
         } else if is_client(to) {
             match message.reply_to() {
@@ -309,9 +309,9 @@ impl State {
 }
 
 impl Sent {
-    /// Waits for the answer. None if the node has ended.
-    pub(super) async fn answer(&mut self) -> Option<Value> {
-        (&mut self.answer).await.ok().map(Value::Object)
+    /// Waits for the response. None if the node has ended.
+    pub(super) async fn response(&mut self) -> Option<Value> {
+        (&mut self.response).await.ok().map(Value::Object)
     }
 
     /// Whether the client has received a message without `in_reply_to` while it waited.
@@ -322,7 +322,7 @@ impl Sent {
 
 impl Drop for Sent {
     fn drop(&mut self) {
-        self.answer.close();
+        self.response.close();
         self.links.lock().calls.abandon(&self.id);
     }
 }

@@ -107,7 +107,7 @@ impl Maelstrom {
         let topology = neighbours(self.program.topology, &self.nodes);
         let body = json!({ "type": "topology", "topology": topology });
         let mut sent = self.links.instruct(node, body).ok_or("the node has ended")?;
-        let Ok(Some(response)) = timeout(TOPOLOGY_LIMIT, sent.answer()).await else {
+        let Ok(Some(response)) = timeout(TOPOLOGY_LIMIT, sent.response()).await else {
             return Err(format!("node {node} did not respond to `topology`"));
         };
         schema::check("topology", None, &response).map_err(|why| {
@@ -126,7 +126,7 @@ impl Maelstrom {
             tokio::select! {
                 biased;
                 Ok(why) = &mut nonsense, if !nonsense.is_terminated() => return Err(why),
-                response = init.answer() => return response.ok_or_else(|| "it has ended".into()),
+                response = init.response() => return response.ok_or_else(|| "it has ended".into()),
                 () = sleep(DEADLOCK_AFTER) => self.links.release_waiting(),
             }
         }
@@ -176,9 +176,9 @@ impl System for Maelstrom {
     }
 
     async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String> {
-        let answer = self.initialized(node).await?;
-        if answer["type"] != "init_ok" {
-            return Err(format!("it responded to `init` with {}", quoted(&answer.to_string())));
+        let response = self.initialized(node).await?;
+        if response["type"] != "init_ok" {
+            return Err(format!("it responded to `init` with {}", quoted(&response.to_string())));
         }
         // At the first start, all nodes must be there before.
         if incarnation > 1 {

@@ -84,7 +84,7 @@ impl Network {
         }
         message.sent = now;
         let has_client = is_client(&message.from) || is_client(&message.to);
-        // Clients are beside the nodes: a slow answer would hide what is wrong with it.
+        // Clients are beside the nodes: a slow response would hide what is wrong with it.
         let travels = match has_client {
             true => Duration::ZERO,
             false => self.latency.draw(&mut self.random),

@@ -9,7 +9,7 @@ use node::client::{Request, Response};
 /// One client's way to the nodes.
 #[async_trait]
 pub trait Calls: Send + Sync {
-    /// Sends a request and waits for the answer. An error says why there is none.
+    /// Sends a request and waits for the response. An error says why there is none.
     async fn call(
         &mut self,
         node: &str,

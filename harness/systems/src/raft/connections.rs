@@ -72,7 +72,7 @@ impl Connections {
         Err(Outcome::unanswered(EventType::Fail, operation, error).because(cause))
     }
 
-    /// Sends a request and waits for the answer, as [`Calls::call`] does.
+    /// Sends a request and waits for the response, as [`Calls::call`] does.
     pub(super) async fn call(
         &mut self,
         node: &str,
@@ -82,7 +82,7 @@ impl Connections {
         self.calls.call(node, request, limit).await
     }
 
-    /// Asks a node for its status. Returns None if there is no answer in time.
+    /// Asks a node for its status. Returns None if there is no response in time.
     pub(super) async fn status(&mut self, node: &str, limit: Duration) -> Option<Status> {
         match self.call(node, &Request::Status, limit).await {
             Ok(Response::Status(status)) => Some(*status),

@@ -31,7 +31,7 @@ impl RaftOperator {
             Ok(Response::Refused { reason } | Response::Unknown { reason }) => {
                 Err(Refusal::NotNow(reason))
             }
-            Ok(answer) => Ok(answer),
+            Ok(response) => Ok(response),
             Err((_, why)) => Err(Refusal::NotNow(why)),
         }
     }
@@ -74,6 +74,6 @@ fn id(name: &str) -> Result<NodeId, Refusal> {
     name.parse().map_err(Refusal::Declined)
 }
 
-fn unexpected(answer: &Response) -> Refusal {
-    Refusal::NotNow(format!("the response is {answer:?}"))
+fn unexpected(response: &Response) -> Refusal {
+    Refusal::NotNow(format!("the response is {response:?}"))
 }

@@ -1,4 +1,4 @@
-//! Translates operations into requests of the reference node, and classifies the answers.
+//! Translates operations into requests of the reference node, and classifies the responses.
 //!
 //! An operation is recorded as *fail* only if it certainly had no effect: the node reported that,
 //! or the request was never sent. Every other error is *info*, because the outcome is unknown.
@@ -137,14 +137,14 @@ fn account_key(bank: &str, account: u32) -> String {
     format!("{bank}/{account}")
 }
 
-/// Classifies the answer of a node.
+/// Classifies the response of a node.
 pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
     let unanswered = |event_type, error| Outcome::unanswered(event_type, operation, error);
     match response {
-        Response::Outcome(Ok(answer)) => match result(operation, &answer) {
+        Response::Outcome(Ok(reply)) => match result(operation, &reply) {
             Some(value) => Outcome::ok(value),
-            // The answer does not fit the request, so it is unknown what the node did.
-            None => unanswered(EventType::Info, format!("unexpected response {answer:?}")),
+            // The response does not fit the request, so it is unknown what the node did.
+            None => unanswered(EventType::Info, format!("unexpected response {reply:?}")),
         },
         Response::Outcome(Err(refusal)) => refused(operation, refusal),
         Response::NotLeader { leader } => {
@@ -188,9 +188,10 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
     }
 }
 
-/// Returns the value of a successful completion, or None if the answer does not fit the operation.
-fn result(operation: &Operation, answer: &Answer) -> Option<Value> {
-    Some(match (&operation.action, answer) {
+/// Returns the value of a successful completion, or None if the response does not fit the
+/// operation.
+fn result(operation: &Operation, response: &Answer) -> Option<Value> {
+    Some(match (&operation.action, response) {
         (Action::Read { missing }, Answer::Object(object)) => {
             object.as_ref().map_or_else(|| missing.clone(), json_of)
         }
@@ -273,8 +274,8 @@ mod tests {
         outcome
     }
 
-    fn ok(action: Action, answer: Answer, value: Value) {
-        let outcome = check(action, Response::Outcome(Ok(answer)), EventType::Ok, value);
+    fn ok(action: Action, response: Answer, value: Value) {
+        let outcome = check(action, Response::Outcome(Ok(response)), EventType::Ok, value);
         assert_eq!(outcome.ending, Ending::Answered);
     }
 
@@ -283,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_of_the_store_become_values_of_completions() {
+    fn responses_of_the_store_become_values_of_completions() {
         let insert = |tells| Action::Insert { element: 4, tells };
         ok(read(), Answer::Object(Some(Object::Register(3))), json!(3));
         ok(read(), Answer::Object(None), Value::Null);
@@ -367,7 +368,7 @@ mod tests {
         let leader = Some((NodeId(2), SocketAddr::from(([127, 0, 0, 1], 1))));
         let outcome = classify(&on(Action::Write(1)), Response::NotLeader { leader });
         assert_eq!(outcome.leader.as_deref(), Some("n2"));
-        assert_eq!(outcome.ending, Ending::Unanswered);
+        assert_eq!(outcome.ending, Ending::NoResponse);
     }
 
     #[test]

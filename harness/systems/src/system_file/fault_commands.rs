@@ -15,10 +15,10 @@ use super::hooks::CommandHook;
 use super::program::{Launcher, find_program};
 use super::request::Request;
 use super::requester::Requester;
-use super::{ANSWER_LIMIT, READY_PAUSE, response};
+use super::{RESPONSE_LIMIT, READY_PAUSE, response};
 
 /// How long a command may take to report whether a fault shows.
-const COMMAND_ANSWER_LIMIT: Duration = Duration::from_secs(5);
+const COMMAND_RESPONSE_LIMIT: Duration = Duration::from_secs(5);
 
 /// A command that a hook ran, and what became of it.
 #[derive(Clone, Debug)]
@@ -104,8 +104,8 @@ impl FaultCommands {
     pub async fn shows(&self, name: &str, node: &str) -> bool {
         match self.find(name).and_then(|hook| hook.effect.as_ref()) {
             Some(effect) => {
-                let answer = self.ask(&effect.request, node).await;
-                answer.is_some_and(|answer| effect.rules.hold(&answer))
+                let response = self.ask(&effect.request, node).await;
+                response.is_some_and(|response| effect.rules.hold(&response))
             }
             None => !self.is_ready(name, node).await,
         }
@@ -127,14 +127,14 @@ impl FaultCommands {
             Some(ready) => (&ready.request, &ready.rules.when),
             None => (&self.file.ready_of(node).request, &self.file.ready_of(node).rules.when),
         };
-        let answer = self.ask(request, node).await;
-        answer.is_some_and(|answer| response::is_ready(when.as_ref(), &answer))
+        let response = self.ask(request, node).await;
+        response.is_some_and(|response| response::is_ready(when.as_ref(), &response))
     }
 
     async fn ask(&self, request: &Request, node: &str) -> Option<Scope> {
         let limit = match request {
-            Request::Command(_) => COMMAND_ANSWER_LIMIT,
-            _ => ANSWER_LIMIT,
+            Request::Command(_) => COMMAND_RESPONSE_LIMIT,
+            _ => RESPONSE_LIMIT,
         };
         let mut requester = Requester::new(self.launcher.clone());
         requester.ask(request, &self.scopes[node], limit).await.ok()

@@ -12,7 +12,7 @@ use super::requester::Requester;
 use super::response;
 use crate::MemberChange;
 
-/// How long to wait for the answer to a change. Short, because a request that reached a node
+/// How long to wait for the response to a change. Short, because a request that reached a node
 /// without a leader may be lost, and the next one is not.
 const CHANGE_LIMIT: Duration = Duration::from_secs(2);
 
@@ -41,7 +41,7 @@ impl MemberRules {
         id.chain([&self.add.request, &self.remove.request])
     }
 
-    /// Asks a node for a change, unless it has been made already. Returns the answer as evidence,
+    /// Asks a node for a change, unless it has been made already. Returns the response as evidence,
     /// or why the change was not made.
     pub(super) async fn change(
         &self,
@@ -57,10 +57,10 @@ impl MemberRules {
         member["joins"] = is_member.into();
         let mut scope = scope.with("member", member);
         if let Some(id) = &self.id {
-            let answer = requester.ask(&id.request, &scope, CHANGE_LIMIT).await;
-            let answer = answer.map_err(|error| error.to_string())?;
-            let id = response::evaluate(&id.rules.value, &answer)?;
-            // A request without an answer may have been carried out.
+            let response = requester.ask(&id.request, &scope, CHANGE_LIMIT).await;
+            let response = response.map_err(|error| error.to_string())?;
+            let id = response::evaluate(&id.rules.value, &response)?;
+            // A request without a response may have been carried out.
             if (id != Value::Null) == is_member {
                 return Ok(if is_member {
                     format!("is member {id}")
@@ -70,7 +70,7 @@ impl MemberRules {
             }
             scope = scope.with("id", id);
         }
-        let answer = requester.ask(&asked.request, &scope, CHANGE_LIMIT).await;
-        asked.rules.evaluate(&answer.map_err(|error| error.to_string())?)
+        let response = requester.ask(&asked.request, &scope, CHANGE_LIMIT).await;
+        asked.rules.evaluate(&response.map_err(|error| error.to_string())?)
     }
 }

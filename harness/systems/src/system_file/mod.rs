@@ -75,7 +75,7 @@ use crate::SetupError;
 use crate::launch::{Program, RestartPolicy};
 
 /// How long a node may take to respond to a request of the harness.
-const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
 /// How long a command may take to report whether a node is ready. On a busy host, programs need
 /// seconds to start.
 const READY_COMMAND_LIMIT: Duration = Duration::from_secs(10);
@@ -252,12 +252,12 @@ impl System for SystemFromFile {
         false
     }
 
-    fn unready_answer(&self, node: Option<&str>) -> Option<String> {
+    fn unready_response(&self, node: Option<&str>) -> Option<String> {
         self.readiness.obstacle(node)
     }
 
     fn ready_hint(&self) -> String {
-        let told = self.unready_answer(None).unwrap_or_else(|| "none".into());
+        let told = self.unready_response(None).unwrap_or_else(|| "none".into());
         let advice = match told.contains("Connection refused") && !self.file.is_existing_cluster() {
             true => ". Does the node listen on this port, and not only on 127.0.0.1?",
             false => "",
@@ -355,9 +355,9 @@ impl System for SystemFromFile {
             {
                 let limit =
                     source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
-                let answer = self.requester().ask(&source.request, scope, limit).await;
-                let answer = answer.map_or_else(|error| error.to_string(), |told| told.answer());
-                words.push(format!("{node} responded: {answer}"));
+                let response = self.requester().ask(&source.request, scope, limit).await;
+                let response = response.map_or_else(|error| error.to_string(), |told| told.response());
+                words.push(format!("{node} responded: {response}"));
             }
         }
         Some(format!(
@@ -375,8 +375,8 @@ impl System for SystemFromFile {
             return Err("the system file has no such hook".into());
         };
         let scope = &self.context.scopes[node];
-        let answer = self.requester().ask(&hook.request, scope, HOOK_LIMIT).await;
-        hook.rules.evaluate(&answer.map_err(|error| error.to_string())?)
+        let response = self.requester().ask(&hook.request, scope, HOOK_LIMIT).await;
+        hook.rules.evaluate(&response.map_err(|error| error.to_string())?)
     }
 
     async fn change_member(
@@ -411,6 +411,6 @@ fn default_timeout(request: &Request) -> Duration {
     if matches!(request, Request::Command(_) | Request::Exec(_)) {
         READY_COMMAND_LIMIT
     } else {
-        ANSWER_LIMIT
+        RESPONSE_LIMIT
     }
 }

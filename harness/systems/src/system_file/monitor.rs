@@ -31,7 +31,7 @@ impl Monitor for SystemFileMonitor {
         if !self.file.may_lead(&self.node) {
             return Some(status);
         }
-        let mut has_answered = false;
+        let mut has_responded = false;
         for source in sources {
             let mut since = None;
             let (leads, term, name) = if let Request::Log(_) = source.request {
@@ -43,39 +43,39 @@ impl Monitor for SystemFileMonitor {
                 let limit = source.rules.timeout.unwrap_or(default);
                 // A truncated term would seem to have decreased.
                 let has_term = source.rules.term.is_some();
-                let answer =
+                let response =
                     self.requester.ask_for(&source.request, &self.scope, limit, has_term).await;
-                let Ok(answer) = answer else { continue };
+                let Ok(response) = response else { continue };
                 let leads = source.rules.leads.as_ref();
                 let leads = leads
-                    .is_some_and(|leads| response::applies(leads, &answer) && leads.holds(&answer));
-                let term = source.rules.term.as_ref().and_then(|term| number(term, &answer));
+                    .is_some_and(|leads| response::applies(leads, &response) && leads.holds(&response));
+                let term = source.rules.term.as_ref().and_then(|term| number(term, &response));
                 (leads, term, source.request.kind())
             };
-            has_answered = true;
+            has_responded = true;
             if leads && (!status.leads || term > status.term) {
                 (status.leads, status.term, status.source) = (true, term, Some(name));
                 status.leads_since = since;
             }
         }
-        has_answered.then_some(status)
+        has_responded.then_some(status)
     }
 
     async fn digest(&mut self, limit: Duration) -> Result<StateDigest, String> {
         let digest = self.file.digest.as_ref().ok_or("the system has no `digest`")?;
-        let answer = self.requester.ask_for(&digest.request, &self.scope, limit, true).await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        let lacks = |key| format!("no `{key}` in the response: {}", answer.answer());
-        let value = match response::evaluate(&digest.rules.value, &answer)? {
+        let response = self.requester.ask_for(&digest.request, &self.scope, limit, true).await;
+        let response = response.map_err(|error| error.to_string())?;
+        let lacks = |key| format!("no `{key}` in the response: {}", response.response());
+        let value = match response::evaluate(&digest.rules.value, &response)? {
             Value::Null => return Err(lacks("value")),
             Value::String(text) => text,
             other => other.to_string(),
         };
         let index = match &digest.rules.index {
-            Some(index) => Some(number(index, &answer).ok_or_else(|| lacks("index"))?),
+            Some(index) => Some(number(index, &response).ok_or_else(|| lacks("index"))?),
             None => None,
         };
-        let is_not_found = response::is_unexpected_error(&digest.rules.value, &answer);
+        let is_not_found = response::is_unexpected_error(&digest.rules.value, &response);
         Ok(StateDigest { value, index, is_not_found })
     }
 }

@@ -17,7 +17,7 @@ use super::file::{ReadyRules, SystemFile};
 use super::nodes::Nodes;
 use super::output::Output;
 use super::request::{Asked, Request};
-use super::requester::{Requester, Unanswered, asked};
+use super::requester::{Requester, NoResponse, asked};
 use super::steps::RETRY_PAUSE;
 use super::{READY_PAUSE, default_timeout, response};
 
@@ -172,7 +172,7 @@ impl Prober {
         let (ready, scope) = (self.file.ready_of(node), self.nodes.ready_scope(node, incarnation));
         let why = match send(requester, ready, &scope).await {
             Ok(it) if response::is_ready(ready.rules.when.as_ref(), &it) => return Ok(it),
-            Ok(response) => response.answer(),
+            Ok(response) => response.response(),
             Err(error) => error.to_string(),
         };
         Err(format!("{}: {why}", asked(&ready.request, &scope)))
@@ -195,7 +195,7 @@ async fn send(
     requester: &mut Requester,
     ready: &Asked<ReadyRules>,
     scope: &Scope,
-) -> Result<Scope, Unanswered> {
+) -> Result<Scope, NoResponse> {
     requester.ask(&ready.request, scope, probe_timeout(ready)).await
 }
 
@@ -218,7 +218,7 @@ mod tests {
     async fn command_that_starts_slowly_can_report_that_a_node_is_ready() {
         let (launcher, _directory) = Launcher::without_guard();
         let request = serde_yaml::from_str("command: [sleep, '1.2']").unwrap();
-        let answer = send(&mut Requester::new(launcher), &request, &Scope::default()).await;
-        assert!(response::is_ready(None, &answer.unwrap()));
+        let response = send(&mut Requester::new(launcher), &request, &Scope::default()).await;
+        assert!(response::is_ready(None, &response.unwrap()));
     }
 }

@@ -122,7 +122,7 @@ pub(super) fn port(template: &Template, scope: &Scope) -> Result<u16, String> {
         .ok_or_else(|| format!("`port: {port}` is not a valid port: expected a number up to 65535"))
 }
 
-/// A request, and what its place in the file says about the answer. Both stand in one mapping.
+/// A request, and what its place in the file says about the response. Both stand in one mapping.
 #[derive(Clone, Debug)]
 pub struct Asked<R> {
     pub request: Request,
@@ -167,19 +167,19 @@ pub struct HookRules {
 }
 
 impl HookRules {
-    /// Whether an answer means that it was done. Without `when`, any does that is no error.
-    pub(super) fn hold(&self, answer: &Scope) -> bool {
-        self.when.as_ref().map_or_else(|| !response::is_error(answer), |when| when.holds(answer))
+    /// Whether a response means that it was done. Without `when`, any does that is no error.
+    pub(super) fn hold(&self, response: &Scope) -> bool {
+        self.when.as_ref().map_or_else(|| !response::is_error(response), |when| when.holds(response))
     }
 
-    /// Returns the answer as evidence, or says that it means something else.
-    pub(super) fn evaluate(&self, answer: &Scope) -> Result<String, String> {
-        match self.hold(answer) {
-            true => Ok(answer.answer()),
+    /// Returns the response as evidence, or says that it means something else.
+    pub(super) fn evaluate(&self, response: &Scope) -> Result<String, String> {
+        match self.hold(response) {
+            true => Ok(response.response()),
             false if self.when.is_none() => {
-                Err(format!("the response is an error: {}", answer.answer()))
+                Err(format!("the response is an error: {}", response.response()))
             }
-            false => Err(format!("`when` does not hold for the response {}", answer.answer())),
+            false => Err(format!("`when` does not hold for the response {}", response.response())),
         }
     }
 }

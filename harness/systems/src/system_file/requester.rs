@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use faultline_http::Unanswered::{NoAnswer, NotSent, TimedOut};
+use faultline_http::NoResponse::{NoAnswer, NotSent, TimedOut};
 use faultline_http::{self as http, HttpClient, within};
-pub(crate) use faultline_http::{ANSWER_BYTES_MAX, Received, Unanswered};
+pub(crate) use faultline_http::{ANSWER_BYTES_MAX, Received, NoResponse};
 use faultline_os::container::ENTER_FAILED;
 pub(super) use faultline_spec::template::NODE_ADDRESS;
 use faultline_spec::template::{Scope, arguments};
@@ -38,16 +38,16 @@ impl Requester {
         self.http.disconnect();
     }
 
-    /// Sends a request. Returns the scope with the names of the answer (`status`, `body`, …).
+    /// Sends a request. Returns the scope with the names of the response (`status`, `body`, …).
     ///
     /// A request is never sent twice. After the time limit its connection or program is gone, so a
-    /// late answer is never received.
+    /// late response is never received.
     pub(crate) async fn ask(
         &mut self,
         request: &Request,
         scope: &Scope,
         limit: Duration,
-    ) -> Result<Scope, Unanswered> {
+    ) -> Result<Scope, NoResponse> {
         Ok(self.receive(request, scope, Instant::now() + limit, false).await?.scope)
     }
 
@@ -59,7 +59,7 @@ impl Requester {
         scope: &Scope,
         limit: Duration,
         needs_body: bool,
-    ) -> Result<Scope, Unanswered> {
+    ) -> Result<Scope, NoResponse> {
         let mut longest = self.receive(request, scope, Instant::now() + limit, false).await?;
         for repetition in 0..=REPETITIONS_MAX {
             let Some(body) = longest.unframed.as_ref().filter(|_| needs_body) else { break };
@@ -84,7 +84,7 @@ impl Requester {
         scope: &Scope,
         deadline: Instant,
         needs_body: bool,
-    ) -> Result<Received, Unanswered> {
+    ) -> Result<Received, NoResponse> {
         match request {
             Request::Http(http) => self.http.ask(http, scope, deadline, needs_body).await,
             Request::Command(command) => {
@@ -106,7 +106,7 @@ async fn outcome(
     mut running: Running,
     scope: &Scope,
     deadline: Instant,
-) -> Result<Received, Unanswered> {
+) -> Result<Received, NoResponse> {
     running.stdin = None;
     let outputs = (running.stdout.take(), running.stderr.take());
     let ended = async {
@@ -168,7 +168,7 @@ async fn exchange(
     scope: &Scope,
     deadline: Instant,
     needs_body: bool,
-) -> Result<Received, Unanswered> {
+) -> Result<Received, NoResponse> {
     let address = NODE_ADDRESS.render(scope).map_err(NotSent)?;
     let port = request.port.render(scope).map_err(NotSent)?;
     let send = request.send.as_ref().map(|send| send.render(scope)).transpose().map_err(NotSent)?;
@@ -176,7 +176,7 @@ async fn exchange(
     let connected = within(deadline, TcpStream::connect(&address)).await?;
     let mut stream = connected.map_err(|error| NotSent(error.to_string()))?;
     let Some(send) = send else { return Ok(Received::complete(scope.clone().with("output", ""))) };
-    let answer = async {
+    let response = async {
         stream.write_all(send.as_bytes()).await.map_err(|error| error.to_string())?;
         let output = read(Some(stream)).await?;
         if needs_body && ping(&address).await.is_err() {
@@ -184,7 +184,7 @@ async fn exchange(
         }
         Ok(output)
     };
-    let output = timeout_at(deadline, answer).await.map_err(|_| TimedOut)?.map_err(NoAnswer)?;
+    let output = timeout_at(deadline, response).await.map_err(|_| TimedOut)?.map_err(NoAnswer)?;
     Ok(Received::without_length(scope.clone().with("output", output.trim()), output))
 }
 

@@ -27,7 +27,7 @@ pub(super) fn is_unexpected_error(expression: &Expression, response: &Scope) -> 
 pub(super) fn evaluate(expression: &Expression, response: &Scope) -> Result<Value, String> {
     match applies(expression, response) {
         true => expression.evaluate(response),
-        false => Err(format!("the response is an error: {}", response.answer())),
+        false => Err(format!("the response is an error: {}", response.response())),
     }
 }
 

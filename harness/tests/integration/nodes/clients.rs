@@ -97,8 +97,8 @@ fn whoever_waits_for_a_node_that_ends_is_notified() {
         });
         cluster.terminate(leader);
     });
-    for answer in ended {
-        assert!(matches!(answer, Ok(Response::Unknown { .. })), "{answer:?}");
+    for response in ended {
+        assert!(matches!(response, Ok(Response::Unknown { .. })), "{response:?}");
     }
 }
 

@@ -39,7 +39,7 @@ fn client_that_asks_for_many_copies_of_a_large_list_does_not_exhaust_the_memory_
     assert_eq!(cluster.ask(leader, &transaction), too_large);
     assert_eq!(cluster.ask(leader, &snapshot), too_large);
 
-    // Many answers that are allowed, at once and in sessions that acknowledge nothing.
+    // Many responses that are allowed, at once and in sessions that acknowledge nothing.
     let query = Request::Query(Query::Read { key: "k".into() });
     let once = |session| {
         let command = Command::Transaction { steps: vec![read()] };
@@ -50,7 +50,7 @@ fn client_that_asks_for_many_copies_of_a_large_list_does_not_exhaust_the_memory_
         let (leader, register) =
             (cluster.leader(), vec![Request::Propose(Proposal::Register); 100]);
         let registered = cluster.ask_many(leader, register, || {});
-        let sessions = registered.into_iter().filter_map(|answer| match answer {
+        let sessions = registered.into_iter().filter_map(|response| match response {
             Ok(Response::Outcome(Ok(Answer::Session(session)))) => Some(session),
             _ => None,
         });
@@ -59,8 +59,8 @@ fn client_that_asks_for_many_copies_of_a_large_list_does_not_exhaust_the_memory_
             return None;
         }
         requests.extend(vec![query.clone(); 100]);
-        let answers = cluster.ask_many(leader, requests, || {});
-        answers.iter().any(|answer| matches!(answer, Ok(Response::Outcome(Ok(_))))).then_some(())
+        let responses = cluster.ask_many(leader, requests, || {});
+        responses.iter().any(|response| matches!(response, Ok(Response::Outcome(Ok(_))))).then_some(())
     });
     for node in 1..=3 {
         let peak = cluster.peak_memory(node);

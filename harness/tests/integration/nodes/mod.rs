@@ -140,8 +140,8 @@ impl Cluster {
         let address = self.addresses[node as usize - 1];
         self.runtime.block_on(async {
             let connection = self.client.connect(address, NodeId(node)).await.ok()?;
-            let answer = tokio::time::timeout(Duration::from_secs(5), connection.call(request));
-            answer.await.ok()?.ok()
+            let response = tokio::time::timeout(Duration::from_secs(5), connection.call(request));
+            response.await.ok()?.ok()
         })
     }
 

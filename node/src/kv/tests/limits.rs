@@ -96,7 +96,7 @@ fn transaction_with_too_many_steps_is_refused_in_any_state() {
 }
 
 #[test]
-fn session_that_holds_large_answers_must_acknowledge_them() {
+fn session_that_holds_large_responses_must_acknowledge_them() {
     let mut store = with_list(50_000);
     for sequence in 0..3 {
         assert!(read_once(&mut store, 1, sequence, 0).is_ok());
@@ -110,7 +110,7 @@ fn session_that_holds_large_answers_must_acknowledge_them() {
 }
 
 #[test]
-fn least_recently_used_sessions_are_forgotten_when_answers_take_too_much() {
+fn least_recently_used_sessions_are_forgotten_when_responses_take_too_much() {
     let mut store = with_list(FULL);
     for index in 101..=140 {
         store.apply(index, &Proposal::Register).unwrap();
@@ -166,7 +166,7 @@ fn list_from_before_the_limits_is_read_whole() {
 }
 
 #[test]
-fn answers_from_before_the_limits_remove_no_session() {
+fn responses_from_before_the_limits_remove_no_session() {
     let mut store = with_list_of_aaf388e(FULL);
     let once = |session, sequence| {
         let command = Command::Transaction { steps: read_steps("k", 1) };

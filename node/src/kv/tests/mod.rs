@@ -55,7 +55,7 @@ fn deleted_key_can_hold_another_kind_of_object() {
 }
 
 #[test]
-fn a_counter_answers_its_sum_and_never_wraps() {
+fn a_counter_responses_its_sum_and_never_wraps() {
     let add = |amount| Command::Add { key: key(), amount };
     let store = check(&[
         (add(3), Ok(Answer::Integer(3))),
@@ -205,7 +205,7 @@ fn once(session: u64, sequence: u64, answered: u64) -> Proposal {
 }
 
 #[test]
-fn repeated_command_gets_the_same_answer_without_effect() {
+fn repeated_command_gets_the_same_response_without_effect() {
     let mut store = Store::default();
     assert_eq!(store.apply(3, &Proposal::Register), Ok(Answer::Session(3)));
     assert_eq!(store.apply(4, &once(3, 0, 0)), Ok(Answer::Integer(1)));
@@ -213,8 +213,8 @@ fn repeated_command_gets_the_same_answer_without_effect() {
     for index in [6, 7] {
         assert_eq!(store.apply(index, &once(3, 0, 0)), Ok(Answer::Integer(1)));
     }
-    // The answer to an acknowledged command is gone, so the command is refused rather than executed
-    // twice.
+    // The response to an acknowledged command is gone, so the command is refused rather than
+    // executed twice.
     assert_eq!(store.apply(8, &once(3, 2, 2)), Ok(Answer::Integer(3)));
     assert_eq!(store.apply(9, &once(3, 1, 1)), Err(Refusal::Answered));
     assert_eq!(store.apply(10, &once(4, 0, 0)), Err(Refusal::NoSession));
@@ -222,7 +222,7 @@ fn repeated_command_gets_the_same_answer_without_effect() {
 }
 
 #[test]
-fn refusal_is_remembered_like_an_answer() {
+fn refusal_is_remembered_like_a_response() {
     let mut store = Store::default();
     store.apply(1, &Proposal::Register).unwrap();
     let cas = |sequence, old, new| Proposal::Once {
@@ -237,7 +237,7 @@ fn refusal_is_remembered_like_an_answer() {
 }
 
 #[test]
-fn session_with_too_many_unacknowledged_answers_is_refused() {
+fn session_with_too_many_unacknowledged_responses_is_refused() {
     let mut store = Store::default();
     store.apply(1, &Proposal::Register).unwrap();
     let most = RESULTS_MAX as u64;

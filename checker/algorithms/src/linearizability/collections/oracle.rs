@@ -202,7 +202,7 @@ fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> V
         ));
     }
     let with_results: Vec<usize> = (0..count)
-        .filter(|n| finished[*n].0.outcome == Outcome::Ok && has_answer(finished[*n].0.f))
+        .filter(|n| finished[*n].0.outcome == Outcome::Ok && has_response(finished[*n].0.f))
         .collect();
     for place in &with_results {
         let conflict = match class {
@@ -214,9 +214,9 @@ fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> V
             let other = with_results[random.draw(with_results.len())];
             let swapped = finished[other].0.result.clone();
             let own = finished[*place].0.clone();
-            let new = answer(&own, swapped, random);
+            let new = response(&own, swapped, random);
             if own.f == finished[other].0.f && own.argument.is_null() && random.draw(2) == 0 {
-                finished[other].0.result = own.result; // Two answers change places.
+                finished[other].0.result = own.result; // Two responses change places.
             }
             finished[*place].0.result = new;
         }
@@ -224,12 +224,12 @@ fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> V
     placed(finished)
 }
 
-fn has_answer(f: &str) -> bool {
+fn has_response(f: &str) -> bool {
     !matches!(f, "enqueue" | "push" | "append" | "acquire" | "release" | "increment")
 }
 
 /// Draws another result of the same type.
-fn answer(own: &Operation, other: Value, random: &mut Random) -> Value {
+fn response(own: &Operation, other: Value, random: &mut Random) -> Value {
     match own.f {
         "dequeue" | "pop" | "peek" if random.draw(6) == 0 => Value::Null,
         "dequeue" | "pop" | "peek" if other.is_number() => other,
@@ -296,7 +296,7 @@ fn history(operations: &[Operation]) -> History {
             "increment" => ("add", json!(1), json!(1)),
             "count" => ("read", Value::Null, operation.result.clone()),
             "peek" => ("peek", Value::Null, operation.result.clone()),
-            f if has_answer(f) && !operation.result.is_null() => {
+            f if has_response(f) && !operation.result.is_null() => {
                 (f, operation.argument.clone(), operation.result.clone())
             }
             f => (f, operation.argument.clone(), operation.argument.clone()),

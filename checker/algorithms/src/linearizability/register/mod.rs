@@ -28,7 +28,7 @@ use self::calls::{Call, Dense, Function, Register};
 pub(super) use self::concurrent::name_stale_read;
 use self::explain::{Evidence, explain};
 use self::search::{BeamResult, SearchResult};
-use self::unique::{Answer, Zones};
+use self::unique::{Solution, Zones};
 use super::argument::Contradiction;
 use super::budget::{Budget, Exhausted, Limits};
 use super::decision::Decision;
@@ -209,12 +209,12 @@ fn decide(
     with_order: bool,
 ) -> Result<Result<Vec<u32>, Conflict>, Exhausted> {
     match unique::blocks(register) {
-        Answer::Valid(order) => return Ok(Ok(order)),
-        Answer::Invalid(core) => {
+        Solution::Valid(order) => return Ok(Ok(order)),
+        Solution::Invalid(core) => {
             let core = register.only(|place, _| core.binary_search(&(place as u32)).is_ok());
             return Ok(Err(Conflict::new(core, None, budget)));
         }
-        Answer::NotApplicable => {}
+        Solution::NotApplicable => {}
     }
     let found = match search::beam_search(register, budget, with_order)? {
         BeamResult::Decided(found) => found,

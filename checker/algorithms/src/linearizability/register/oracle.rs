@@ -15,7 +15,7 @@ use super::super::minimal::is_minimal;
 use super::super::oracle_history::{Operation, history, placed};
 use super::calls::{self, Dense, INITIAL, Register, Step};
 use super::search::{SearchResult, search};
-use super::unique::{Answer, Zones, blocks, zones};
+use super::unique::{Solution, Zones, blocks, zones};
 
 /// Whether any order explains all operations that happened and some of those that may have.
 fn linearizable(operations: &[Operation]) -> bool {
@@ -216,12 +216,12 @@ fn check_all(
         }
     }
     match blocks(&register) {
-        Answer::Valid(order) => {
+        Solution::Valid(order) => {
             asked.blocks += 1;
             prop_assert!(expected, "blocks found an order");
             prop_assert!(is_witness(&register, &order), "{:?} is no order", order);
         }
-        Answer::Invalid(core) => {
+        Solution::Invalid(core) => {
             asked.blocks += 1;
             prop_assert!(!expected, "blocks found no order");
             let core = register.only(|place, _| core.contains(&(place as u32)));
@@ -232,7 +232,7 @@ fn check_all(
                 core.calls
             );
         }
-        Answer::NotApplicable => {}
+        Solution::NotApplicable => {}
     }
     prop_assert!(expected || super::unique::zones_of_all(&functions, &history).is_none());
     match zones(&functions, &object, history.events()) {
@@ -243,8 +243,8 @@ fn check_all(
         Zones::Conflict(places) => {
             let part = Register::prepare(&history, &functions, &object.part(&places));
             let (found, of_whole) = (blocks(&part), blocks(&register));
-            let core = |register: &Register, answer| match answer {
-                Answer::Invalid(core) => {
+            let core = |register: &Register, solution| match solution {
+                Solution::Invalid(core) => {
                     core.iter().map(|call| register.calls[*call as usize].operation).collect()
                 }
                 _ => Vec::new(),
@@ -345,7 +345,7 @@ fn a_mismatch_may_need_another_order_of_the_writes() {
         ]);
         let objects = Objects::of(&history);
         let register = Register::prepare(&history, &calls::functions(&history), &objects.get(0));
-        let Answer::Valid(order) = blocks(&register) else { panic!("no order without {refuted}") };
+        let Solution::Valid(order) = blocks(&register) else { panic!("no order without {refuted}") };
         assert!(is_witness(&register, &order), "{order:?}");
     }
 }

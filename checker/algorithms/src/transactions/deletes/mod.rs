@@ -20,7 +20,7 @@ use super::micro::{Action, Transactions};
 use super::polygraph::{self, Isolation};
 use super::registers::Assumptions;
 use super::versions::{DuplicateWrite, Versions};
-use super::{Case, LevelAnswer, Search};
+use super::{Case, LevelResult, Search};
 
 /// Checks transactions of which some delete.
 pub(super) fn check(
@@ -42,16 +42,16 @@ pub(super) fn check(
         let mut anomalies = search.anomalies;
         search = match executed.unwrap_or_else(by_sources) {
             Conclusion::Holds(Search { order, commits, any_dependency, .. }) => {
-                let level = Some(LevelAnswer::Holds);
+                let level = Some(LevelResult::Holds);
                 Search { anomalies, order, commits, any_dependency, level, ..Search::default() }
             }
             Conclusion::Violated(found, contradiction) => {
                 anomalies.push(found);
-                let level = Some(LevelAnswer::Violated(contradiction));
+                let level = Some(LevelResult::Violated(contradiction));
                 Search { anomalies, level, ..Search::default() }
             }
             Conclusion::Undecided => {
-                let level = Some(LevelAnswer::UnknownSources);
+                let level = Some(LevelResult::UnknownSources);
                 Search { anomalies, any_dependency: true, level, ..Search::default() }
             }
         };

@@ -16,7 +16,7 @@ use crate::transactions::levels::{Assumed, Contradiction, Source};
 use crate::transactions::micro::{Action, Micro, Transactions};
 use crate::transactions::polygraph::Isolation;
 use crate::transactions::versions::Versions;
-use crate::transactions::{Anomaly, Assumptions, Budget, Case, FoundAnomaly, LevelAnswer, Search};
+use crate::transactions::{Anomaly, Assumptions, Budget, Case, FoundAnomaly, LevelResult, Search};
 
 /// The result of the search.
 pub(super) enum Conclusion {
@@ -334,7 +334,7 @@ impl Solver<'_> {
         };
         let sources: Vec<_> = part.assumed.iter().map(source).collect();
         let cases = match search.level {
-            Some(LevelAnswer::Violated(contradiction)) => contradiction.cycles,
+            Some(LevelResult::Violated(contradiction)) => contradiction.cycles,
             _ => vec![Assumed { sources: vec![], order: vec![], cycle: found.cycle }],
         };
         let cases = cases.into_iter().map(|case| Assumed { sources: sources.clone(), ..case });

@@ -5,7 +5,7 @@ use rustc_hash::FxHashSet;
 
 use crate::transactions::micro::{Action, Micro, Transactions, with_own_writes};
 use crate::transactions::versions::{DuplicateWrite, Versions};
-use crate::transactions::{LevelAnswer, Search};
+use crate::transactions::{LevelResult, Search};
 
 /// The last write of a transaction to a key.
 #[derive(Clone, Copy)]
@@ -116,7 +116,7 @@ impl<'a> Sources<'a> {
             found.transactions.iter_mut().for_each(|at| *at = place(*at));
             cycles.push(&mut found.cycle);
         }
-        if let Some(LevelAnswer::Violated(contradiction)) = &mut search.level {
+        if let Some(LevelResult::Violated(contradiction)) = &mut search.level {
             for case in &mut contradiction.cycles {
                 case.order.iter_mut().for_each(|(a, b)| (*a, *b) = (place(*a), place(*b)));
                 cycles.push(&mut case.cycle);

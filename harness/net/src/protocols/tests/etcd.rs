@@ -8,13 +8,13 @@ const PRE_VOTED: u64 = 18;
 /// n1 opens a stream, on which n2 sends messages of these types and terms.
 fn stream(connection: u16, messages: &[(u64, u64)]) -> Vec<Sent> {
     let data = b"GET /raft/stream/message/1 HTTP/1.1\r\n\r\n".to_vec();
-    let request = Sent { connection, dialer: 1, listener: 2, answers: false, data };
+    let request = Sent { connection, dialer: 1, listener: 2, responses: false, data };
     let mut data = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n".to_vec();
     for (kind, term) in messages {
         let message = message(*kind, *term, 0, 0, None);
         data.extend(chunk(&[&(message.len() as u64).to_be_bytes()[..], &message].concat()));
     }
-    vec![request.clone(), Sent { answers: true, data, ..request }]
+    vec![request.clone(), Sent { responses: true, data, ..request }]
 }
 
 fn goes_back(sent: Vec<Sent>) -> bool {

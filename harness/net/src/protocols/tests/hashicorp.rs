@@ -33,10 +33,10 @@ impl Wire {
         wire
     }
 
-    fn send(&mut self, (dialer, listener): Link, answers: bool, values: [Value; 2]) -> &mut Self {
+    fn send(&mut self, (dialer, listener): Link, responses: bool, values: [Value; 2]) -> &mut Self {
         let connection = self.generation * 100 + u16::from(dialer * 10 + listener);
         let data = values.iter().flat_map(encoded).collect();
-        self.sent.push(Sent { connection, dialer, listener, answers, data });
+        self.sent.push(Sent { connection, dialer, listener, responses, data });
         self
     }
 

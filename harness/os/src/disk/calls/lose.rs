@@ -4,7 +4,7 @@
 //! for a node without that disk (`undo.rs`).
 
 use faultline_spec::workload::DiskError;
-use seccomp::{Answer, Call, Group, Notification};
+use seccomp::{Reply, Call, Group, Notification};
 
 use super::write::Write;
 use super::{FileCalls, errno, process};
@@ -17,8 +17,8 @@ impl FileCalls {
         call: Call,
         fault: &str,
         error: DiskError,
-    ) -> Answer {
-        let failure = Answer::Fail(errno(error).raw_os_error());
+    ) -> Reply {
+        let failure = Reply::Fail(errno(error).raw_os_error());
         let path = process::reach(held, call).filter(|_| syncs_one_file(call));
         if path.as_ref().is_some_and(|path| !path.is_file()) {
             return failure;

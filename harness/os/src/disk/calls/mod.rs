@@ -11,7 +11,7 @@
 //! ```
 //!
 //! A held call that no fault concerns is carried out as always. If the harness dies, the node dies
-//! with it, so no call is left without an answer.
+//! with it, so no call is left without a response.
 
 mod handover;
 mod lose;

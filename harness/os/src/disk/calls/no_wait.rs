@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 
 use rustix::io::{Errno, ReadWriteFlags};
-use seccomp::{Answer, Call, Group, Notification};
+use seccomp::{Reply, Call, Group, Notification};
 
 use super::{FileCalls, process};
 
@@ -19,7 +19,7 @@ const REQUESTS_MAX: u64 = 65_536;
 impl FileCalls {
     /// A request of Linux AIO loses the flag. The flag of `preadv2` and `pwritev2` is in a
     /// register, so they get `EAGAIN`, which asks for a call without it.
-    pub(super) fn handle_no_wait(&self, held: &Notification) -> Option<Answer> {
+    pub(super) fn handle_no_wait(&self, held: &Notification) -> Option<Reply> {
         let call = Call::all(held.number).find(|call| call.group == Group::NoWait)?;
         self.lossy_disk()?;
         if call.file == seccomp::File::None {
@@ -29,7 +29,7 @@ impl FileCalls {
         }
         let has_flag = held.arguments[5] as u32 & NO_WAIT != 0;
         (has_flag && self.is_data(held, held.arguments[0] as i32))
-            .then(|| Answer::Fail(Errno::AGAIN.raw_os_error()))
+            .then(|| Reply::Fail(Errno::AGAIN.raw_os_error()))
     }
 
     fn clear_flags(&self, held: &Notification) -> io::Result<()> {

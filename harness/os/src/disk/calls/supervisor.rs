@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use faultline_spec::workload::{Disturbance, FileOperation};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use seccomp::{Answer, Call, Group, Listener, Notification};
+use seccomp::{Reply, Call, Group, Listener, Notification};
 
 use super::returning::Returning;
 use super::write::Write;
@@ -28,8 +28,8 @@ pub(super) fn start(
     had_error: Option<Arc<AtomicBool>>,
 ) -> io::Result<()> {
     std::thread::Builder::new().name("file-calls".into()).spawn(move || {
-        // An error leaves the program without answers: it sees that its calls fail, and the log of
-        // the node says so.
+        // An error leaves the program without responses: it sees that its calls fail, and the log
+        // of the node says so.
         let Ok(Some(descriptor)) = handover::take_over(&socket) else { return };
         let Ok(listener) = Listener::new(descriptor) else { return };
         if input.is_some_and(|input| handover::hand_over(&socket, &input).is_err()) {
@@ -66,7 +66,7 @@ impl Supervisor {
     fn run(&mut self) -> io::Result<()> {
         loop {
             if !self.waiting.is_empty() {
-                self.answer_due()?;
+                self.respond_to_due()?;
             }
             self.resume_released()?;
             self.returning.retain(Returning::poll);
@@ -118,7 +118,7 @@ impl Supervisor {
             self.returning.extend(Returning::stop(held.thread, hit));
             self.handle(held)
         } else if process::is_to_stop(held.thread) {
-            self.answer(&held, Answer::Repeat)
+            self.reply(&held, Reply::Repeat)
         } else {
             self.stopped.push((held, hit));
             Ok(())
@@ -129,7 +129,7 @@ impl Supervisor {
         self.calls.rules().last_calls.remove(&held.thread);
         if let Some(refusal) = self.calls.refuse(&held).or_else(|| self.calls.handle_no_wait(&held))
         {
-            return self.answer(&held, refusal);
+            return self.reply(&held, refusal);
         }
         let mut calls = Call::all(held.number);
         let Some((call, (disturbance, fault))) =
@@ -143,10 +143,10 @@ impl Supervisor {
         let loses = self.calls.rules().is_losing(&fault);
         let due = match disturbance {
             Disturbance::Fail(error) if loses => {
-                return self.answer(&held, self.calls.fail_losing(&held, call, &fault, error));
+                return self.reply(&held, self.calls.fail_losing(&held, call, &fault, error));
             }
             Disturbance::Fail(error) => {
-                return self.answer(&held, Answer::Fail(errno(error).raw_os_error()));
+                return self.reply(&held, Reply::Fail(errno(error).raw_os_error()));
             }
             Disturbance::Shorten => return self.shorten(&held, &fault),
             Disturbance::Delay(delay) => Some(Instant::now() + delay),
@@ -181,7 +181,7 @@ impl Supervisor {
             self.calls.rules().note_whole_write(fault);
             return self.carry_out(held);
         };
-        self.answer(held, Answer::Return(bytes))
+        self.reply(held, Reply::Return(bytes))
     }
 
     /// Whether a call makes all files of the data directory durable.
@@ -198,12 +198,12 @@ impl Supervisor {
         let syncs_data = Call::all(held.number).any(|call| self.syncs_data(held, call));
         match self.calls.lossy_disk().filter(|_| syncs_data) {
             Some(disk) => sync::sync_disk(&self.listener, *held, disk),
-            None => self.answer(held, Answer::Continue),
+            None => self.reply(held, Reply::Continue),
         }
     }
 
     /// Responds to delayed calls whose time has come, or whose fault has ended.
-    fn answer_due(&mut self) -> io::Result<()> {
+    fn respond_to_due(&mut self) -> io::Result<()> {
         let now = Instant::now();
         for waiting in std::mem::take(&mut self.waiting) {
             let is_due = waiting.due.is_some_and(|due| due <= now);
@@ -211,7 +211,7 @@ impl Supervisor {
                 self.carry_out(&waiting.held)?;
             } else if process::is_to_stop(waiting.held.thread) {
                 // It could not stop while it waits here. Afterwards it makes the call again.
-                self.answer(&waiting.held, Answer::Repeat)?;
+                self.reply(&waiting.held, Reply::Repeat)?;
             } else {
                 self.waiting.push(waiting);
             }
@@ -219,9 +219,9 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Responds to a call. One that is gone needs no answer.
-    fn answer(&self, held: &Notification, answer: Answer) -> io::Result<()> {
-        self.listener.answer(held.id, answer).map(drop)
+    /// Responds to a call. One that is gone needs no response.
+    fn reply(&self, held: &Notification, reply: Reply) -> io::Result<()> {
+        self.listener.reply(held.id, reply).map(drop)
     }
 }
 

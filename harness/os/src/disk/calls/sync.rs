@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use lossyfs::DiskControl;
 use rustix::io::Errno;
-use seccomp::{Answer, Listener, Notification};
+use seccomp::{Reply, Listener, Notification};
 
 use super::process;
 
@@ -21,14 +21,14 @@ pub(super) fn sync_disk(
 ) -> io::Result<()> {
     let listener = listener.clone();
     std::thread::Builder::new().name("sync".into()).spawn(move || {
-        let answer = match flush(&held).and_then(|()| disk.sync()) {
+        let reply = match flush(&held).and_then(|()| disk.sync()) {
             Err(error) if held.number != seccomp::SYNC => {
-                Answer::Fail(error.raw_os_error().unwrap_or(Errno::IO.raw_os_error()))
+                Reply::Fail(error.raw_os_error().unwrap_or(Errno::IO.raw_os_error()))
             }
-            _ => Answer::Return(0),
+            _ => Reply::Return(0),
         };
-        // A program that was killed needs no answer.
-        let _ = listener.answer(held.id, answer);
+        // A program that was killed needs no response.
+        let _ = listener.reply(held.id, reply);
     })?;
     Ok(())
 }

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{FallocateFlags, Mode, OFlags, ResolveFlags, openat2};
 use rustix::io::Errno;
-use seccomp::{Answer, Call, Group, Notification};
+use seccomp::{Reply, Call, Group, Notification};
 
 use super::{FileCalls, process};
 
 impl FileCalls {
-    /// Reports a call if it is unsupported. Returns its answer, unless the kernel gives that.
-    pub(super) fn refuse(&self, held: &Notification) -> Option<Answer> {
+    /// Reports a call if it is unsupported. Returns its response, unless the kernel gives that.
+    pub(super) fn refuse(&self, held: &Notification) -> Option<Reply> {
         let call = Call::all(held.number).next()?;
         let what = match call.group {
             // The disk would see its requests, but only seccomp can hold and count operations.
@@ -22,7 +22,7 @@ impl FileCalls {
                     seccomp::IO_URING_SETUP => "io_uring_setup while it intercepts file operations",
                     _ => "io_setup (Linux AIO) while it intercepts file operations",
                 });
-                return Some(Answer::Fail(Errno::NOSYS.raw_os_error()));
+                return Some(Reply::Fail(Errno::NOSYS.raw_os_error()));
             }
             _ if !self.has_fuse_disk() => return None,
             Group::Allocate if self.shifts_data(held, call) => {

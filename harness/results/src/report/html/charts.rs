@@ -34,7 +34,7 @@ pub(super) fn all(recording: &Recording, run_verdict: &RunVerdict) -> String {
         + &roles(recording, run_verdict)
 }
 
-/// Latency of every operation; what never got an answer is marked above.
+/// Latency of every operation; what never got a response is marked above.
 pub(super) fn latency(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
     chart(title, recording, run_verdict, LATENCY_HEIGHT, |scale| {

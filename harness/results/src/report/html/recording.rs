@@ -34,15 +34,15 @@ pub(super) struct Recording {
 pub(super) struct Point {
     pub(super) outcome: Outcome,
     pub(super) invoked: u64,
-    /// When the client got its answer or gave up.
+    /// When the client got its response or gave up.
     pub(super) ended: Option<u64>,
 }
 
 impl Point {
-    /// How long the operation took, if it got an answer.
+    /// How long the operation took, if it got a response.
     pub(super) fn latency(&self) -> Option<u64> {
-        let has_answer = matches!(self.outcome, Outcome::Ok | Outcome::Fail);
-        if !has_answer {
+        let has_response = matches!(self.outcome, Outcome::Ok | Outcome::Fail);
+        if !has_response {
             return None;
         }
         self.ended.map(|ended| ended - self.invoked)

@@ -29,7 +29,7 @@ pub(super) struct Looks {
     pub(super) showed: u64,
     /// When the fault stopped showing, on the clock of the run.
     pub(super) gone: Option<Duration>,
-    /// When the look began that has no answer yet.
+    /// When the look began that has no response yet.
     waits_since: Option<Instant>,
     /// When the command that begins the fault had ended.
     injected: Option<Instant>,

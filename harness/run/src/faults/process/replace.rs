@@ -1,7 +1,7 @@
 //! Replaces a broken machine as an operator does: the node is killed and removed from the members,
 //! and later joins again with an empty disk.
 //!
-//! Evidence: the wait status, the new location of the data, and the answers of the system.
+//! Evidence: the wait status, the new location of the data, and the responses of the system.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,8 +26,8 @@ use crate::faults::system::TestedSystem;
 const INSIST_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The answer of the system, or why it has not changed its members.
-type Answer = Result<String, String>;
+/// The response of the system, or why it has not changed its members.
+type Response = Result<String, String>;
 
 /// A node that was killed and is being removed.
 struct ReplacedNode {
@@ -35,11 +35,11 @@ struct ReplacedNode {
     ended: Ended,
     aside: Result<String, String>,
     operator: MemberOperator,
-    removal: AbortOnDropHandle<Answer>,
-    /// The answer to the removal, once it was awaited.
-    removed: Option<Answer>,
+    removal: AbortOnDropHandle<Response>,
+    /// The response to the removal, once it was awaited.
+    removed: Option<Response>,
     /// None until the node was added again, and if the run ends without it.
-    added: Option<Answer>,
+    added: Option<Response>,
 }
 
 #[async_trait]
@@ -65,12 +65,12 @@ impl Inject for Replace {
 
 impl ReplacedNode {
     /// Waits until the node is removed.
-    async fn removed(&mut self) -> Answer {
-        if let Some(answer) = &self.removed {
-            return answer.clone();
+    async fn removed(&mut self) -> Response {
+        if let Some(response) = &self.removed {
+            return response.clone();
         }
-        let answer = (&mut self.removal).await.unwrap_or_else(|error| Err(error.to_string()));
-        self.removed.insert(answer).clone()
+        let response = (&mut self.removal).await.unwrap_or_else(|error| Err(error.to_string()));
+        self.removed.insert(response).clone()
     }
 
     fn line(&self) -> NodeLine {
@@ -106,16 +106,16 @@ impl Injected for ReplacedNode {
         let mut report = Report::new();
         report.effective = is_wanted(EndedBy::Kill, status) && aside.is_ok() && removed.is_ok();
         let mut line = self.line();
-        let (Ok(answer) | Err(answer)) = &removed;
-        line = line.detail("removed", answer);
+        let (Ok(response) | Err(response)) = &removed;
+        line = line.detail("removed", response);
         let mut done = format!("pid {pid} killed ({status})");
         match &removed {
             Ok(_) => done += " and removed",
             Err(why) => done += &format!(", not removed ({why})"),
         }
         match &self.added {
-            Some(Ok(answer)) => {
-                line = line.detail("added", answer);
+            Some(Ok(response)) => {
+                line = line.detail("added", response);
                 cluster.set_joining(node);
                 report.bring_back(cluster, node, format!("{done}, added again"), line).await;
             }
@@ -143,12 +143,12 @@ struct MemberOperator {
 
 impl MemberOperator {
     /// Asks one node after the other until one has made the change.
-    async fn insist(&self, change: MemberChange) -> Answer {
+    async fn insist(&self, change: MemberChange) -> Response {
         let deadline = Instant::now() + INSIST_LIMIT;
         let mut last = String::new();
         for through in self.others.iter().cycle() {
             match self.system.change_member(change, &self.node, through).await {
-                Ok(answer) => return Ok(format!("{through}: {answer}")),
+                Ok(response) => return Ok(format!("{through}: {response}")),
                 Err(why) => last = format!("{through}: {why}"),
             }
             if Instant::now() + PAUSE >= deadline {

@@ -40,18 +40,18 @@ impl Services {
     }
 
     /// Returns the body with which a service responds to a request of `client`.
-    pub(super) fn answer(
+    pub(super) fn response(
         &mut self,
         service: &str,
         client: &str,
         body: &Map<String, Value>,
     ) -> Value {
-        let mut answer = match self.carry_out(service, client, body) {
-            Ok(answer) => answer,
+        let mut response = match self.carry_out(service, client, body) {
+            Ok(response) => response,
             Err(refusal) => refusal.body(),
         };
-        answer["in_reply_to"] = body.get("msg_id").cloned().unwrap_or_default();
-        answer
+        response["in_reply_to"] = body.get("msg_id").cloned().unwrap_or_default();
+        response
     }
 
     fn carry_out(
@@ -69,7 +69,7 @@ impl Services {
             "seq-kv" => self.sequential.carry_out(client, &request, &mut self.random),
             _ => self.last_write_wins.carry_out(&request, &mut self.random),
         };
-        Ok(request.answer(value?))
+        Ok(request.response(value?))
     }
 
     fn next_timestamp(&mut self, body: &Map<String, Value>) -> Result<Value, Refusal> {

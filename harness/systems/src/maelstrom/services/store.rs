@@ -72,8 +72,8 @@ impl Request {
         }
     }
 
-    /// Returns the answer to a request that succeeded, given the value that its key has now.
-    pub(super) fn answer(&self, value: Value) -> Value {
+    /// Returns the response to a request that succeeded, given the value that its key has now.
+    pub(super) fn response(&self, value: Value) -> Value {
         match self.action {
             Action::Read => json!({ "type": "read_ok", "value": value }),
             Action::Write(_) => json!({ "type": "write_ok" }),

@@ -5,15 +5,15 @@ use serde_json::{Value, json};
 use super::Services;
 
 fn ask(services: &mut Services, service: &str, client: &str, body: Value) -> Value {
-    let mut answer = services.answer(service, client, body.as_object().unwrap());
-    let in_reply_to = answer.as_object_mut().unwrap().remove("in_reply_to");
+    let mut response = services.response(service, client, body.as_object().unwrap());
+    let in_reply_to = response.as_object_mut().unwrap().remove("in_reply_to");
     assert_eq!(in_reply_to.as_ref(), Some(&body["msg_id"]));
-    answer
+    response
 }
 
 fn read(services: &mut Services, service: &str, client: &str) -> Option<i64> {
-    let answer = ask(services, service, client, json!({ "type": "read", "key": "x" }));
-    answer["value"].as_i64()
+    let response = ask(services, service, client, json!({ "type": "read", "key": "x" }));
+    response["value"].as_i64()
 }
 
 fn write(services: &mut Services, service: &str, client: &str, value: i64) {
@@ -22,7 +22,7 @@ fn write(services: &mut Services, service: &str, client: &str, value: i64) {
 }
 
 #[test]
-fn stores_answer_as_maelstrom_documents() {
+fn stores_response_as_maelstrom_documents() {
     for service in ["lin-kv", "seq-kv"] {
         let mut services = Services::new(1);
         let mut check = |body: Value, expected: Value| {
@@ -100,7 +100,7 @@ fn lww_kv_forgets_writes_and_agrees_in_the_end() {
 fn lin_tso_never_repeats_a_timestamp() {
     let mut services = Services::new(1);
     for expected in 0..10 {
-        let answer = ask(&mut services, "lin-tso", "n1", json!({ "type": "ts" }));
-        assert_eq!(answer, json!({ "type": "ts_ok", "ts": expected }));
+        let response = ask(&mut services, "lin-tso", "n1", json!({ "type": "ts" }));
+        assert_eq!(response, json!({ "type": "ts_ok", "ts": expected }));
     }
 }

@@ -46,7 +46,7 @@ impl Pump {
     }
 
     /// Dials the receiver as long as the sender dials, and returns the latest attempt of the sender
-    /// with the connection. If the receiver cannot be reached, the sender gets no answer either.
+    /// with the connection. If the receiver cannot be reached, the sender gets no response either.
     async fn reach_receiver(&self, mut incoming: Incoming) -> Option<(Incoming, Closing)> {
         let (_, to) = &self.name;
         let mut dialled = pin!(dial(&self.dialer, &self.config, self.onward, to, || {}));

@@ -90,7 +90,7 @@ impl AdapterClient {
         &mut self,
         node: &str,
         operations: &[Operation],
-        answers: &mut [Option<Value>],
+        responses: &mut [Option<Value>],
         deadline: Instant,
     ) -> Result<(), (Cause, String)> {
         let not_sent = |error| (Cause::NotSent, format!("not sent: {error}"));
@@ -100,9 +100,9 @@ impl AdapterClient {
         // If this adapter fails, its successor may begin with another node.
         let first_node = self.first_node.take();
         let mut adapter = started.map_err(not_sent)?;
-        // Without an answer the adapter is dropped, which kills it: a late answer is never
+        // Without a response the adapter is dropped, which kills it: a late response is never
         // received.
-        timeout_at(deadline, adapter.call(operations.iter().map(request).collect(), answers))
+        timeout_at(deadline, adapter.call(operations.iter().map(request).collect(), responses))
             .await
             .map_err(|_| (Cause::Timeout, "timed out".into()))?
             .map_err(|error| (Cause::Disconnected, error))?;
@@ -112,10 +112,10 @@ impl AdapterClient {
     }
 
     /// Classifies a response, which may name the node that served the request.
-    fn outcome(&self, operation: &Operation, answer: &Value) -> Outcome {
-        let named = &answer["served_by"];
+    fn outcome(&self, operation: &Operation, response: &Value) -> Outcome {
+        let named = &response["served_by"];
         let mut nodes = named.as_str().into_iter().flat_map(|host| self.context.nodes_at(host));
-        let outcome = Outcome { may_hide_zero: true, ..classify(operation, answer) };
+        let outcome = Outcome { may_hide_zero: true, ..classify(operation, response) };
         match (nodes.next(), nodes.next()) {
             (Some((node, _)), None) => Outcome { node: Some(node.clone()), ..outcome },
             _ if named.is_null() => outcome,
@@ -184,13 +184,13 @@ impl Client for AdapterClient {
         operations: &[Operation],
         limit: Duration,
     ) -> Vec<Outcome> {
-        let mut answers = vec![None; operations.len()];
-        let ended = self.exchange(node, operations, &mut answers, Instant::now() + limit).await;
-        let outcome = |(operation, answer): (_, Option<Value>)| match (answer, &ended) {
+        let mut responses = vec![None; operations.len()];
+        let ended = self.exchange(node, operations, &mut responses, Instant::now() + limit).await;
+        let outcome = |(operation, response): (_, Option<Value>)| match (response, &ended) {
             (None, Err((cause, error))) => Outcome::no_response(operation, *cause, error),
-            (answer, _) => self.outcome(operation, &answer.unwrap_or_default()),
+            (response, _) => self.outcome(operation, &response.unwrap_or_default()),
         };
-        operations.iter().zip(answers).map(outcome).collect()
+        operations.iter().zip(responses).map(outcome).collect()
     }
 }
 
@@ -209,7 +209,7 @@ struct Adapter {
 }
 
 impl Adapter {
-    /// Starts an adapter and waits for its answer to `init`.
+    /// Starts an adapter and waits for its response to `init`.
     async fn start(
         spec: &AdapterSpec,
         context: &ClientContext,
@@ -221,13 +221,13 @@ impl Adapter {
         let (node_id, target) = (&adapter.ends.0, NODE_ADDRESS.render(scope)?);
         let init =
             json!({ "type": "init", "node_id": node_id, "node_ids": nodes, "target": target });
-        let mut answers = [None];
-        adapter.call(vec![init], &mut answers).await?;
-        let [answer] = answers.map(Option::unwrap_or_default);
-        match &answer["type"] {
+        let mut responses = [None];
+        adapter.call(vec![init], &mut responses).await?;
+        let [response] = responses.map(Option::unwrap_or_default);
+        match &response["type"] {
             Value::String(kind) if kind == "init_ok" => Ok(adapter),
             _ => {
-                Err(format!("the adapter responded to `init` with {}", quoted(&answer.to_string())))
+                Err(format!("the adapter responded to `init` with {}", quoted(&response.to_string())))
             }
         }
     }
@@ -255,20 +255,20 @@ impl Adapter {
         Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
     }
 
-    /// Sends message bodies, and fills in those of the answers, which may come in any order. After
-    /// an error the adapter must not be used again.
+    /// Sends message bodies, and fills in those of the responses, which may come in any order.
+    /// After an error the adapter must not be used again.
     async fn call(
         &mut self,
         bodies: Vec<Value>,
-        answers: &mut [Option<Value>],
+        responses: &mut [Option<Value>],
     ) -> Result<(), String> {
         let (mut open, mut lines) = (BTreeMap::new(), String::new());
-        for (mut body, answer) in bodies.into_iter().zip(answers) {
+        for (mut body, response) in bodies.into_iter().zip(responses) {
             self.last_id += 1;
             body["msg_id"] = json!(self.last_id);
             let message = json!({ "src": self.ends.0, "dest": self.ends.1, "body": body });
             lines += &format!("{message}\n");
-            open.insert(self.last_id, answer);
+            open.insert(self.last_id, response);
         }
         if self.input.write_all(lines.as_bytes()).await.is_err() {
             return Err(self.epitaph().await);
@@ -276,14 +276,14 @@ impl Adapter {
         while let Some(&oldest) = open.keys().next() {
             let (line, mut message) = self.receive().await?;
             let id = message["body"]["in_reply_to"].as_u64();
-            let answer = id.and_then(|id| open.remove(&id)).ok_or_else(|| {
+            let response = id.and_then(|id| open.remove(&id)).ok_or_else(|| {
                 format!(
                     "the adapter printed {}, which is not a response: its body must have \
                      \"in_reply_to\": {oldest}",
                     quoted(&line)
                 )
             })?;
-            *answer = Some(message["body"].take());
+            *response = Some(message["body"].take());
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! The message bodies of operations and their answers, as Maelstrom defines them, with its error
+//! The message bodies of operations and their responses, as Maelstrom defines them, with its error
 //! codes. Adapters and Maelstrom's programs speak them.
 
 use checker::history::{Cause, EventType};
@@ -6,7 +6,7 @@ use faultline_base::sanitize::shortened;
 use faultline_spec::plan::{Action, Lease, Micro, Operation, SessionAction};
 use serde_json::{Value, json};
 
-use super::answer::{forbidden, succeeded};
+use super::response::{forbidden, succeeded};
 use crate::Outcome;
 
 /// Returns the body of the message for an operation.
@@ -72,13 +72,13 @@ fn message_type(operation: &Operation) -> &'static str {
     }
 }
 
-/// Classifies the body of an answer.
-pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
-    if answer["type"] == "error" {
-        return refused(operation, answer);
+/// Classifies the body of a response.
+pub(crate) fn classify(operation: &Operation, response: &Value) -> Outcome {
+    if response["type"] == "error" {
+        return refused(operation, response);
     }
-    if answer["type"] != format!("{}_ok", message_type(operation)) {
-        let error = format!("the response was `{}`", shortened(&answer.to_string(), 200));
+    if response["type"] != format!("{}_ok", message_type(operation)) {
+        let error = format!("the response was `{}`", shortened(&response.to_string(), 200));
         return Outcome::not_understood(operation, error);
     }
     let field = match operation.action {
@@ -87,12 +87,12 @@ pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
         Action::Echo(_) => "echo",
         Action::Committed => {
             let key = operation.key.as_deref().unwrap_or_default();
-            return succeeded(operation, answer["offsets"][key].clone());
+            return succeeded(operation, response["offsets"][key].clone());
         }
         Action::Send(_) => "offset",
         Action::Poll { .. } => {
             // A log without entries may be left out. Go writes null for an empty list.
-            let entries = answer["msgs"].as_object().map(|logs| {
+            let entries = response["msgs"].as_object().map(|logs| {
                 let entries = logs.get(operation.key.as_deref().unwrap_or_default());
                 entries.filter(|entries| !entries.is_null()).cloned().unwrap_or_else(|| json!([]))
             });
@@ -100,12 +100,12 @@ pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
         }
         Action::Session(SessionAction::Poll) => "msgs",
         Action::Session(SessionAction::Transaction { aborts: true, .. }) => {
-            return aborted(operation, succeeded(operation, answer["txn"].clone()));
+            return aborted(operation, succeeded(operation, response["txn"].clone()));
         }
         Action::Transaction(_) | Action::Session(SessionAction::Transaction { .. }) => "txn",
         _ => "value",
     };
-    succeeded(operation, answer[field].clone())
+    succeeded(operation, response[field].clone())
 }
 
 /// A transaction that its client has aborted had no effect, but its polls still show entries.
@@ -119,11 +119,11 @@ fn aborted(operation: &Operation, executed: Outcome) -> Outcome {
 }
 
 /// Classifies an error by Maelstrom's table. Codes that it does not have are indefinite.
-fn refused(operation: &Operation, answer: &Value) -> Outcome {
-    let text = answer["text"].as_str().unwrap_or_default();
-    let error = format!("error {}: {}", answer["code"], shortened(text, 200));
+fn refused(operation: &Operation, response: &Value) -> Outcome {
+    let text = response["text"].as_str().unwrap_or_default();
+    let error = format!("error {}: {}", response["code"], shortened(text, 200));
     let failed = |event_type| Outcome::unanswered(event_type, operation, error.clone());
-    match (answer["code"].as_i64(), &operation.action) {
+    match (response["code"].as_i64(), &operation.action) {
         // The key does not exist.
         (Some(20), Action::Read { .. } | Action::Dequeue | Action::Receive(_)) => {
             succeeded(operation, Value::Null)

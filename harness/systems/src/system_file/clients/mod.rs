@@ -1,10 +1,10 @@
-//! Clients of custom systems: how each operation is performed, and what its answer means.
+//! Clients of custom systems: how each operation is performed, and what its response means.
 //!
 //! An operation is recorded as *fail* only if it certainly had no effect. Whatever no rule explains
 //! is *info*.
 
 mod adapter;
-mod answer;
+mod response;
 pub(crate) mod bodies;
 mod failed_starts;
 mod mysql;

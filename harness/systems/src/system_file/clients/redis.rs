@@ -21,7 +21,7 @@ pub(super) use self::redirects::RedisClient;
 use self::resp::{Command, Parser, Reply};
 use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::answer::{forbidden, succeeded};
+use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;
 use crate::Outcome;

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::super::request::Asked;
 use super::super::requester::{Received, Requester, try_request};
-use super::answer::{forbidden, returns_value, succeeded, with_operation};
+use super::response::{forbidden, returns_value, succeeded, with_operation};
 use super::unframed::{self, BODY, ValueBounds};
 use super::{ClientContext, Operations, asked};
 use crate::{Client, Outcome};
@@ -128,7 +128,7 @@ impl Rules {
         if holds(&self.mismatch) {
             return forbidden(operation, error);
         }
-        // Another node may do what this one did not, so a failure is no final answer.
+        // Another node may do what this one did not, so a failure is no final response.
         let event_type = if holds(&self.fail) { EventType::Fail } else { EventType::Info };
         Outcome::unanswered(event_type, operation, error)
     }
@@ -148,7 +148,7 @@ impl Rules {
     fn error(&self, scope: &Scope) -> String {
         let told = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
         let told = told.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
-        told.unwrap_or_else(|| scope.answer())
+        told.unwrap_or_else(|| scope.response())
     }
 }
 
@@ -205,11 +205,11 @@ impl<'a> RevisionRead<'a> {
             Outcome::unanswered(EventType::Fail, self.cas, format!("no revision: {why}"))
         };
         let Asked { request, rules } = self.read;
-        let answer = client.requester.receive(request, scope, deadline, rules.needs_body()).await;
-        let answer = answer.map_err(|error| not_sent(error.to_string()).because(error.cause()))?;
+        let response = client.requester.receive(request, scope, deadline, rules.needs_body()).await;
+        let response = response.map_err(|error| not_sent(error.to_string()).because(error.cause()))?;
         let action = Action::Read { missing: Value::Null };
         let read = Operation { key: self.cas.key.clone(), action };
-        let outcome = rules.outcome(&read, &answer, &client.bounds);
+        let outcome = rules.outcome(&read, &response, &client.bounds);
         match outcome.register_value(&read) {
             None => Err(not_sent(outcome.error.unwrap_or_default())),
             // No mismatch: the system may guarantee less of reads than of a cas.
@@ -217,7 +217,7 @@ impl<'a> RevisionRead<'a> {
                 Err(Outcome::refused(self.cas, "not sent: a read found another value"))
             }
             Some(_) => {
-                let revision = self.revision.evaluate(&answer.scope).map_err(not_sent)?;
+                let revision = self.revision.evaluate(&response.scope).map_err(not_sent)?;
                 Ok((revision, outcome.error.is_some()))
             }
         }
@@ -259,9 +259,9 @@ impl RequestClient {
         deadline: Instant,
     ) -> Outcome {
         self.bounds.include(operation);
-        let answer =
+        let reply =
             self.requester.receive(&asked.request, scope, deadline, asked.rules.needs_body());
-        match answer.await {
+        match reply.await {
             Ok(response) => asked.rules.outcome(operation, &response, &self.bounds),
             Err(error) => Outcome::no_response(operation, error.cause(), error.to_string()),
         }

@@ -73,7 +73,7 @@ impl<S: Session> SessionClient<S> {
             }
             Err(error) => error,
         };
-        // The session is dropped here, so that a late answer is never received.
+        // The session is dropped here, so that a late response is never received.
         let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
         Outcome::unanswered(event_type, operation, error).because(cause)
     }

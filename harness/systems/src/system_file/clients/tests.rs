@@ -118,13 +118,13 @@ pub(super) fn read() -> Action {
 
 #[derive(Clone, Copy, Debug)]
 enum Reply {
-    /// An answer with this status and body.
+    /// A response with this status and body.
     Answer(u16, &'static str),
     /// The same, and the connection is closed while it is idle.
-    AnswerAndClose(&'static str),
+    RespondAndClose(&'static str),
     /// Bytes that are no HTTP.
     Garbage,
-    /// An answer that breaks off.
+    /// A response that breaks off.
     Half,
     /// A body without a length.
     Unframed(&'static str),
@@ -158,14 +158,14 @@ async fn serve(
     while let Ok(length @ 1..) = stream.read(&mut buffer).await {
         requests.lock().unwrap().push(String::from_utf8_lossy(&buffer[..length]).into());
         let reply = replies.lock().unwrap().pop_front().expect("no more requests are expected");
-        let answer = |status: u16, length: usize, body: &str| {
+        let response = |status: u16, length: usize, body: &str| {
             format!("HTTP/1.1 {status} X\r\nContent-Length: {length}\r\n\r\n{body}")
         };
         let (text, goes_on) = match reply {
-            Reply::Answer(status, body) => (answer(status, body.len(), body), true),
-            Reply::AnswerAndClose(body) => (answer(200, body.len(), body), false),
+            Reply::Answer(status, body) => (response(status, body.len(), body), true),
+            Reply::RespondAndClose(body) => (response(200, body.len(), body), false),
             Reply::Garbage => ("what?\r\n\r\n".into(), true),
-            Reply::Half => (answer(200, 100, "{"), false),
+            Reply::Half => (response(200, 100, "{"), false),
             Reply::Unframed(body) => (format!("HTTP/1.0 200 X\r\n\r\n{body}"), false),
             Reply::Reset => return stream.set_zero_linger().unwrap(),
             Reply::Close => return,
@@ -200,7 +200,7 @@ cas:
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn http_answers_and_errors_have_the_right_outcome() {
+async fn http_responses_and_errors_have_the_right_outcome() {
     let cas = || Action::Cas { old: Some(1), new: 2 };
     for (reply, action, expected, value) in [
         (Reply::Answer(200, r#"{"value": 5}"#), read(), Success, json!(5)),
@@ -239,15 +239,15 @@ async fn refused_connection_is_a_failure() {
         listener.local_addr().unwrap().port()
     };
     let outcome = Bed::new(HTTP, port).perform(Action::Write(7), LONG).await;
-    assert_eq!((outcome.event_type, outcome.ending), (Fail, Ending::Unanswered));
+    assert_eq!((outcome.event_type, outcome.ending), (Fail, Ending::NoResponse));
     assert!(outcome.error.unwrap().starts_with("not sent: Connection refused"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_reach_the_server_as_the_file_says() {
-    let answer = Reply::Answer(200, "{}");
+    let response = Reply::Answer(200, "{}");
     let mismatch = Reply::Answer(409, r#"{"why": "it is 3"}"#);
-    let (port, requests) = server(&[answer, mismatch]).await;
+    let (port, requests) = server(&[response, mismatch]).await;
     let mut bed = Bed::new(HTTP, port);
     bed.perform(Action::Write(7), LONG).await;
     let outcome = bed.perform(Action::Cas { old: None, new: 2 }, LONG).await;
@@ -264,7 +264,7 @@ async fn values_reach_the_server_as_the_file_says() {
 #[tokio::test(flavor = "multi_thread")]
 async fn connection_that_was_closed_while_idle_is_opened_again() {
     let (port, requests) =
-        server(&[Reply::AnswerAndClose(""), Reply::Answer(200, ""), Reply::Answer(200, "")]).await;
+        server(&[Reply::RespondAndClose(""), Reply::Answer(200, ""), Reply::Answer(200, "")]).await;
     let mut bed = Bed::new(HTTP, port);
     for value in 1..=3 {
         assert_eq!(bed.perform(Action::Write(value), LONG).await.event_type, Success);
@@ -275,7 +275,7 @@ async fn connection_that_was_closed_while_idle_is_opened_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn late_answer_is_never_taken_for_the_next_one() {
+async fn late_response_is_never_taken_for_the_next_one() {
     let (port, _) = server(&[Reply::Silence, Reply::Answer(200, r#"{"value": 5}"#)]).await;
     let mut bed = Bed::new(HTTP, port);
     assert_eq!(bed.perform(read(), SHORT).await.error.as_deref(), Some("timed out"));
@@ -374,7 +374,7 @@ fn adapter() -> Bed {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn answers_of_an_adapter_have_the_right_outcome() {
+async fn responses_of_an_adapter_have_the_right_outcome() {
     let mut bed = adapter();
     for (value, expected, error) in [
         (100, Success, ""),
@@ -425,7 +425,7 @@ async fn adapter_learns_its_target_and_its_errors_are_logged() {
     let mut bed = adapter();
     bed.perform(read(), LONG).await;
     let log = bed.directory.path().join("logs/bridge-c3-n1.log");
-    // The answer may come before what was printed with it.
+    // The response may come before what was printed with it.
     let init: Value = loop {
         match serde_json::from_str(&std::fs::read_to_string(&log).unwrap_or_default()) {
             Ok(init) => break init,

@@ -48,16 +48,16 @@ impl Wire {
         self.stream.flush().await.map_err(|error| error.to_string())
     }
 
-    /// Reads until `parse` returns a whole answer, which it removes from the buffer.
+    /// Reads until `parse` returns a whole response, which it removes from the buffer.
     pub(super) async fn receive<T>(
         &mut self,
         mut parse: impl FnMut(&mut BytesMut) -> Result<Option<T>, String>,
     ) -> Result<T, String> {
         loop {
             if !self.received.is_empty()
-                && let Some(answer) = parse(&mut self.received)?
+                && let Some(response) = parse(&mut self.received)?
             {
-                return Ok(answer);
+                return Ok(response);
             }
             if self.received.len() > ANSWER_BYTES_MAX {
                 return Err(format!("the response is longer than {ANSWER_BYTES_MAX} bytes"));

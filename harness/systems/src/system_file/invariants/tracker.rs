@@ -57,7 +57,7 @@ impl Tracker {
     pub(super) fn observe(&mut self, response: &Response<'_>) -> Vec<Counterexample> {
         let is_expected = |when| !response::is_unexpected_error(when, &response.scope);
         if response::is_error(&response.scope) && !self.invariant.when.iter().any(is_expected) {
-            self.unanswered(&response.scope.answer());
+            self.unanswered(&response.scope.response());
             return Vec::new();
         }
         self.totals.nodes.insert(response.node.into());

@@ -43,7 +43,7 @@ use std::fmt::Write;
 
 use goldenscript::{Command, Context};
 
-use self::words::{Result, answer_words, body_words, event_words, name, nodes, parse, state_words};
+use self::words::{Result, response_words, body_words, event_words, name, nodes, parse, state_words};
 use super::disk::Disk;
 use crate::id::{LogIndex, NodeId, RequestId};
 use crate::raft::effects::{Apply, Commit, Effects, Input};
@@ -277,7 +277,7 @@ impl Cluster {
                 "{}: request {}: {}",
                 name(id),
                 request.0,
-                answer_words(answer)
+                response_words(answer)
             );
         }
         Ok(())

@@ -177,7 +177,7 @@ pub(super) fn body_words(body: &Body) -> String {
     }
 }
 
-pub(super) fn answer_words(answer: Answer) -> String {
+pub(super) fn response_words(answer: Answer) -> String {
     match answer {
         Answer::NotLeader { leader: Some(leader) } => {
             format!("not the leader, {} is", name(leader))

@@ -8,9 +8,9 @@ use super::super::calls::{Call, Dense, INITIAL, Register, Step, UNOBSERVED};
 /// No operation.
 const NONE: u32 = u32::MAX;
 
-/// The answer of a specialised algorithm. It never guesses.
+/// The response of a specialised algorithm. It never guesses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in super::super) enum Answer {
+pub(in super::super) enum Solution {
     /// Linearizable, with the indices of the operations in order.
     Valid(Vec<u32>),
     /// Not linearizable, with the indices of a core.
@@ -20,11 +20,11 @@ pub(in super::super) enum Answer {
 }
 
 /// Looks for an order of all operations but those that observed a mismatch.
-pub(super) fn order(register: &Register) -> Result<Vec<u32>, Answer> {
+pub(super) fn order(register: &Register) -> Result<Vec<u32>, Solution> {
     let mut chains = Chains::of(register)?;
-    let blocks = chains.blocks().map_err(Answer::Invalid)?;
+    let blocks = chains.blocks().map_err(Solution::Invalid)?;
     if let Some((a, b)) = conflict(&blocks) {
-        return Err(Answer::Invalid(chains.core(&[
+        return Err(Solution::Invalid(chains.core(&[
             a.proof_of_first,
             a.proof_of_last,
             b.proof_of_first,
@@ -91,7 +91,7 @@ fn conflict(blocks: &[Block]) -> Option<(Block, Block)> {
 }
 
 impl<'a> Chains<'a> {
-    fn of(register: &'a Register) -> Result<Self, Answer> {
+    fn of(register: &'a Register) -> Result<Self, Solution> {
         let (calls, values) = (&register.calls, register.values());
         let mut chains = Self {
             register,
@@ -121,7 +121,7 @@ impl<'a> Chains<'a> {
 
     /// Marks the writes that certainly took effect: an observed value was written, and if a cas
     /// wrote it, the expected value was there before.
-    fn settle(&mut self, writers: &[u8]) -> Result<(), Answer> {
+    fn settle(&mut self, writers: &[u8]) -> Result<(), Solution> {
         let calls = &self.register.calls;
         let mut pending: Vec<(Dense, u32)> = Vec::new();
         for (place, call) in calls.iter().enumerate() {
@@ -136,9 +136,9 @@ impl<'a> Chains<'a> {
                 continue;
             }
             match writers[value as usize] {
-                0 => return Err(Answer::Invalid(self.core(&[observer]))),
+                0 => return Err(Solution::Invalid(self.core(&[observer]))),
                 1 => {}
-                _ => return Err(Answer::NotApplicable),
+                _ => return Err(Solution::NotApplicable),
             }
             let writer = self.writer[value as usize];
             if writer == NONE {
@@ -158,7 +158,7 @@ impl<'a> Chains<'a> {
     }
 
     /// Connects values by cas. Only one cas can replace a value.
-    fn link(&mut self) -> Result<(), Answer> {
+    fn link(&mut self) -> Result<(), Solution> {
         for (place, call) in self.register.calls.iter().enumerate() {
             let Step::Cas(old, _) = call.step else { continue };
             if !self.happened[place] {
@@ -166,7 +166,7 @@ impl<'a> Chains<'a> {
             }
             let other = std::mem::replace(&mut self.leaves[old as usize], place as u32);
             if other != NONE {
-                return Err(Answer::Invalid(self.core(&[other, place as u32])));
+                return Err(Solution::Invalid(self.core(&[other, place as u32])));
             }
         }
         Ok(())

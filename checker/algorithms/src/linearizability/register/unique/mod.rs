@@ -15,17 +15,17 @@ mod blocks;
 mod mismatches;
 mod zones;
 
-pub(super) use self::blocks::Answer;
+pub(super) use self::blocks::Solution;
 pub(super) use self::zones::{Zones, zones, zones_of_all};
 use super::calls::Register;
 
 /// Checks a register whose observed values have one possible writer each.
-pub(super) fn blocks(register: &Register) -> Answer {
+pub(super) fn blocks(register: &Register) -> Solution {
     match blocks::order(register) {
-        Err(answer) => answer,
-        Ok(order) if !register.has_refuted => Answer::Valid(order),
+        Err(solution) => solution,
+        Ok(order) if !register.has_refuted => Solution::Valid(order),
         Ok(order) => {
-            mismatches::place(register, order).map_or(Answer::NotApplicable, Answer::Valid)
+            mismatches::place(register, order).map_or(Solution::NotApplicable, Solution::Valid)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Histories whose clients got no answer to some operations.
+//! Histories whose clients got no response to some operations.
 
 use checker_base::history::{History, Recorder};
 use checker_base::specification::{Call, ObjectConsistency, Specification};
@@ -33,7 +33,7 @@ impl Specification for Account {
     }
 }
 
-/// Records clients of a correct account. Some get no answer, and what they asked for happens much
+/// Records clients of a correct account. Some get no response, and what they asked for happens much
 /// later.
 fn recorded_account(random: &mut Random, operations: u64) -> History {
     let (mut recorder, mut balance, mut process) = (Recorder::new(), 0, 3);
@@ -50,7 +50,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
             carry_out(f, amount);
         });
         let (client, open) = &mut clients[random.below(3) as usize];
-        let Some((begun, f, amount, answer)) = open.take() else {
+        let Some((begun, f, amount, response)) = open.take() else {
             let f = ["deposit", "withdraw", "balance"][random.below(3) as usize];
             let amount = if f == "balance" { 0 } else { 1 + random.below(100) as i64 };
             let argument = if f == "balance" { Value::Null } else { json!(amount) };
@@ -58,7 +58,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
             *open = Some((begun, f, amount, None));
             continue;
         };
-        match answer {
+        match response {
             None if random.below(100) == 0 => {
                 recorder.info(begun);
                 late.push((time + 1 + random.below(3 * operations), f, amount));
@@ -73,7 +73,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
 }
 
 #[test]
-fn operations_without_an_answer_may_happen_much_later() {
+fn operations_without_a_response_may_happen_much_later() {
     for seed in [4, 6] {
         let history = recorded_account(&mut Random(seed), 5_000);
         let report = check_custom(

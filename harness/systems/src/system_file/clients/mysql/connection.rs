@@ -37,7 +37,7 @@ pub(super) struct Connection {
 
 /// The result of a statement.
 #[derive(Debug, Default)]
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) rows: Vec<Row>,
     pub(super) changed_rows: u64,
     /// The value that an insert gave to an `auto_increment` column.
@@ -58,7 +58,7 @@ impl Connection {
     }
 
     /// Executes one statement.
-    pub(super) async fn query(&mut self, statement: &str) -> Result<Answer, Failure> {
+    pub(super) async fn query(&mut self, statement: &str) -> Result<Response, Failure> {
         self.codec.reset_seq_id();
         self.send(&[&[Command::COM_QUERY as u8], statement.as_bytes()].concat()).await?;
         let first = self.receive().await?;
@@ -71,7 +71,7 @@ impl Connection {
         }
         let packets = self.until_end().await?;
         let rows = packets.iter().map(|packet| row(packet, columns)).collect::<Result<_, _>>()?;
-        Ok(Answer { rows, ..Answer::default() })
+        Ok(Response { rows, ..Response::default() })
     }
 
     pub(super) async fn send(&mut self, mut packet: &[u8]) -> Result<(), Failure> {
@@ -116,7 +116,7 @@ pub(super) fn malformed(error: impl Display) -> Failure {
     Failure::Lost(format!("not a response of MySQL: {error}"))
 }
 
-fn completion<Kind: OkPacketKind>(packet: &[u8]) -> Result<Answer, Failure> {
+fn completion<Kind: OkPacketKind>(packet: &[u8]) -> Result<Response, Failure> {
     let parsed = ParseBuf(packet).parse::<OkPacketDeserializer<'_, Kind>>(CAPABILITIES);
     let done = parsed.map_err(malformed)?.into_inner();
     // A further result would be taken for that of the next statement.
@@ -124,7 +124,7 @@ fn completion<Kind: OkPacketKind>(packet: &[u8]) -> Result<Answer, Failure> {
         return Err(malformed("several results for one statement"));
     }
     let generated_id = done.last_insert_id().and_then(|id| id.try_into().ok());
-    Ok(Answer { rows: Vec::new(), changed_rows: done.affected_rows(), generated_id })
+    Ok(Response { rows: Vec::new(), changed_rows: done.affected_rows(), generated_id })
 }
 
 fn refusal(packet: &[u8]) -> Failure {

@@ -27,7 +27,7 @@ use self::connection::Connection;
 use self::login::{Account, log_in};
 use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::answer::{forbidden, succeeded};
+use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::{self, Done, Failure, Transaction};
 use crate::Outcome;

@@ -21,7 +21,7 @@ pub(super) struct Connection {
 
 /// The result of the last statement of a query.
 #[derive(Debug, Default)]
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) rows: Vec<Row>,
     /// The statement that was carried out, and how many rows it touched: `INSERT 0 1`.
     pub(super) tag: String,
@@ -61,9 +61,9 @@ impl Connection {
     }
 
     /// Executes statements one after the other.
-    pub(super) async fn query(&mut self, statements: &str) -> Result<Answer, Failure> {
+    pub(super) async fn query(&mut self, statements: &str) -> Result<Response, Failure> {
         self.send(|buffer| frontend::query(statements, buffer)).await?;
-        self.answer().await
+        self.response().await
     }
 
     pub(super) async fn send(
@@ -76,8 +76,8 @@ impl Connection {
     }
 
     /// Reads messages until the server is ready for the next query.
-    pub(super) async fn answer(&mut self) -> Result<Answer, Failure> {
-        let (mut answer, mut refused) = (Answer::default(), None);
+    pub(super) async fn response(&mut self) -> Result<Response, Failure> {
+        let (mut response, mut refused) = (Response::default(), None);
         loop {
             let message = self.wire.receive(parse).await;
             let message = message.map_err(|lost| match &refused {
@@ -88,11 +88,11 @@ impl Connection {
                 _ => Failure::Lost(lost),
             });
             match message? {
-                Message::ReadyForQuery(_) => return refused.map_or(Ok(answer), Err),
-                Message::RowDescription(_) => answer.rows.clear(),
-                Message::DataRow(row) => answer.rows.push(columns(&row)?),
+                Message::ReadyForQuery(_) => return refused.map_or(Ok(response), Err),
+                Message::RowDescription(_) => response.rows.clear(),
+                Message::DataRow(row) => response.rows.push(columns(&row)?),
                 Message::CommandComplete(done) => {
-                    answer.tag = done.tag().map_err(lost)?.to_string();
+                    response.tag = done.tag().map_err(lost)?.to_string();
                 }
                 Message::ErrorResponse(error) => {
                     let Report { code, message, .. } = Report::of(error.fields())?;
@@ -101,7 +101,7 @@ impl Connection {
                 Message::NoticeResponse(notice) => {
                     let Report { severity, code, message } = Report::of(notice.fields())?;
                     if severity == "WARNING" {
-                        answer.warning = Some(format!("{code}: {message}"));
+                        response.warning = Some(format!("{code}: {message}"));
                     }
                 }
                 _ => {}

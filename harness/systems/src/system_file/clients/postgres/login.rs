@@ -27,7 +27,7 @@ pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connectio
     ];
     connection.send(|buffer| frontend::startup_message(parameters, buffer)).await?;
     authenticate(&mut connection, account).await?;
-    connection.answer().await?;
+    connection.response().await?;
     Ok(connection)
 }
 

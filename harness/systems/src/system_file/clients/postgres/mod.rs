@@ -21,11 +21,11 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use self::connection::{Answer, Connection};
+use self::connection::{Response, Connection};
 use self::login::{Account, log_in};
 use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::answer::{forbidden, succeeded};
+use super::response::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::Done::{self, Forbidden, Returned};
 use super::sql::{self, Failure, Transaction};
@@ -167,18 +167,18 @@ impl Session for PostgresSession {
 impl PostgresSession {
     async fn commit(&mut self, operation: &Operation, value: Value) -> Result<Outcome, String> {
         self.is_committing = true;
-        let answer = self.connection.query("commit").await;
+        let response = self.connection.query("commit").await;
         let failed = |event_type, error| Ok(Outcome::unanswered(event_type, operation, error));
-        match answer {
+        match response {
             // After a cancelled wait for a synchronous standby, only this node has the commit.
-            Ok(Answer { warning: Some(warning), .. }) => {
+            Ok(Response { warning: Some(warning), .. }) => {
                 failed(EventType::Info, format!("COMMIT with the warning {warning}"))
             }
-            Ok(answer) if answer.tag == "COMMIT" => Ok(succeeded(operation, value)),
-            Ok(answer) if answer.tag == "ROLLBACK" => {
+            Ok(response) if response.tag == "COMMIT" => Ok(succeeded(operation, value)),
+            Ok(response) if response.tag == "ROLLBACK" => {
                 failed(EventType::Fail, "COMMIT returned ROLLBACK".into())
             }
-            Ok(answer) => failed(EventType::Info, format!("COMMIT returned {}", answer.tag)),
+            Ok(response) => failed(EventType::Info, format!("COMMIT returned {}", response.tag)),
             Err(Failure::Lost(error)) => Err(error),
             Err(ref failure @ Failure::Refused { ref code, .. }) => {
                 let event_type = if is_rollback(code) { EventType::Fail } else { EventType::Info };
@@ -188,8 +188,8 @@ impl PostgresSession {
     }
 
     async fn roll_back(&mut self) -> Result<(), String> {
-        let answer = self.connection.query("rollback").await;
-        answer.map(drop).map_err(|failure| failure.to_string())
+        let response = self.connection.query("rollback").await;
+        response.map(drop).map_err(|failure| failure.to_string())
     }
 
     /// Executes the statements of an operation in a new transaction.
@@ -201,9 +201,9 @@ impl PostgresSession {
     }
 }
 
-/// Returns the only value of an answer, unless it is null.
-fn text(answer: &Answer) -> Option<&str> {
-    answer.rows.first()?.first()?.as_deref()
+/// Returns the only value of a response, unless it is null.
+fn text(response: &Response) -> Option<&str> {
+    response.rows.first()?.first()?.as_deref()
 }
 
 /// Whether an error of COMMIT says that the transaction was rolled back: an integrity constraint, a

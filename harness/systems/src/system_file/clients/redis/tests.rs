@@ -18,13 +18,13 @@ fn client(port: u16) -> Bed {
     Bed::new("redis: { port: '{{ with.port }}' }", port)
 }
 
-/// Sends a command of an operator, and returns the beginning of the answer.
+/// Sends a command of an operator, and returns the beginning of the response.
 fn operate(port: u16, command: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
     stream.write_all(format!("{command}\r\n").as_bytes()).unwrap();
-    let mut answer = [0; 4096];
-    let length = stream.read(&mut answer).unwrap();
-    String::from_utf8_lossy(&answer[..length]).into()
+    let mut response = [0; 4096];
+    let length = stream.read(&mut response).unwrap();
+    String::from_utf8_lossy(&response[..length]).into()
 }
 
 #[tokio::test(flavor = "multi_thread")]

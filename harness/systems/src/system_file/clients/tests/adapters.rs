@@ -13,7 +13,7 @@ use crate::installed::installed;
 
 /// Starts a server, and returns a client of it. `answers` returns what the nodes of the cluster
 /// answer when they are asked for a message.
-fn nats(mut answers: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
+fn nats(mut responses: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
     let address = own_address();
     let listener = TcpListener::bind((address, 4222)).unwrap();
     std::thread::spawn(move || {
@@ -25,12 +25,12 @@ fn nats(mut answers: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
                     *line.split_whitespace().collect::<Vec<_>>()
                 {
                     lines.read_exact(&mut vec![0; length.parse::<usize>().unwrap() + 2]).unwrap();
-                    let answers = match subject.contains("MSG.GET") {
-                        true => answers(),
+                    let responses = match subject.contains("MSG.GET") {
+                        true => responses(),
                         false => vec![r#"{"config":{}}"#.to_string()],
                     };
-                    for answer in answers {
-                        write!(stream, "MSG {reply} 1 {}\r\n{answer}\r\n", answer.len()).unwrap();
+                    for response in responses {
+                        write!(stream, "MSG {reply} 1 {}\r\n{response}\r\n", response.len()).unwrap();
                     }
                 }
                 line.clear();
@@ -49,7 +49,7 @@ fn message(value: i64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn second_answer_of_nats_is_not_taken_for_that_to_the_next_request() {
+async fn second_response_of_nats_is_not_taken_for_that_to_the_next_request() {
     if !installed("python3") {
         return;
     }

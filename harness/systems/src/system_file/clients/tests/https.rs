@@ -71,8 +71,8 @@ impl Etcd {
         let request = format!("http: {{ method: {method}, url: '{url}', {tls}, {keys} }}");
         let (launcher, _directory) = Launcher::without_guard();
         let request = serde_yaml::from_str(&request).unwrap();
-        let answer = Requester::new(launcher).ask(&request, &self.scope(), LONG).await;
-        answer.unwrap().value("status").unwrap()
+        let response = Requester::new(launcher).ask(&request, &self.scope(), LONG).await;
+        response.unwrap().value("status").unwrap()
     }
 }
 

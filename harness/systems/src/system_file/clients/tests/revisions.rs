@@ -37,9 +37,9 @@ async fn cas_is_not_sent_without_the_revision_of_that_value() {
     for (reply, ending) in [
         (Reply::Answer(200, r#"{"value": 5, "index": 17}"#), Ending::Answered),
         (Reply::Answer(200, r#"{"value": null, "index": 0}"#), Ending::Answered),
-        (Reply::Answer(200, r#"{"value": 1}"#), Ending::Unanswered),
-        (Reply::Answer(500, ""), Ending::Unanswered),
-        (Reply::Reset, Ending::Unanswered),
+        (Reply::Answer(200, r#"{"value": 1}"#), Ending::NoResponse),
+        (Reply::Answer(500, ""), Ending::NoResponse),
+        (Reply::Reset, Ending::NoResponse),
     ] {
         let (outcome, requests) = cas(&[reply]).await;
         assert_eq!((outcome.event_type, outcome.ending, requests.len()), (Fail, ending, 1));

@@ -102,7 +102,7 @@ impl Cluster {
         let request = json!({ "http": { "method": method, "url": url, "json": body } });
         let request: Request = serde_json::from_value(request).unwrap();
         let response = self.requester().ask(&request, &self.scopes[0], LONG).await.unwrap();
-        assert_eq!(response.value("status"), Some(json!(200)), "{}", response.answer());
+        assert_eq!(response.value("status"), Some(json!(200)), "{}", response.response());
     }
 
     fn requester(&self) -> Requester {

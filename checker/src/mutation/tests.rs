@@ -375,7 +375,7 @@ fn anomalies_in_traces_are_noticed_by_the_rules_of_raft() {
 }
 
 /// Reads the lines of a history, one event each.
-fn recording(lines: &[String]) -> History {
+fn history(lines: &[String]) -> History {
     let events = lines.iter().enumerate().map(|(time, line)| (time as u64, line.as_str()));
     history(&events.collect::<Vec<_>>())
 }
@@ -391,7 +391,7 @@ fn history_of_empty_reads_is_replayed_in_part() {
             "1 ok read []".to_string(),
         ]
     });
-    let history = recording(&lines.collect::<Vec<_>>());
+    let history = history(&lines.collect::<Vec<_>>());
     let (told, _) = replay_serially(&history, Model::Set).unwrap();
     let told = told.operations().len();
     assert!((10..1_000).contains(&told), "{told}");
@@ -406,5 +406,5 @@ fn transfer_of_the_least_number_is_none() {
         format!("0 invoke transfer {transfer}"),
         format!("0 ok transfer {transfer}"),
     ];
-    assert!(replay_serially(&recording(&lines), Model::Bank).is_some());
+    assert!(replay_serially(&history(&lines), Model::Bank).is_some());
 }

@@ -101,32 +101,32 @@ impl Contradiction {
 
     /// Explains the contradiction.
     pub(super) fn explain(self, key: &Value, names: &Interner, nodes: &[String]) -> Violation {
-        let recording = Recording { key, names, nodes };
+        let excerpt = Excerpt { key, names, nodes };
         if self.is_known
-            && let Some(explained) = self.in_full(&recording)
+            && let Some(explained) = self.in_full(&excerpt)
         {
             return explained;
         }
-        self.briefly(&recording)
+        self.briefly(&excerpt)
     }
 
-    fn in_full(&self, recording: &Recording<'_>) -> Option<Violation> {
+    fn in_full(&self, excerpt: &Excerpt<'_>) -> Option<Violation> {
         let mut operations = self.operations.clone();
         operations.push(self.culprit);
         operations.shared_sort_by_key(|operation| (operation.invoked, operation.completed == 0));
         operations.dedup_by_key(|operation| operation.invoked);
         let is_culprit = |operation: &Operation| operation.invoked == self.culprit.invoked;
         let culprit = operations.iter().position(is_culprit)?;
-        let history = recording.history(&operations)?;
+        let history = excerpt.history(&operations)?;
         linearizability::explain_register(&history, culprit)
     }
 
     /// Explains the contradiction if some operations have been forgotten.
-    fn briefly(&self, recording: &Recording<'_>) -> Violation {
+    fn briefly(&self, excerpt: &Excerpt<'_>) -> Violation {
         let Operation { outcome, completed_time, process, node, .. } = self.culprit;
-        let words = recording.describe(&self.culprit);
+        let words = excerpt.describe(&self.culprit);
         let node = node
-            .map_or(String::new(), |node| format!(" on {}", name(&recording.nodes[node as usize])));
+            .map_or(String::new(), |node| format!(" on {}", name(&excerpt.nodes[node as usize])));
         let seconds = completed_time as f64 / 1e9;
         let (claim, reason) = match outcome {
             Outcome::Fail => (
@@ -146,29 +146,29 @@ impl Contradiction {
         Violation {
             fingerprint: Fingerprint::of_object(
                 "impossible result",
-                recording.key_text().is_some(),
-                &recording.object(),
+                excerpt.key_text().is_some(),
+                &excerpt.object(),
             ),
             summary: format!(
                 "{}: impossible result at {seconds:.3} s: {claim}",
-                recording.object()
+                excerpt.object()
             ),
             time: Some(completed_time),
-            key: recording.key_text(),
+            key: excerpt.key_text(),
             explanation: vec![format!("{claim}, at {seconds:.3} s."), reason.into()],
-            operations: shown.iter().map(|operation| recording.report(operation)).collect(),
+            operations: shown.iter().map(|operation| excerpt.report(operation)).collect(),
             cycle: vec![],
         }
     }
 }
 
-struct Recording<'a> {
+struct Excerpt<'a> {
     key: &'a Value,
     names: &'a Interner,
     nodes: &'a [String],
 }
 
-impl Recording<'_> {
+impl Excerpt<'_> {
     /// Builds a history of these operations, which must be sorted by invocation.
     fn history(&self, operations: &[Operation]) -> Option<History> {
         let mut events: Vec<Event> = Vec::new();

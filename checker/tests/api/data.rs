@@ -12,20 +12,20 @@ use serde_json::Value;
 use crate::shared_data::shared_data;
 
 /// One history, as its index describes it.
-struct Recording {
+struct Sample {
     path: PathBuf,
     name: String,
     row: Value,
 }
 
-fn index(data: &Path) -> Vec<Recording> {
+fn index(data: &Path) -> Vec<Sample> {
     let index = std::fs::read_to_string(data.join("INDEX.jsonl")).unwrap();
-    let recording = |line: &str| {
+    let sample = |line: &str| {
         let row: Value = serde_json::from_str(line).unwrap();
         let name = row["path"].as_str().unwrap().to_string();
-        Recording { path: data.join(&name), name, row }
+        Sample { path: data.join(&name), name, row }
     };
-    index.lines().map(recording).collect()
+    index.lines().map(sample).collect()
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn every_history_is_read_and_has_the_operations_that_its_index_counts() {
     let Some(data) = shared_data("peers") else { return };
     let recordings = index(&data);
     assert!(recordings.len() >= 101);
-    for Recording { path, name, row } in recordings {
+    for Sample { path, name, row } in recordings {
         let history = History::read(&path).unwrap_or_else(|error| panic!("{error}"));
         let (mut ok, mut fail) = (0, 0);
         for count in history.counts().values() {
@@ -117,7 +117,7 @@ fn every_history_of_a_model_that_is_checked_has_its_verdict() {
     let Some(data) = shared_data("peers") else { return };
     let (mut checked, mut skipped) = (BTreeMap::<_, usize>::new(), Vec::new());
     let mut wrong = Vec::new();
-    for Recording { path, name, row } in index(&data) {
+    for Sample { path, name, row } in index(&data) {
         let Some(expected) = row["expect"].as_bool() else {
             skipped.push(format!("{name} (the index has words for its verdict)"));
             continue;

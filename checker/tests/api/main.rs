@@ -2,7 +2,7 @@
 
 mod ambiguity;
 mod certificates;
-mod cut_recordings;
+mod cut_histories;
 mod data;
 mod formats;
 mod fuzz_readers;

@@ -25,7 +25,7 @@ use tempfile::TempDir;
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::OutputArguments;
-use super::recording::{Recording, Trust};
+use super::stored_run::{StoredRun, Trust};
 use super::shrink::directory_for_runs;
 use super::signals::interrupt_in_background;
 use super::{Exit, failure, run_failed, usage};
@@ -90,20 +90,20 @@ pub(super) fn of_finding(run: &Path, finding: &Finding, file: &Path) -> anyhow::
         trust: false,
         limits: LimitArguments::default(),
     };
-    let recording =
-        Recording::read(run, Trust::Copies, &arguments.limits).map_err(anyhow::Error::msg)?;
-    refuse_links(&recording.dir)?;
+    let stored_run =
+        StoredRun::read(run, Trust::Copies, &arguments.limits).map_err(anyhow::Error::msg)?;
+    refuse_links(&stored_run.dir)?;
     let violations = [kind_of(&finding.fingerprint)].into();
     let measured = Some(finding.reproduced).filter(|rate| rate.runs > 0);
     let request =
-        Request { arguments: &arguments, recording, violations, may_run: false, measured };
+        Request { arguments: &arguments, stored_run, violations, may_run: false, measured };
     request.write(|_, _, _| {}).map(drop)
 }
 
 /// A bundle that is wanted.
 struct Request<'a> {
     arguments: &'a BundleArguments,
-    recording: Recording,
+    stored_run: StoredRun,
     violations: BTreeSet<String>,
     /// Whether programs may be started.
     may_run: bool,
@@ -124,12 +124,12 @@ struct Evidence {
 impl<'a> Request<'a> {
     fn read(arguments: &'a BundleArguments) -> Result<Self, String> {
         let trust = if arguments.trust { Trust::Start } else { Trust::Copies };
-        let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
-        refuse_links(&recording.dir).map_err(|error| format!("{error:#}"))?;
-        let run_verdict = recording.comparable_verdict(&arguments.limits)?;
-        let violations = wanted(&run_verdict, &recording.run_verdict, arguments.violation.as_deref())?;
+        let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
+        refuse_links(&stored_run.dir).map_err(|error| format!("{error:#}"))?;
+        let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
+        let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
-        let is_known = arguments.trust || recording.workload.system.is_reference();
+        let is_known = arguments.trust || stored_run.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
             err!(
                 "faultline: not running anything, because the run's system file names \
@@ -137,25 +137,25 @@ impl<'a> Request<'a> {
                  how often the violation reproduces"
             );
         }
-        let exists_once = recording.workload.system.is_existing_cluster();
+        let exists_once = stored_run.workload.system.is_existing_cluster();
         if exists_once && is_known && arguments.tries > 0 {
             err!(
                 "faultline: not running anything, because shrinking runs workloads in parallel, \
                  which an existing cluster does not allow"
             );
         }
-        let secrets = if is_known { read_secrets(&recording.workload) } else { Ok(()) };
+        let secrets = if is_known { read_secrets(&stored_run.workload) } else { Ok(()) };
         if let (Err(error), 1..) = (&secrets, arguments.tries) {
             err!("faultline: not running anything: {}", sanitize::line(&format!("{error:#}")));
         }
         let may_run = is_known && arguments.tries > 0 && !exists_once && secrets.is_ok();
-        Ok(Self { arguments, recording, violations, may_run, measured: None })
+        Ok(Self { arguments, stored_run, violations, may_run, measured: None })
     }
 
     /// Writes the bundle, and passes it to `written`.
     fn write(&self, written: impl FnOnce(&Bundle, &Path, &Evidence)) -> anyhow::Result<ExitCode> {
         let place = directory_for_runs(&std::env::temp_dir())?;
-        let Recording { info, workload, .. } = &self.recording;
+        let StoredRun { info, workload, .. } = &self.stored_run;
         let name = format!("{}-{}", info.workload, info.seed);
         let system = SystemFile::of(&workload.system);
         let object = workload.workload.custom.as_ref();
@@ -176,7 +176,7 @@ impl<'a> Request<'a> {
             system.map(|file| self.add_system(&mut bundle, file, place.path())).transpose()?;
         let binaries = Some(&self.arguments.binaries).filter(|_| self.may_run);
         let violations = self.violations.clone();
-        let failure = match failure::read(&self.recording, violations, system.as_deref(), binaries)
+        let failure = match failure::read(&self.stored_run, violations, system.as_deref(), binaries)
         {
             Ok(failure) => failure,
             Err(error) => return Ok(usage(error)),
@@ -201,7 +201,7 @@ impl<'a> Request<'a> {
         let Evidence { directory, info, run_verdict, .. } = &evidence;
         let command = bundled_run(&failure, seed).command();
         let (bundled_info, bundled_verdict) =
-            bundle.add_recording(directory, info, run_verdict, &command)?;
+            bundle.add_run(directory, info, run_verdict, &command)?;
         let about = About::of(workload, &repetition.check, info, self.may_run);
         bundle.add_texts(&about, &repetition, &bundled_info, &bundled_verdict)?;
         let file = format!("{name}.tar.gz");
@@ -229,17 +229,17 @@ impl<'a> Request<'a> {
         file: &SystemFile,
         place: &Path,
     ) -> anyhow::Result<PathBuf> {
-        let (recording, copies) = (&self.recording, place.join("system"));
-        let omitted = recording.copy_system(file, &copies)?;
+        let (stored_run, copies) = (&self.stored_run, place.join("system"));
+        let omitted = stored_run.copy_system(file, &copies)?;
         bundle.add_system(&copies)?;
-        let original = |name: &str| recording.original(file, Path::new(name));
-        bundle.add_needs(&recording.workload.system, omitted, original);
+        let original = |name: &str| stored_run.original(file, Path::new(name));
+        bundle.add_needs(&stored_run.workload.system, omitted, original);
         bundle.local_system(self.may_run)
     }
 
     /// Tries the finished bundle, if that is allowed and it depends on files.
     fn runs(&self, bundle: &Bundle, repetition: &Repetition) -> anyhow::Result<bool> {
-        if !self.may_run || self.recording.workload.system.is_reference() {
+        if !self.may_run || self.stored_run.workload.system.is_reference() {
             return Ok(true);
         }
         let error = bundle.try_out(repetition)?;
@@ -266,9 +266,9 @@ impl<'a> Request<'a> {
             return Ok(Evidence { directory, info, run_verdict: result.run_verdict, case, rate });
         }
         Ok(Evidence {
-            directory: self.recording.dir.clone(),
-            info: self.recording.info.clone(),
-            run_verdict: self.recording.run_verdict.clone(),
+            directory: self.stored_run.dir.clone(),
+            info: self.stored_run.info.clone(),
+            run_verdict: self.stored_run.run_verdict.clone(),
             case: failure.cases()[0].clone(),
             rate,
         })
@@ -284,7 +284,7 @@ impl<'a> Request<'a> {
         let stop = interrupt_in_background()?;
         let shrinker =
             Shrinker::new(failure, place.path(), time, tries, printed.is_verbose(), stop);
-        let shrinks = !no_shrink && !self.recording.workload.is_test();
+        let shrinks = !no_shrink && !self.stored_run.workload.is_test();
         let (best, journal) = (shrinker.most_reliable(shrinks)?, &shrinker.journal);
         journal.close();
         let found = best.filter(|found| found.rate.hits > 0);

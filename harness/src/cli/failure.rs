@@ -12,17 +12,17 @@ use faultline_spec::workload::MaelstromProgram;
 use faultline_systems::maelstrom::program_path;
 
 use super::binaries::BinaryArguments;
-use super::recording::Recording;
+use super::stored_run::StoredRun;
 
 /// Reads how to reproduce the violations of a recorded run. `system` is its system file. Without
 /// `binaries` nothing of it can run.
 pub(super) fn read(
-    recording: &Recording,
+    stored_run: &StoredRun,
     violations: BTreeSet<String>,
     system: Option<&Path>,
     binaries: Option<&BinaryArguments>,
 ) -> Result<Failure, String> {
-    let Recording { info, workload, .. } = recording;
+    let StoredRun { info, workload, .. } = stored_run;
     let is_simulated = info.is_simulated();
     if !is_simulated
         && workload.system.is_reference()
@@ -37,11 +37,11 @@ pub(super) fn read(
     let of_maelstrom = workload.system.maelstrom.as_deref().and_then(with_absolute_paths);
     let moved = of_maelstrom.and_then(|program| original.with_program(&program));
     let original = moved.unwrap_or(original);
-    let rules = as_rules(&recording.schedule_text, workload.duration);
-    let objection = simulation::objections(&recording.dir, workload);
-    let history = History::read(&recording.dir.join("history.jsonl")).ok();
+    let rules = as_rules(&stored_run.schedule_text, workload.duration);
+    let objection = simulation::objections(&stored_run.dir, workload);
+    let history = History::read(&stored_run.dir.join("history.jsonl")).ok();
     Ok(Failure {
-        timeline: history.and_then(|it| Timeline::of(&it, &recording.run_verdict, &violations)),
+        timeline: history.and_then(|it| Timeline::of(&it, &stored_run.run_verdict, &violations)),
         name: info.workload.clone(),
         seed: info.seed,
         violations,

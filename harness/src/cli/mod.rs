@@ -43,7 +43,7 @@ mod node;
 mod output;
 mod plan;
 mod prune;
-mod recording;
+mod stored_run;
 mod refused;
 mod replay;
 mod report;

@@ -18,7 +18,7 @@ use serde_json::json;
 
 use super::check::LimitArguments;
 use super::output::ReportOutput;
-use super::recording::{Recording, Trust};
+use super::stored_run::{StoredRun, Trust};
 use super::run::{check_out, own_namespaces, perform, runtime};
 use super::signals::interrupt_on_signals;
 use super::{Exit, usage};
@@ -53,21 +53,21 @@ pub(super) struct ReplayArguments {
 
 pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
     check_out(&arguments.out)?;
-    let (recording, programs) = read(arguments).map_err(usage)?;
-    let file = recording.dir.join("workload.yaml");
-    let workload = [(file.as_path(), &recording.workload)];
+    let (stored_run, programs) = read(arguments).map_err(usage)?;
+    let file = stored_run.dir.join("workload.yaml");
+    let workload = [(file.as_path(), &stored_run.workload)];
     super::doctor::refuse(workload, &arguments.out, &Default::default())?;
-    let only = std::iter::once(&recording.workload);
+    let only = std::iter::once(&stored_run.workload);
     super::trust::ask_before_faults(only, arguments.trust)?;
     own_namespaces(workload)?;
-    Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
+    Ok(runtime()?.block_on(replay_all(arguments, &stored_run, &programs)))
 }
 
 /// Reads the run directory that is to be replayed, and chooses the programs for it.
-fn read(arguments: &ReplayArguments) -> Result<(Recording, Programs), String> {
+fn read(arguments: &ReplayArguments) -> Result<(StoredRun, Programs), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
-    let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
-    let Recording { info, workload, .. } = &recording;
+    let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
+    let StoredRun { info, workload, .. } = &stored_run;
     if info.is_simulated() {
         let is_older = info.generator.is_none();
         let setting = if is_older { " --set clients.generator=1" } else { "" };
@@ -83,16 +83,16 @@ fn read(arguments: &ReplayArguments) -> Result<(Recording, Programs), String> {
         err!("replay: {note}");
     }
     let programs = arguments.binaries.programs([workload])?;
-    Ok((recording, programs))
+    Ok((stored_run, programs))
 }
 
 async fn replay_all(
     arguments: &ReplayArguments,
-    recording: &Recording,
+    stored_run: &StoredRun,
     programs: &Programs,
 ) -> ExitCode {
     let interrupt = interrupt_on_signals();
-    let Recording { info, workload, run_verdict, .. } = recording;
+    let StoredRun { info, workload, run_verdict, .. } = stored_run;
     let mut code = ExitCode::Valid;
     let (mut same, mut others, mut done) = (0, 0, 0);
     for time in 1..=arguments.times {
@@ -101,8 +101,8 @@ async fn replay_all(
         }
         let name = &workload.name;
         arguments.output.announce(&format!("{name} with seed {}, time {time}", info.seed));
-        let options = options(arguments, recording, programs);
-        let file = recording.dir.join("workload.yaml");
+        let options = options(arguments, stored_run, programs);
+        let file = stored_run.dir.join("workload.yaml");
         let run = perform(workload, &file, info.seed, &options, &interrupt, &mut None).await;
         // The first violation is the one that a report shows.
         let run = run.reproducing(run_verdict.first_fingerprint().as_slice());
@@ -128,22 +128,22 @@ async fn replay_all(
 }
 
 /// Returns the command that repeats the replay.
-fn command(arguments: &ReplayArguments, recording: &Recording) -> String {
+fn command(arguments: &ReplayArguments, stored_run: &StoredRun) -> String {
     let without = if arguments.without_plant { " --without-plant" } else { "" };
     let (binaries, out) = (arguments.binaries.flags(), super::command::out_flag(&arguments.out));
     let trust = if arguments.trust { " --trust" } else { "" };
-    let dir = super::command::quoted(&recording.dir);
+    let dir = super::command::quoted(&stored_run.dir);
     format!("faultline replay {dir}{without}{trust}{binaries}{out}")
 }
 
-fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Programs) -> Options {
-    let plant = recording.plant.filter(|_| !arguments.without_plant);
+fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Programs) -> Options {
+    let plant = stored_run.plant.filter(|_| !arguments.without_plant);
     Options {
         out: arguments.out.clone(),
         programs: programs.clone(),
         plant: plant.map(|bug| bug.to_string()),
-        directory: recording.info.directory.clone().unwrap_or_else(|| recording.dir.clone()),
-        command: command(arguments, recording),
+        directory: stored_run.info.directory.clone().unwrap_or_else(|| stored_run.dir.clone()),
+        command: command(arguments, stored_run),
         commit: super::COMMIT,
         fail_fast: false,
         hold: false,
@@ -155,9 +155,9 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         tests_mutants: true,
         progress: arguments.output.is_verbose(),
         simulated: false,
-        schedule: (!recording.workload.is_reactive()).then(|| recording.schedule.clone()),
+        schedule: (!stored_run.workload.is_reactive()).then(|| stored_run.schedule.clone()),
         prepared: None,
-        rules_must_strike: recording.info.checks_rules(),
+        rules_must_strike: stored_run.info.checks_rules(),
         sabotage: None,
     }
 }

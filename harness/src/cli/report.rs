@@ -82,7 +82,7 @@ fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
         return Err(reason);
     }
     if path.is_dir() {
-        return super::recording::run_verdict(path, &arguments.limits);
+        return super::stored_run::run_verdict(path, &arguments.limits);
     }
     if !path.is_file() && path.exists() {
         return Err(format!(

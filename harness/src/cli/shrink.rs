@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::ReportOutput;
-use super::recording::{Recording, Trust};
+use super::stored_run::{StoredRun, Trust};
 use super::run::check_out;
 use super::signals::interrupt_in_background;
 use super::{Exit, failure, run_failed, usage};
@@ -70,37 +70,37 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Exit {
 }
 
 /// Reads the run, and the violations to reproduce.
-fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), String> {
+fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
-    let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
-    if recording.workload.is_test() {
+    let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
+    if stored_run.workload.is_test() {
         return Err(format!("{}: `faultline replay` runs it again", super::NO_SCHEDULE));
     }
-    if recording.workload.system.is_existing_cluster() {
+    if stored_run.workload.system.is_existing_cluster() {
         let why = "shrinking runs workloads in parallel, which an existing cluster does not allow: \
                    shrink the workload by hand";
         return Err(why.into());
     }
-    let run_verdict = recording.comparable_verdict(&arguments.limits)?;
+    let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
     let violations = match unchecked_outage(&run_verdict).filter(|_| arguments.violation.is_none()) {
         Some(outage) => [outage].into(),
-        None => wanted(&run_verdict, &recording.run_verdict, arguments.violation.as_deref())?,
+        None => wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?,
     };
-    Ok((recording, violations))
+    Ok((stored_run, violations))
 }
 
 fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
-    let (recording, violations) = match read(arguments) {
+    let (stored_run, violations) = match read(arguments) {
         Ok(read) => read,
         Err(error) => return Ok(usage(error)),
     };
-    let name = &recording.info.workload;
+    let name = &stored_run.info.workload;
     let file = arguments.out.join(format!("{name}.yaml"));
     ensure!(!file.exists(), "{} exists: remove it, or name another --out", file.display());
     let copies = arguments.out.join(format!("{name}-system"));
-    let system = recording.system_file(&copies).context("cannot copy the system file")?;
+    let system = stored_run.system_file(&copies).context("cannot copy the system file")?;
     let failure =
-        failure::read(&recording, violations, system.as_deref(), Some(&arguments.binaries));
+        failure::read(&stored_run, violations, system.as_deref(), Some(&arguments.binaries));
     let failure = match failure {
         Ok(failure) => failure,
         Err(error) => return Ok(usage(error)),

@@ -72,8 +72,8 @@ fn a_bundle_repeats_the_violation_in_an_empty_directory() {
     let (code, said) = reproduce(&directory, "/usr/bin:/bin");
     assert_eq!(code, Some(4), "{said}");
     assert!(said.contains("there is no program `faultline` on the PATH"), "{said}");
-    let recording = directory.join("recording");
-    check(&elsewhere, &["check", recording.to_str().unwrap()], 1, &["linearizable"]);
+    let run_files = directory.join("recording");
+    check(&elsewhere, &["check", run_files.to_str().unwrap()], 1, &["linearizable"]);
 }
 
 #[test]

@@ -69,8 +69,8 @@ fn failures_are_grouped_kept_and_can_be_known() {
     let summary = std::fs::read(place.path().join("campaign/campaign.json")).unwrap();
     let summary: Value = serde_json::from_slice(&summary).unwrap();
     let group = &summary["failures"][0];
-    let recording = group["example"]["recording"].as_str().unwrap();
-    assert!(place.path().join(recording).join("report.html").exists(), "{summary}");
+    let run_files = group["example"]["recording"].as_str().unwrap();
+    assert!(place.path().join(run_files).join("report.html").exists(), "{summary}");
 
     let violations = group["example"]["violations"].as_array().unwrap();
     let known: Vec<_> = violations.iter().map(|one| one.as_str().unwrap()).collect();

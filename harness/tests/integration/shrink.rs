@@ -26,8 +26,8 @@ fn a_large_run_becomes_a_small_workload_that_shows_the_same_violation() {
     let result: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(result["after"].as_str().unwrap().starts_with("1 fault in "), "{result}");
     assert!(result["came_back"].as_u64().unwrap() >= 5, "{result}");
-    let recording = place.path().join(result["recording"].as_str().unwrap());
-    assert!(recording.join("verdict.json").exists(), "{result}");
+    let run_files = place.path().join(result["recording"].as_str().unwrap());
+    assert!(run_files.join("verdict.json").exists(), "{result}");
 
     // The command in the result is all that it takes.
     let command = shlex::split(result["command"].as_str().unwrap()).unwrap();

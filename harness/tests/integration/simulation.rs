@@ -9,7 +9,7 @@ const NO_REPORT: &str = "--report-failures-only";
 
 /// Simulates a seed in a process of its own. Returns every file of the run directory that does not
 /// describe the host.
-fn recording(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
+fn run_files(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
     let place = Place::new();
     check(&place, &["simulate", workload, "--seed", &seed.to_string(), "-q"], 0, &[]);
     let run = place.path().join("runs/latest");
@@ -31,7 +31,7 @@ fn same_seed_gives_the_same_bytes_in_every_process() {
     let quickstart = repository("workloads/quickstart.yaml");
     let mut histories = BTreeSet::new();
     for seed in 1..=4 {
-        let (one, other) = (recording(&quickstart, seed), recording(&quickstart, seed));
+        let (one, other) = (run_files(&quickstart, seed), run_files(&quickstart, seed));
         let differ: Vec<_> = one.keys().filter(|name| one[*name] != other[*name]).collect();
         assert!(differ.is_empty() && one.len() == other.len(), "seed {seed}: {differ:?}");
         assert!(histories.insert(one["history.jsonl"].clone()), "seed {seed} repeats another");

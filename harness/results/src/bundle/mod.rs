@@ -49,7 +49,7 @@ const WORKLOAD: &str = "workload.yaml";
 /// The system file in a bundle.
 pub const SYSTEM: &str = "system/system.yaml";
 /// The directory of the run in a bundle.
-const RECORDING: &str = "recording";
+const HISTORY: &str = "recording";
 /// Files of a run that a bundle has, the most important first.
 const FILES: [&str; 6] = [
     "workload.yaml",
@@ -157,7 +157,7 @@ impl Bundle {
 
     /// Adds the recorded files of a run, which may come from anybody, and its report page.
     /// `command` repeats the run in the bundle.
-    pub fn add_recording(
+    pub fn add_run(
         &mut self,
         run: &Path,
         info: &RunInfo,
@@ -165,28 +165,28 @@ impl Bundle {
         command: &str,
     ) -> anyhow::Result<(RunInfo, RunVerdict)> {
         let hosts = read_text(&run.join("hosts"), HOSTS_MIB_MAX).unwrap_or_default();
-        self.directory.redactor.know_directory(run, RECORDING);
+        self.directory.redactor.know_directory(run, HISTORY);
         self.directory.redactor.know_nodes(&hosts);
         let info = RunInfo { command: command.into(), ..info.clone() };
         let mut clean = |name: &str, text: serde_json::Result<String>| {
-            let name = format!("{RECORDING}/{name}");
+            let name = format!("{HISTORY}/{name}");
             self.directory.write(&name, &(text? + "\n"))?;
             anyhow::Ok(std::fs::read_to_string(self.directory.file(&name))?)
         };
         let info = clean("run.json", serde_json::to_string_pretty(&info))?;
         let run_verdict = clean("verdict.json", serde_json::to_string_pretty(run_verdict))?;
         for name in FILES {
-            self.directory.copy(run, name, &format!("{RECORDING}/{name}"))?;
+            self.directory.copy(run, name, &format!("{HISTORY}/{name}"))?;
         }
         for name in DIRECTORIES {
-            self.directory.copy_all(run, name, &format!("{RECORDING}/{name}"))?;
+            self.directory.copy_all(run, name, &format!("{HISTORY}/{name}"))?;
         }
         let system = self.directory.file("system");
         if system.exists() {
-            copy_tree(&system, &self.directory.file(RECORDING).join(COPIES))?;
+            copy_tree(&system, &self.directory.file(HISTORY).join(COPIES))?;
         }
         let (info, run_verdict) = (serde_json::from_str(&info)?, serde_json::from_str(&run_verdict)?);
-        let page = report::write(&self.directory.file(RECORDING), &info, &run_verdict);
+        let page = report::write(&self.directory.file(HISTORY), &info, &run_verdict);
         page.context("the history no longer parses after host details were redacted")?;
         Ok((info, run_verdict))
     }
@@ -214,7 +214,7 @@ impl Bundle {
             .passwords
             .files
             .iter()
-            .filter(|it| !it.starts_with(RECORDING))
+            .filter(|it| !it.starts_with(HISTORY))
             .cloned()
             .collect();
         self.directory.write_script("reproduce.sh", &repetition.script(&self.needs))?;
@@ -222,7 +222,7 @@ impl Bundle {
         let requests =
             about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
         let about = &About { settings, requests, ..about.clone() };
-        let log = MergedLog::stored(&self.directory.file(RECORDING))?;
+        let log = MergedLog::stored(&self.directory.file(HISTORY))?;
         let text = bug_report::text(about, info, run_verdict, repetition, &log);
         Ok(self.directory.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
     }

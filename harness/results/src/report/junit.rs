@@ -16,7 +16,7 @@ use super::run_record::{Outcome, RunRecord};
 use super::{NO_FAULTS, cause, decisive, denied, had_no_faults, not_started, skipped};
 
 /// A run or bare history as a suite of tests.
-struct Recording<'a> {
+struct Suite<'a> {
     name: String,
     /// None for a history about which nothing more is known.
     run: Option<&'a RunRecord>,
@@ -43,8 +43,8 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
             Outcome::Failed(reason) => Err(reason.as_str()),
         };
         let (command, took) = (run.command.clone(), run.took);
-        let recording = Recording { name, run: Some(run), command, took, outcome };
-        report.add_test_suite(recording.suite());
+        let entry = Suite { name, run: Some(run), command, took, outcome };
+        report.add_test_suite(entry.suite());
     }
     if left > 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
@@ -64,9 +64,9 @@ pub(super) fn of_history(path: &Path, run_verdict: &RunVerdict) -> anyhow::Resul
     let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
     let command = format!("faultline check {quoted}");
     let outcome = Ok(run_verdict);
-    let recording = Recording { name, run: None, command, took: Duration::ZERO, outcome };
+    let entry = Suite { name, run: None, command, took: Duration::ZERO, outcome };
     let mut report = quick_junit::Report::new("faultline");
-    report.add_test_suite(recording.suite());
+    report.add_test_suite(entry.suite());
     text(&report)
 }
 
@@ -85,7 +85,7 @@ pub(super) fn text(report: &quick_junit::Report) -> anyhow::Result<String> {
     Ok(report.to_string()?.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1))
 }
 
-impl Recording<'_> {
+impl Suite<'_> {
     fn suite(&self) -> TestSuite {
         let mut suite = TestSuite::new(sanitize::line(&self.name));
         if let Some(run) = self.run {

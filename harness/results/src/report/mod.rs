@@ -74,10 +74,10 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
 }
 
 /// Writes JUnit for one run directory or bare history.
-pub fn write_junit(recording: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow::Result<()> {
-    let text = match recording.is_dir() {
-        true => junit::junit(&[recorded(recording, run_verdict)?], 0)?,
-        false => junit::of_history(recording, run_verdict)?,
+pub fn write_junit(path: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow::Result<()> {
+    let text = match path.is_dir() {
+        true => junit::junit(&[recorded(path, run_verdict)?], 0)?,
+        false => junit::of_history(path, run_verdict)?,
     };
     output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
@@ -108,17 +108,17 @@ fn recorded(directory: &Path, run_verdict: &RunVerdict) -> anyhow::Result<RunRec
 
 /// Writes the page of a run directory or a bare history to a file that the user names.
 pub fn write_page(
-    recording: &Path,
+    path: &Path,
     run_verdict: &RunVerdict,
     options: &ReadOptions,
     file: &Path,
 ) -> anyhow::Result<()> {
-    let info = if recording.is_dir() { Some(RunInfo::read(recording)?) } else { None };
+    let info = if path.is_dir() { Some(RunInfo::read(path)?) } else { None };
     let info = info.as_ref().map(sanitize::texts);
     // The page may be anywhere, so its links begin at the root.
-    let links = format!("{}/", std::fs::canonicalize(located(recording))?.display());
+    let links = format!("{}/", std::fs::canonicalize(located(path))?.display());
     let run_verdict = &sanitize::texts(run_verdict);
-    let page = html::page(recording, info.as_ref(), &links, run_verdict, options)?;
+    let page = html::page(path, info.as_ref(), &links, run_verdict, options)?;
     output_file::write_text(file, &page).with_context(|| format!("cannot write {}", file.display()))
 }
 

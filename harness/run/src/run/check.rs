@@ -32,7 +32,7 @@ pub(super) async fn finish(
     Ok(Finished { directory, info, run_verdict })
 }
 
-/// Checks the recording in a run directory. Writes the verdict into it, and what the run reached.
+/// Checks the history in a run directory. Writes the verdict into it, and what the run reached.
 pub fn check_run(
     directory: &Path,
     info: &mut RunInfo,

@@ -64,7 +64,7 @@ impl Archive {
         let mut record = Record::new(run);
         let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
             && self.state.has_room_for(&record);
-        record.recording.take_if(|_| !keeps);
+        record.run_directory.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
         run.note_logs(self.directory());
         if !keeps {

@@ -36,7 +36,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         faults: BTreeSet::new(),
         assertions: BTreeMap::new(),
         reached: BTreeSet::new(),
-        recording: None,
+        run_directory: None,
         warnings: Vec::new(),
         earlier: Vec::new(),
         unknown_check: None,

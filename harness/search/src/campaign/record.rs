@@ -69,7 +69,8 @@ pub struct Record {
     pub assertions: BTreeMap<String, bool>,
     /// The run directory, if it was kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recording: Option<PathBuf>,
+    #[serde(rename = "recording")]
+pub run_directory: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
     /// The attempts before this one.
@@ -91,8 +92,8 @@ impl Record {
         let run_verdict = run.result.as_ref().map(|result| &result.run_verdict);
         let reason = run.unknown().map(|unknown| unknown.to_string());
         let warnings = run.result.as_ref().map(|result| result.run_verdict.warnings.clone());
-        let recording = run.result.as_ref().map(|result| result.directory.clone());
-        let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
+        let run_directory = run.result.as_ref().map(|result| result.directory.clone());
+        let info = run_directory.as_deref().and_then(|directory| RunInfo::read(directory).ok());
         let faults = run_verdict.into_iter().flat_map(|run_verdict| &run_verdict.faults);
         let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
         let logged_crashes = run_verdict.into_iter().flat_map(RunVerdict::logged_crashes);
@@ -105,12 +106,12 @@ impl Record {
             violations: violations(run),
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
-            figures: run_verdict.zip(recording.as_deref()).map(figures).unwrap_or_default(),
+            figures: run_verdict.zip(run_directory.as_deref()).map(figures).unwrap_or_default(),
             notices: run_verdict.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
             assertions: run_verdict.map(|it| commands::reached(&it.checks)).unwrap_or_default(),
-            recording,
+            run_directory,
             warnings: warnings.unwrap_or_default(),
             earlier: run.earlier.clone(),
             unknown_check: run.unknown_check(),
@@ -144,8 +145,8 @@ impl Record {
 
     /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
     pub fn run_within(&self, directory: &Path) -> Option<PathBuf> {
-        let recording = self.recording.as_deref()?;
-        let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
+        let run_directory = self.run_directory.as_deref()?;
+        let (trial, run) = (run_directory.parent()?.file_name()?, run_directory.file_name()?);
         Some(Path::new(TRIALS).join(trial).join(run)).filter(|path| directory.join(path).is_dir())
     }
 
@@ -194,14 +195,14 @@ fn violations(run: &Run) -> Vec<String> {
 }
 
 /// Returns the figures by which systems are compared.
-fn figures((run_verdict, recording): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
+fn figures((run_verdict, run_directory): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
     let mut figures = BTreeMap::new();
     let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
     figures.insert(SUCCEEDED.to_string(), ok);
     let named = |name: &str| run_verdict.checks.iter().find(|check| check.name == name);
     let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
     figures.extend(gap.and_then(Value::as_u64).map(|gap| ("longest_gap_ns".to_string(), gap)));
-    if let Ok(history) = History::read(&recording.join("history.jsonl")) {
+    if let Ok(history) = History::read(&run_directory.join("history.jsonl")) {
         figures.extend(latencies(&latency::check(&history, &BTreeMap::new())));
     }
     figures

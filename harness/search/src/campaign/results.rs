@@ -53,7 +53,7 @@ impl Results {
                 let id = record.plan.id();
                 let is_new = self.trials.get(&id).is_none_or(|known| known < &*record);
                 if is_new {
-                    match record.recording {
+                    match record.run_directory {
                         Some(_) => self.kept.insert(id.clone()),
                         None => self.kept.remove(&id),
                     };

@@ -169,7 +169,8 @@ impl Summary {
         summary
     }
 
-    /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of all.
+    /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of
+    /// all.
     pub fn allow_slow_host(&mut self, percent: f64) {
         let Counts { valid, violation, known, undecided, failed, slow_host, .. } = self.trials;
         let runs = valid + violation + known + undecided + failed;
@@ -390,7 +391,7 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
             .or_insert_with(|| Group::new(record.cause().into(), record));
         group.trials += 1;
         group.also.extend(record.violations.iter().skip(1).cloned());
-        if group.example.recording.is_none() && record.recording.is_some() {
+        if group.example.run_directory.is_none() && record.run_directory.is_some() {
             (group.command, group.example) = (record.plan.command(), record.clone());
         }
     }

@@ -10,7 +10,7 @@ use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
 use super::copies;
-use super::recording::{Point, Recording};
+use super::run_data::{Point, RunData};
 use super::roles::{Role, Segment};
 use super::svg::{TOP, TimeScale, chart, paths, round_up};
 
@@ -25,26 +25,26 @@ const DECADES: (f64, f64) = (-1.0, 4.0);
 const BUCKETS: u64 = 120;
 
 /// Draws all static charts, with their legend.
-pub(super) fn all(recording: &Recording, run_verdict: &RunVerdict) -> String {
+pub(super) fn all(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     "<p class=\"legend\">Shaded: active faults. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
         .to_string()
-        + &latency(recording, run_verdict)
-        + &rate(recording, run_verdict)
-        + &copies::chart(recording, run_verdict)
-        + &roles(recording, run_verdict)
+        + &latency(run_data, run_verdict)
+        + &rate(run_data, run_verdict)
+        + &copies::chart(run_data, run_verdict)
+        + &roles(run_data, run_verdict)
 }
 
 /// Latency of every operation; what never got a response is marked above.
-pub(super) fn latency(recording: &Recording, run_verdict: &RunVerdict) -> String {
+pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
-    chart(title, recording, run_verdict, LATENCY_HEIGHT, |scale| {
-        let operations = &recording.operations;
+    chart(title, run_data, run_verdict, LATENCY_HEIGHT, |scale| {
+        let operations = &run_data.operations;
         let (fail, ok) =
             (dots(operations, Outcome::Fail, scale), dots(operations, Outcome::Ok, scale));
         let drawn = format!(
             "<path class=\"dots fails\" d=\"{fail}\"/><path class=\"dots ok\" d=\"{ok}\"/><path class=\"unknown\" d=\"{}\"/>{}",
             strokes(operations, scale),
-            quantiles(recording, scale)
+            quantiles(run_data, scale)
         );
         paths(TOP + LATENCY_HEIGHT, &drawn) + &latency_axis()
     })
@@ -102,11 +102,11 @@ fn strokes(operations: &[Point], scale: &TimeScale) -> String {
     })
 }
 
-fn quantiles(recording: &Recording, scale: &TimeScale) -> String {
-    let width = bucket_width(recording);
+fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
+    let width = bucket_width(run_data);
     let mut latencies = vec![Vec::new(); BUCKETS as usize];
     for operation in
-        recording.operations.iter().filter(|operation| operation.outcome == Outcome::Ok)
+        run_data.operations.iter().filter(|operation| operation.outcome == Outcome::Ok)
     {
         latencies[bucket(operation.invoked, width)].extend(operation.latency());
     }
@@ -136,8 +136,8 @@ pub(super) fn quantile(sorted: &[u64], share: f64) -> Option<u64> {
     sorted.get(place).or_else(|| sorted.last()).copied()
 }
 
-fn bucket_width(recording: &Recording) -> u64 {
-    (recording.end / BUCKETS).max(1)
+fn bucket_width(run_data: &RunData) -> u64 {
+    (run_data.end / BUCKETS).max(1)
 }
 
 fn bucket(time: u64, width: u64) -> usize {
@@ -145,12 +145,12 @@ fn bucket(time: u64, width: u64) -> usize {
 }
 
 /// How many operations ended how, per second.
-pub(super) fn rate(recording: &Recording, run_verdict: &RunVerdict) -> String {
+pub(super) fn rate(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
-    let width = bucket_width(recording);
+    let width = bucket_width(run_data);
     let mut counts =
         [vec![0_u64; BUCKETS as usize], vec![0; BUCKETS as usize], vec![0; BUCKETS as usize]];
-    for operation in &recording.operations {
+    for operation in &run_data.operations {
         let kind = match operation.outcome {
             Outcome::Ok => 0,
             Outcome::Fail => 1,
@@ -161,7 +161,7 @@ pub(super) fn rate(recording: &Recording, run_verdict: &RunVerdict) -> String {
     let per_second = |count: u64| count as f64 * 1e9 / width as f64;
     let most = counts.iter().flatten().copied().max().unwrap_or(0).max(1);
     let top = round_up(per_second(most));
-    chart(title, recording, run_verdict, RATE_HEIGHT, |scale| {
+    chart(title, run_data, run_verdict, RATE_HEIGHT, |scale| {
         let y = |rate: f64| TOP + RATE_HEIGHT - rate / top * (RATE_HEIGHT - 14.0);
         let mut curves = String::new();
         for (class, counts) in ["ok", "fails", "infos"].iter().zip(&counts) {
@@ -182,17 +182,17 @@ pub(super) fn rate(recording: &Recording, run_verdict: &RunVerdict) -> String {
 }
 
 /// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
-fn roles(recording: &Recording, run_verdict: &RunVerdict) -> String {
-    if recording.lanes.is_empty() {
+fn roles(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+    if run_data.lanes.is_empty() {
         return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
              observed.</p>\n"
             .into();
     }
     let title = "Roles: blue leader (with its term), yellow candidate, pale follower, gap down";
-    let height = LANE_HEIGHT * recording.lanes.len() as f64;
-    chart(title, recording, run_verdict, height, |scale| {
+    let height = LANE_HEIGHT * run_data.lanes.len() as f64;
+    chart(title, run_data, run_verdict, height, |scale| {
         let mut svg = String::new();
-        for (number, lane) in recording.lanes.iter().enumerate() {
+        for (number, lane) in run_data.lanes.iter().enumerate() {
             let y = TOP + LANE_HEIGHT * number as f64 + 3.0;
             lane.segments.iter().for_each(|segment| svg += &role(segment, y, scale));
             let (name, y) = (escape(&lane.node), y + 13.0);

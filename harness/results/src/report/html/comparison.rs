@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::super::word;
 use super::charts::{self, quantile};
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::tables::{duration, latencies, table};
 use super::{address, class, head};
 use crate::old_runs::OldRun;
@@ -21,7 +21,7 @@ use crate::old_runs::OldRun;
 struct Side {
     name: String,
     run_verdict: RunVerdict,
-    recording: Recording,
+    run_data: RunData,
 }
 
 /// Builds the page that compares two runs that were checked.
@@ -30,8 +30,8 @@ pub(crate) fn page(
     limits: &InputLimits,
 ) -> anyhow::Result<String> {
     let [first, second] = runs.map(|(run, run_verdict)| -> anyhow::Result<_> {
-        let recording = Recording::read(&run.path, &(*limits).into())?;
-        Ok(Side { name: run.name(), run_verdict, recording })
+        let run_data = RunData::read(&run.path, &(*limits).into())?;
+        Ok(Side { name: run.name(), run_verdict, run_data })
     });
     let sides = [first?, second?];
     let mut page = head("Comparison", "form-action 'none'") + "<h1>Two runs compared</h1>\n";
@@ -51,7 +51,7 @@ pub(crate) fn page(
     page += &columns(&sides, &gaps(&sides));
     for side in &sides {
         page +=
-            &format!("<h2>{}</h2>\n{}", link(side), charts::all(&side.recording, &side.run_verdict));
+            &format!("<h2>{}</h2>\n{}", link(side), charts::all(&side.run_data, &side.run_verdict));
     }
     Ok(page + "</main></body></html>\n")
 }
@@ -98,7 +98,7 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
         sides.iter().flat_map(|side| side.run_verdict.operations.keys()).collect();
     let mut rows = Vec::new();
     for kind in kinds {
-        let sorted = sides.each_ref().map(|side| latencies(&side.recording, kind));
+        let sorted = sides.each_ref().map(|side| latencies(&side.run_data, kind));
         for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
             let times = sorted.each_ref().map(|sorted| quantile(sorted, share));
             rows.push(row(&format!("{kind}, {name}"), times));

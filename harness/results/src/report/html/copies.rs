@@ -6,7 +6,7 @@ use std::fmt::Write;
 use checker::analysis::RunVerdict;
 use checker::properties::durable_copies::{self, CopiesOverTime, WriteCopies};
 
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::svg::{self, TOP};
 
 const ROW_HEIGHT: f64 = 20.0;
@@ -26,8 +26,8 @@ pub(super) fn shortage(write: &WriteCopies, expected: u64) -> u32 {
 }
 
 /// Draws a row for each number of disks, with a stroke for each write. Empty if no disk shows one.
-pub(super) fn chart(recording: &Recording, run_verdict: &RunVerdict) -> String {
-    let CopiesOverTime { disks, writes } = &recording.copies;
+pub(super) fn chart(run_data: &RunData, run_verdict: &RunVerdict) -> String {
+    let CopiesOverTime { disks, writes } = &run_data.copies;
     if writes.is_empty() {
         return String::new();
     }
@@ -36,11 +36,11 @@ pub(super) fn chart(recording: &Recording, run_verdict: &RunVerdict) -> String {
                  yellow: perhaps too few";
     let height = ROW_HEIGHT * (disks + 1) as f64;
     let top = |copies: usize| TOP + ROW_HEIGHT * (disks - copies) as f64;
-    svg::chart(title, recording, run_verdict, height, |scale| {
+    svg::chart(title, run_data, run_verdict, height, |scale| {
         // Strokes of one pixel are drawn once.
         let mut strokes = [(); 3].map(|()| BTreeSet::new());
         for write in writes {
-            let acknowledged = recording.operations[write.operation].ended.unwrap_or(recording.end);
+            let acknowledged = run_data.operations[write.operation].ended.unwrap_or(run_data.end);
             let place = (write.durable, scale.path_x(acknowledged) as i64);
             strokes[shortage(write, expected) as usize].insert(place);
         }

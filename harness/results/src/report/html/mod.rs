@@ -15,7 +15,7 @@ mod messages;
 mod nights;
 mod payload;
 mod quotes;
-mod recording;
+mod run_data;
 mod roles;
 mod runs;
 mod search;
@@ -42,7 +42,7 @@ use sha2::{Digest, Sha256};
 pub(super) use self::campaign::campaign;
 pub(super) use self::comparison::page as comparison_page;
 use self::quotes::Quotes;
-use self::recording::Recording;
+use self::run_data::RunData;
 pub(super) use self::runs::page as runs_page;
 pub(super) use self::search::search;
 pub(super) use self::unfinished::page as unfinished_page;
@@ -85,15 +85,15 @@ pub(super) fn page(
     run_verdict: &RunVerdict,
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
-    let recording = Recording::read(path, options)?;
-    let run_verdict = &*with_incidents(run_verdict, &recording.history);
+    let run_data = RunData::read(path, options)?;
+    let run_verdict = &*with_incidents(run_verdict, &run_data.history);
     let log = info.map(|info| {
         MergedLog::of(
             path,
             info,
             run_verdict,
-            &recording.history,
-            &recording.traces,
+            &run_data.history,
+            &run_data.traces,
             LINES_IN_REPORTS,
         )
     });
@@ -105,13 +105,13 @@ pub(super) fn page(
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
     page += &banner(name, info, run_verdict);
     page += &tables::incidents(&story);
-    page += &violation::sections(&recording, run_verdict, &story, &quotes);
+    page += &violation::sections(&run_data, run_verdict, &story, &quotes);
     page += "<h2>What happened</h2>\n";
     page += include_str!("script/timeline.html");
-    page += &format!("<section id=\"static\">{}</section>\n", charts::all(&recording, run_verdict));
-    page += &tables::operations(&recording, run_verdict);
-    page += &tables::failures(&recording);
-    page += &commands::executions(&recording.history);
+    page += &format!("<section id=\"static\">{}</section>\n", charts::all(&run_data, run_verdict));
+    page += &tables::operations(&run_data, run_verdict);
+    page += &tables::failures(&run_data);
+    page += &commands::executions(&run_data.history);
     page += &commands::assertions(run_verdict);
     page += &tables::faults(run_verdict);
     page += &tables::checks(info, run_verdict);
@@ -120,7 +120,7 @@ pub(super) fn page(
         page += &workload(path);
         page += &tables::about(info);
     }
-    let payload = payload::payload(&recording, run_verdict, &quotes);
+    let payload = payload::payload(&run_data, run_verdict, &quotes);
     page += &format!(
         "</main>\n<script type=\"application/octet-stream\" id=\"recording\">{payload}</script>\n<script>{SCRIPT}</script></body></html>\n"
     );
@@ -257,7 +257,7 @@ mod tests {
         let lines = ["It failed.", "> Traceback", ">   File <a>", "It is a claim."];
         failure.checks[0].violations[0].explanation = lines.map(String::from).into();
         let story = Story::of(&failure, &[]);
-        let html = violation::sections(&Recording::default(), &failure, &story, &Quotes::default());
+        let html = violation::sections(&RunData::default(), &failure, &story, &Quotes::default());
         let expected = "</ol><pre>Traceback\n  File &lt;a&gt;</pre><ol start=\"2\"><li>It is a";
         assert!(html.contains(expected), "{html}");
     }

@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use super::copies::{expected, shortage};
 use super::messages::Message;
 use super::quotes::Quotes;
-use super::recording::Recording;
+use super::run_data::RunData;
 
 /// More operations than these are not drawn, only counted.
 const OPERATIONS_MAX: usize = 2_000_000;
@@ -36,21 +36,21 @@ const NAME_CHARS_MAX: usize = 80;
 const FIRST_TEXT: u32 = 1 << 31;
 
 /// Packs the run data for the script.
-pub(super) fn payload(recording: &Recording, run_verdict: &RunVerdict, quotes: &Quotes) -> String {
-    let tick = tick(recording.end);
+pub(super) fn payload(run_data: &RunData, run_verdict: &RunVerdict, quotes: &Quotes) -> String {
+    let tick = tick(run_data.end);
     let mut columns = Columns { tick, ..Columns::default() };
-    let shown = shown(recording, run_verdict);
-    let names = operations(recording, shown.clone(), &mut columns);
-    copies(recording, run_verdict, &shown, &mut columns);
-    let message_names = messages(recording, &mut columns);
-    let phases = recording.phases.iter().map(|(name, time)| json!([name, time / tick]));
+    let shown = shown(run_data, run_verdict);
+    let names = operations(run_data, shown.clone(), &mut columns);
+    copies(run_data, run_verdict, &shown, &mut columns);
+    let message_names = messages(run_data, &mut columns);
+    let phases = run_data.phases.iter().map(|(name, time)| json!([name, time / tick]));
     let incidents =
-        run_verdict.incidents.iter().map(|it| [it.began / tick, it.end().min(recording.end) / tick]);
+        run_verdict.incidents.iter().map(|it| [it.began / tick, it.end().min(run_data.end) / tick]);
     let header = json!({
         "tick": tick,
-        "end": recording.end / tick,
+        "end": run_data.end / tick,
         "first": shown.start,
-        "all": recording.operations.len(),
+        "all": run_data.operations.len(),
         "names": names,
         "messageNames": message_names,
         "phases": phases.collect::<Vec<_>>(),
@@ -58,9 +58,9 @@ pub(super) fn payload(recording: &Recording, run_verdict: &RunVerdict, quotes: &
         "incidents": incidents.collect::<Vec<_>>(),
         "logs": quotes.rows(tick),
         "logCaveats": quotes.log.caveats,
-        "roles": roles(recording, tick),
-        "disks": recording.copies.disks,
-        "violations": violations(recording, run_verdict, tick),
+        "roles": roles(run_data, tick),
+        "disks": run_data.copies.disks,
+        "violations": violations(run_data, run_verdict, tick),
         "tables": columns.tables,
     });
     pack(&header, &columns.bytes)
@@ -76,17 +76,17 @@ fn tick(end: u64) -> u64 {
 }
 
 /// Chooses the operations to draw: all, or those around the first violation.
-fn shown(recording: &Recording, run_verdict: &RunVerdict) -> Range<usize> {
-    let count = recording.operations.len();
+fn shown(run_data: &RunData, run_verdict: &RunVerdict) -> Range<usize> {
+    let count = run_data.operations.len();
     let mut violations = run_verdict.checks.iter().flat_map(|check| &check.violations);
-    let culprit = violations.find_map(|violation| places(recording, violation).last().copied());
+    let culprit = violations.find_map(|violation| places(run_data, violation).last().copied());
     let first = culprit.unwrap_or(0).saturating_sub(OPERATIONS_MAX / 2);
     let first = first.min(count.saturating_sub(OPERATIONS_MAX));
     first..count.min(first + OPERATIONS_MAX)
 }
 
-fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns) -> Value {
-    let history = &recording.history;
+fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Value {
+    let history = &run_data.history;
     let [mut functions, mut nodes, mut errors] = [(); 3].map(|()| Names::default());
     let (mut keys, mut values) = (Names::default(), Names::default());
     let mut rows: [Vec<u32>; 7] = Default::default();
@@ -105,7 +105,7 @@ fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns)
         ];
         rows.iter_mut().zip(row).for_each(|(column, number)| column.push(number));
     }
-    let points = &recording.operations[shown.clone()];
+    let points = &run_data.operations[shown.clone()];
     columns.table("operations", points.len());
     columns.times("invoked", points.iter().map(|point| point.invoked));
     let tick = columns.tick;
@@ -124,14 +124,14 @@ fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns)
 /// Adds on how many disks each write was, plus 1, and whether these are too few. 0 is any other
 /// operation.
 fn copies(
-    recording: &Recording,
+    run_data: &RunData,
     run_verdict: &RunVerdict,
     shown: &Range<usize>,
     columns: &mut Columns,
 ) {
     let expected = expected(run_verdict);
     let (mut copies, mut shortages) = (vec![0; shown.len()], vec![0; shown.len()]);
-    for write in recording.copies.writes.iter().filter(|write| shown.contains(&write.operation)) {
+    for write in run_data.copies.writes.iter().filter(|write| shown.contains(&write.operation)) {
         let row = write.operation - shown.start;
         copies[row] = write.durable as u32 + 1;
         shortages[row] = shortage(write, expected);
@@ -165,8 +165,8 @@ fn value(texts: &mut Names<ValueId>, values: &checker::history::Values, id: Valu
     FIRST_TEXT + texts.number(id, || shortened(&values.words(id), VALUE_CHARS_MAX))
 }
 
-fn messages(recording: &Recording, columns: &mut Columns) -> Value {
-    let messages = &recording.messages;
+fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
+    let messages = &run_data.messages;
     let [mut nodes, mut kinds, mut fates] = [(); 3].map(|()| Names::default());
     let number = |names: &mut Names<_>, text: &str| {
         names.number(text.to_string(), || shortened(text, NAME_CHARS_MAX))
@@ -217,8 +217,8 @@ fn faults(run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
         .collect()
 }
 
-fn roles(recording: &Recording, tick: u64) -> Vec<Value> {
-    let lanes = recording.lanes.iter().map(|lane| {
+fn roles(run_data: &RunData, tick: u64) -> Vec<Value> {
+    let lanes = run_data.lanes.iter().map(|lane| {
         let segments = lane.segments.iter().map(|segment| {
             json!([segment.from / tick, segment.to / tick, segment.role.name(), segment.term])
         });
@@ -230,7 +230,7 @@ fn roles(recording: &Recording, tick: u64) -> Vec<Value> {
     lanes.collect()
 }
 
-fn violations(recording: &Recording, run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
+fn violations(run_data: &RunData, run_verdict: &RunVerdict, tick: u64) -> Vec<Value> {
     let of_checks = run_verdict
         .checks
         .iter()
@@ -239,13 +239,13 @@ fn violations(recording: &Recording, run_verdict: &RunVerdict, tick: u64) -> Vec
         // Without operations, a violation has only one moment of its outage.
         let is_outage = Class::of(check) == Class::Outage && violation.operations.is_empty();
         let outage = match violation.time {
-            Some(time) if is_outage => recording.outage_at(time),
+            Some(time) if is_outage => run_data.outage_at(time),
             _ => None,
         };
         json!({
             "check": check.name, "summary": violation.summary,
             "time": violation.time.map(|time| time / tick),
-            "operations": places(recording, violation),
+            "operations": places(run_data, violation),
             "outage": outage.map(|period| period.map(|time| time / tick)),
         })
     });
@@ -253,9 +253,9 @@ fn violations(recording: &Recording, run_verdict: &RunVerdict, tick: u64) -> Vec
 }
 
 /// Returns the operations of a violation as places in the history.
-fn places(recording: &Recording, violation: &Violation) -> Vec<usize> {
+fn places(run_data: &RunData, violation: &Violation) -> Vec<usize> {
     let operations = violation.operations.iter();
-    operations.filter_map(|told| recording.find(told.process, told.invoked)).collect()
+    operations.filter_map(|told| run_data.find(told.process, told.invoked)).collect()
 }
 
 /// Numbers texts from 1. Number 0 means that there is none.

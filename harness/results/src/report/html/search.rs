@@ -10,7 +10,7 @@ use faultline_search::search::{Coverage, Finding, ScenarioResult, Summary};
 use super::super::code_word;
 use super::super::search::{self as text, Item, Section};
 use super::quotes::Quotes;
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::tables::table;
 use super::{address, charts, code_class, escape, head, nights};
 use crate::stored::read_verdict;
@@ -56,7 +56,7 @@ fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
 }
 
 fn timeline(run: &Path) -> Option<String> {
-    let history = Recording::read(run, &ReadOptions::default()).ok()?;
+    let history = RunData::read(run, &ReadOptions::default()).ok()?;
     let results = read_verdict(run).ok()??;
     let faults =
         Vec::from_iter(results.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));

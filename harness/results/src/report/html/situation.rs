@@ -7,7 +7,7 @@ use checker::analysis::RunVerdict;
 use checker::verdict::FaultReport;
 
 use super::super::seconds;
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::roles::{Lane, Role};
 use super::tables::duration;
 
@@ -16,13 +16,13 @@ const FAULTS_MAX: usize = 6;
 
 /// Describes the cluster at `time` and the faults since `since`, a sentence each.
 pub(super) fn describe(
-    recording: &Recording,
+    run_data: &RunData,
     run_verdict: &RunVerdict,
     since: u64,
     time: u64,
 ) -> Vec<String> {
-    let impaired = impaired(&recording.history, time);
-    let mut sentences = roles(&recording.lanes, time, &impaired);
+    let impaired = impaired(&run_data.history, time);
+    let mut sentences = roles(&run_data.lanes, time, &impaired);
     let lasted = |fault: &&FaultReport| {
         let ended = fault.ended.unwrap_or(u64::MAX);
         fault.began.is_some_and(|began| began <= time && ended >= since)

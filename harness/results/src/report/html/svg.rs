@@ -8,7 +8,7 @@ use std::fmt::Write;
 use checker::analysis::RunVerdict;
 use faultline_base::sanitize::html as escape;
 
-use super::recording::Recording;
+use super::run_data::RunData;
 
 /// Room above the plot for the names of faults and phases.
 pub(super) const TOP: f64 = 34.0;
@@ -87,18 +87,18 @@ pub(super) fn paths(height: f64, paths: &str) -> String {
 /// rest.
 pub(super) fn chart(
     title: &str,
-    recording: &Recording,
+    run_data: &RunData,
     run_verdict: &RunVerdict,
     height: f64,
     draw: impl FnOnce(&TimeScale) -> String,
 ) -> String {
-    let scale = TimeScale::new(recording.end);
+    let scale = TimeScale::new(run_data.end);
     let bottom = TOP + height;
     format!(
         "<figure><figcaption>{title}</figcaption><svg width=\"100%\" height=\"{:.0}\" role=\"img\" aria-label=\"{title}\">{}{}{}{}</svg></figure>\n",
         bottom + 24.0,
-        bands(run_verdict, &scale, recording.end, bottom),
-        phases(recording, &scale, bottom),
+        bands(run_verdict, &scale, run_data.end, bottom),
+        phases(run_data, &scale, bottom),
         draw(&scale),
         scale.axis(bottom),
     )
@@ -135,10 +135,10 @@ fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> 
     svg
 }
 
-fn phases(recording: &Recording, scale: &TimeScale, bottom: f64) -> String {
+fn phases(run_data: &RunData, scale: &TimeScale, bottom: f64) -> String {
     let mut svg = String::new();
     let mut last_label = f64::NEG_INFINITY;
-    for (name, time) in &recording.phases {
+    for (name, time) in &run_data.phases {
         let x = scale.x(*time);
         let _ = write!(
             svg,

@@ -10,7 +10,7 @@ use faultline_base::sanitize::html as escape;
 use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span};
 use super::charts::quantile;
 use super::class;
-use super::recording::Recording;
+use super::run_data::RunData;
 use crate::story::{IncidentRow, Story, gap};
 
 /// Longer tables are collapsed.
@@ -65,8 +65,8 @@ pub(super) fn notices(run_verdict: &RunVerdict) -> String {
 }
 
 /// Lists the reasons why operations did not succeed.
-pub(super) fn failures(recording: &Recording) -> String {
-    let failures = recording.history.failures();
+pub(super) fn failures(run_data: &RunData) -> String {
+    let failures = run_data.history.failures();
     if failures.is_empty() {
         return String::new();
     }
@@ -90,10 +90,10 @@ pub(super) fn failures(recording: &Recording) -> String {
 }
 
 /// Lists outcomes and latencies by kind of operation.
-pub(super) fn operations(recording: &Recording, run_verdict: &RunVerdict) -> String {
+pub(super) fn operations(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let mut rows = Vec::new();
     for (name, counts) in &run_verdict.operations {
-        let latencies = latencies(recording, name);
+        let latencies = latencies(run_data, name);
         let quantiles = [0.5, 0.9, 0.99, 0.999, 1.0]
             .map(|share| quantile(&latencies, share).map_or_else(|| "–".into(), duration));
         let counts = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
@@ -108,9 +108,9 @@ pub(super) fn operations(recording: &Recording, run_verdict: &RunVerdict) -> Str
 }
 
 /// Returns the latencies of a kind of operation that succeeded, sorted.
-pub(super) fn latencies(recording: &Recording, kind: &str) -> Vec<u64> {
-    let function = recording.history.function(kind);
-    let pairs = recording.history.operations().iter().zip(&recording.operations);
+pub(super) fn latencies(run_data: &RunData, kind: &str) -> Vec<u64> {
+    let function = run_data.history.function(kind);
+    let pairs = run_data.history.operations().iter().zip(&run_data.operations);
     let own = pairs.filter(|(operation, point)| {
         Some(operation.function) == function && point.outcome == Outcome::Ok
     });

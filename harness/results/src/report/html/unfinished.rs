@@ -6,7 +6,7 @@ use checker::properties::faults_effective;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};
 
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::{charts, evidence, fingerprint, head, tables};
 use crate::old_runs::OldRun;
 
@@ -16,8 +16,8 @@ const SCRIPT: &str = include_str!("script/live.js");
 /// Builds the page from what is recorded so far. Nothing is checked, because that would slow the
 /// run down.
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
-    let recording = Recording::read(&run.path, &(*limits).into())?;
-    let history = &recording.history;
+    let run_data = RunData::read(&run.path, &(*limits).into())?;
+    let history = &run_data.history;
     let run_verdict = sanitize::texts(&RunVerdict {
         verdict: Verdict::Unknown,
         faults: faults_effective::faults(history).into_iter().map(in_force).collect(),
@@ -27,7 +27,7 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
     });
     let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
     let (word, state, script) = match run.is_running() {
-        true => ("RUNNING", running(&recording), format!("<script>{SCRIPT}</script>")),
+        true => ("RUNNING", running(&run_data), format!("<script>{SCRIPT}</script>")),
         false => ("ERROR", failed(run), String::new()),
     };
     let name = escape(&run.info.workload);
@@ -38,9 +38,9 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
     Ok(head(&format!("{word}: {}", run.info.workload), &policy)
         + &banner
         + "<h2>So far</h2>\n"
-        + &charts::all(&recording, &run_verdict)
-        + &tables::operations(&recording, &run_verdict)
-        + &tables::failures(&recording)
+        + &charts::all(&run_data, &run_verdict)
+        + &tables::operations(&run_data, &run_verdict)
+        + &tables::failures(&run_data)
         + &tables::faults(&run_verdict)
         + &format!("</main>{script}</body></html>\n"))
 }
@@ -50,9 +50,9 @@ fn in_force(fault: FaultReport) -> FaultReport {
     FaultReport { effective: fault.effective || fault.ended.is_none(), ..fault }
 }
 
-fn running(recording: &Recording) -> String {
-    let phase = recording.phases.last().map_or("start", |(phase, _)| phase.as_str());
-    format!("{:.1} s recorded, phase <b>{}</b>.", recording.end as f64 / 1e9, escape(phase))
+fn running(run_data: &RunData) -> String {
+    let phase = run_data.phases.last().map_or("start", |(phase, _)| phase.as_str());
+    format!("{:.1} s recorded, phase <b>{}</b>.", run_data.end as f64 / 1e9, escape(phase))
 }
 
 fn failed(run: &OldRun) -> String {

@@ -13,7 +13,7 @@ use super::super::explanation::{Part, parts};
 use super::super::seconds;
 use super::bent_time::BentTime;
 use super::quotes::Quotes;
-use super::recording::Recording;
+use super::run_data::RunData;
 use super::tables::duration;
 use super::{logs, situation};
 use crate::story::{Entry, Story};
@@ -27,7 +27,7 @@ const LABELLED: f64 = 9.0;
 
 /// Formats the first violation of each kind, and then all others.
 pub(super) fn sections(
-    recording: &Recording,
+    run_data: &RunData,
     run_verdict: &RunVerdict,
     story: &Story<'_>,
     quotes: &Quotes,
@@ -37,7 +37,7 @@ pub(super) fn sections(
     for (number, violation) in (1..).zip(all) {
         let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
         let entry = place.map(|place| &story.entries[place]);
-        let mut html = section(recording, run_verdict, quotes, number, violation, entry);
+        let mut html = section(run_data, run_verdict, quotes, number, violation, entry);
         if place.is_none_or(|place| place >= OPEN_MAX) {
             html = format!(
                 "<details><summary>{}</summary>{html}</details>\n",
@@ -63,7 +63,7 @@ pub(super) fn sections(
 }
 
 fn section(
-    recording: &Recording,
+    run_data: &RunData,
     run_verdict: &RunVerdict,
     quotes: &Quotes,
     number: usize,
@@ -73,15 +73,15 @@ fn section(
     let mut crashes = run_verdict.checks.iter().filter(|check| Class::of(check) == Class::Crash);
     let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
     let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
-    let steps = String::from_iter(parts.iter().map(|it| explanation(it, recording, quotes)));
+    let steps = String::from_iter(parts.iter().map(|it| explanation(it, run_data, quotes)));
     // A violation without operations is one of what nodes did.
     let moment = if violation.operations.is_empty() { violation.time } else { None };
-    let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
+    let logs = moment.map_or_else(String::new, |time| logs::differences(&run_data.traces, time));
     let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
     let situation = violation.time.map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
-        let told = situation::describe(recording, run_verdict, since, time);
+        let told = situation::describe(run_data, run_verdict, since, time);
         list(&format!("The cluster at {} s", seconds(time)), &told)
     });
     format!(
@@ -89,13 +89,13 @@ fn section(
          <p><a href=\"#violation={number}\">Show on the timeline</a></p></article>\n",
         escape(&violation.summary),
         cycle(violation),
-        timeline(recording, violation),
+        timeline(run_data, violation),
     )
 }
 
-fn explanation(part: &Part<'_>, recording: &Recording, quotes: &Quotes) -> String {
+fn explanation(part: &Part<'_>, run_data: &RunData, quotes: &Quotes) -> String {
     let step = |step: &String| {
-        let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
+        let quoted = quotes.cited(step, &run_data.traces).unwrap_or_default();
         format!("<li>{}{quoted}</li>", escape(step))
     };
     match part {
@@ -119,7 +119,7 @@ fn list(title: &str, sentences: &[String]) -> String {
 }
 
 /// Draws the operations as bars on one line of time.
-fn timeline(recording: &Recording, violation: &Violation) -> String {
+fn timeline(run_data: &RunData, violation: &Violation) -> String {
     let operations = &violation.operations;
     if operations.is_empty() {
         return String::new();
@@ -140,7 +140,7 @@ fn timeline(recording: &Recording, violation: &Violation) -> String {
             "<line class=\"moment\" x1=\"{x:.2}%\" y1=\"0\" x2=\"{x:.2}%\" y2=\"100%\"/>"
         );
     }
-    let rows: String = operations.iter().map(|o| row(recording, o, &time)).collect();
+    let rows: String = operations.iter().map(|o| row(run_data, o, &time)).collect();
     format!(
         "<h4>Operations involved (idle time is compressed)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
         lengths(&time)
@@ -163,10 +163,10 @@ fn lengths(time: &BentTime) -> String {
     svg + "</svg>"
 }
 
-fn row(recording: &Recording, operation: &OperationReport, time: &BentTime) -> String {
+fn row(run_data: &RunData, operation: &OperationReport, time: &BentTime) -> String {
     let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
     let who = escape(&format!("process {}{node}", operation.process));
-    let who = match recording.find(operation.process, operation.invoked) {
+    let who = match run_data.find(operation.process, operation.invoked) {
         Some(place) => format!("<a href=\"#op={place}\">{who}</a>"),
         None => who,
     };

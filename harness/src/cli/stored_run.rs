@@ -32,7 +32,7 @@ pub(super) enum Trust {
 }
 
 /// A recorded run.
-pub(super) struct Recording {
+pub(super) struct StoredRun {
     /// The directory of the run, without links, because `latest` will change.
     pub(super) dir: PathBuf,
     trust: Trust,
@@ -45,7 +45,7 @@ pub(super) struct Recording {
     pub(super) run_verdict: RunVerdict,
 }
 
-impl Recording {
+impl StoredRun {
     /// Reads a run directory.
     pub(super) fn read(run: &Path, trust: Trust, limits: &LimitArguments) -> Result<Self, String> {
         let dir =

@@ -13,7 +13,7 @@ use super::roles::{self, Lane};
 
 /// A run or bare history, ready to be drawn.
 #[derive(Debug, Default)]
-pub(super) struct Recording {
+pub(super) struct RunData {
     pub(super) history: History,
     /// When each operation of the history began and ended, in the same order.
     pub(super) operations: Vec<Point>,
@@ -49,7 +49,7 @@ impl Point {
     }
 }
 
-impl Recording {
+impl RunData {
     pub(super) fn read(path: &Path, options: &ReadOptions) -> anyhow::Result<Self> {
         if !path.is_dir() {
             return Ok(Self::of(History::read_as(path, options)?, Vec::new()));
@@ -142,8 +142,8 @@ mod tests {
                 events.push(from_value(event).unwrap());
             }
         }
-        let recording = Recording::of(History::pair(events).unwrap(), Vec::new());
-        assert_eq!(recording.outage_at(25), Some([10, 50]));
-        assert_eq!(recording.outage_at(5), None);
+        let run_data = RunData::of(History::pair(events).unwrap(), Vec::new());
+        assert_eq!(run_data.outage_at(25), Some([10, 50]));
+        assert_eq!(run_data.outage_at(5), None);
     }
 }

@@ -1,6 +1,6 @@
 //! Compares what runs would have detected with what they did detect.
 //!
-//! The same campaign runs with the correct node and with planted bugs. Its groups of trials differ
+//! The same campaign runs with the correct node and with planted bugs. Its groups of runs differ
 //! in their clients. The correct node shows what the check `notices` says of a group, and the bugs
 //! show how often its clients detect a violation.
 
@@ -16,11 +16,12 @@ use crate::plot::{HEIGHT, MARGIN, WIDTH, axes};
 /// A line of `trials.jsonl`.
 #[derive(Deserialize)]
 struct Line {
-    trial: Option<Trial>,
+    #[serde(rename = "trial")]
+run: Option<Run>,
 }
 
 #[derive(Deserialize)]
-struct Trial {
+struct Run {
     #[serde(default)]
     settings: Vec<String>,
     #[serde(default)]
@@ -40,16 +41,16 @@ const MISTAKES: [&str; 5] =
     ["lost_write", "lost_after_read", "read_100ms_old", "read_10ms_old", "missed_write"];
 
 /// Draws a point for each group: the mean share of mutants that `correct` would have noticed, and
-/// the share of the trials in `bugs` whose clients saw a violation. All are directories of
+/// the share of the runs in `bugs` whose clients saw a violation. All are directories of
 /// campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
-    let power = groups(correct)?.into_iter().map(|(group, trials)| (group, power(&trials)));
+    let power = groups(correct)?.into_iter().map(|(group, runs)| (group, power(&runs)));
     let mut convicted = BTreeMap::<_, (usize, usize)>::new();
     for directory in bugs {
-        for (group, trials) in groups(directory)? {
+        for (group, runs) in groups(directory)? {
             let sum = convicted.entry(group).or_default();
-            sum.0 += trials.iter().filter(|trial| trial.is_convicted_by_clients()).count();
-            sum.1 += trials.len();
+            sum.0 += runs.iter().filter(|run| run.is_convicted_by_clients()).count();
+            sum.1 += runs.len();
         }
     }
     let points = power.filter_map(|(group, power)| {
@@ -63,31 +64,31 @@ pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
     Ok(draw(&points))
 }
 
-impl Trial {
+impl Run {
     fn is_convicted_by_clients(&self) -> bool {
         self.violations.iter().any(|violation| violation.starts_with("linearizable"))
     }
 }
 
-/// Reads the trials of a campaign by their settings.
-fn groups(directory: &Path) -> Result<BTreeMap<Vec<String>, Vec<Trial>>> {
+/// Reads the runs of a campaign by their settings.
+fn groups(directory: &Path) -> Result<BTreeMap<Vec<String>, Vec<Run>>> {
     let path = directory.join("trials.jsonl");
     let text =
         std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))?;
-    let mut groups = BTreeMap::<_, Vec<Trial>>::new();
+    let mut groups = BTreeMap::<_, Vec<Run>>::new();
     for line in text.lines() {
-        if let Some(mut trial) = serde_json::from_str::<Line>(line)?.trial {
-            trial.settings.retain(|setting| !setting.starts_with("expect"));
-            groups.entry(trial.settings.clone()).or_default().push(trial);
+        if let Some(mut run) = serde_json::from_str::<Line>(line)?.run {
+            run.settings.retain(|setting| !setting.starts_with("expect"));
+            groups.entry(run.settings.clone()).or_default().push(run);
         }
     }
     Ok(groups)
 }
 
-/// Returns the mean share of the mutants that the trials would have noticed, in percent.
-fn power(trials: &[Trial]) -> f64 {
+/// Returns the mean share of the mutants that the runs would have noticed, in percent.
+fn power(runs: &[Run]) -> f64 {
     let share = |mistake: &&str| {
-        let all = trials.iter().filter_map(|trial| trial.notices.get(*mistake));
+        let all = runs.iter().filter_map(|run| run.notices.get(*mistake));
         let sum = all.fold((0.0, 0.0), |sum, one| (sum.0 + one.noticed, sum.1 + one.told));
         100.0 * sum.0 / f64::max(sum.1, 1.0)
     };

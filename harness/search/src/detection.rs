@@ -1,4 +1,4 @@
-//! The result of an audit: how often known bugs are found, and what clean trials are worth.
+//! The result of an audit: how often known bugs are found, and what clean runs are worth.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -53,7 +53,7 @@ impl Conditions {
     }
 }
 
-/// The kind of workloads of a trial.
+/// The kind of workloads of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Kind {
     /// The workload that was made for a bug
@@ -68,7 +68,7 @@ impl Kind {
     pub const ALL: [Self; 3] = [Self::Recipe, Self::Generic, Self::Simulated];
 }
 
-/// The trials of one program, by kind of workload.
+/// The runs of one program, by kind of workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ByKind {
     pub recipe: Tally,
@@ -78,15 +78,16 @@ pub struct ByKind {
     pub simulated: Tally,
 }
 
-/// The outcomes of some trials.
+/// The outcomes of some runs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Tally {
-    pub trials: u64,
-    /// Trials with an expected violation; of the correct program, with any violation.
+    #[serde(rename = "trials")]
+pub runs: u64,
+    /// Runs with an expected violation; of the correct program, with any violation.
     pub found: u64,
-    /// Trials that ended undecided, or failed. They count as not found.
+    /// Runs that ended undecided, or failed. They count as not found.
     pub undecided: u64,
-    /// The effort until the first trial that found something.
+    /// The effort until the first run that found something.
     pub first: Option<Effort>,
 }
 
@@ -98,7 +99,7 @@ pub struct Effort {
 }
 
 impl ByKind {
-    /// Returns the trials of a kind.
+    /// Returns the runs of a kind.
     pub fn of(&self, kind: Kind) -> &Tally {
         match kind {
             Kind::Recipe => &self.recipe,
@@ -122,10 +123,10 @@ impl Detection {
         serde_json::from_str(include_str!("detection.json")).expect("an audit wrote it")
     }
 
-    /// Returns all trials of bugs of a kind together.
+    /// Returns all runs of bugs of a kind together.
     pub fn all(&self, kind: Kind) -> Tally {
         self.bugs.values().map(|sets| sets.of(kind)).fold(Tally::default(), |sum, tally| Tally {
-            trials: sum.trials + tally.trials,
+            runs: sum.runs + tally.runs,
             found: sum.found + tally.found,
             undecided: sum.undecided + tally.undecided,
             first: None,
@@ -134,7 +135,7 @@ impl Detection {
 
     /// Fails if a recipe or a harness mutant went undetected, or on a false positive.
     pub fn exit_code(&self) -> ExitCode {
-        let missed = |tally: &Tally| tally.trials > 0 && tally.found == 0;
+        let missed = |tally: &Tally| tally.runs > 0 && tally.found == 0;
         let sound = Kind::ALL.map(|kind| self.sound.of(kind));
         let recipes = self.bugs.values().map(|sets| &sets.recipe);
         if recipes.chain(self.harness.values()).any(missed)
@@ -148,34 +149,34 @@ impl Detection {
         }
     }
 
-    /// Says what clean trials of general workloads are worth. An undetected bug survives `n` of
+    /// Says what clean runs of general workloads are worth. An undetected bug survives `n` of
     /// them with probability (1 − p)ⁿ, if it is found with probability p in each.
-    pub fn worth(&self, kind: Kind, clean_trials: u64) -> String {
+    pub fn worth(&self, kind: Kind, clean_runs: u64) -> String {
         let generic = self.all(kind);
-        let p = lower_bound(generic.found, generic.trials);
+        let p = lower_bound(generic.found, generic.runs);
         // Rounded up, because it is a bound.
-        let missed = ((1.0 - p).powf(clean_trials as f64) * 100.0).ceil() / 100.0;
-        let clean = counted(clean_trials, "clean run");
+        let missed = ((1.0 - p).powf(clean_runs as f64) * 100.0).ceil() / 100.0;
+        let clean = counted(clean_runs, "clean run");
         format!(
             "{clean}: a bug of a class that we detect with probability \
              {p:.2} per run would have been missed with probability ≤ {missed:.2} (runs assumed \
              independent; {} of {} runs found their planted bug, lower 95 % bound)",
-            generic.found, generic.trials
+            generic.found, generic.runs
         )
     }
 }
 
 /// Returns the lower bound of a probability after `hits` of `trials` (Clopper and Pearson, 1934).
-pub(crate) fn lower_bound(hits: u64, trials: u64) -> f64 {
+pub(crate) fn lower_bound(hits: u64, runs: u64) -> f64 {
     match hits {
         0 => 0.0,
-        _ => quantile(hits, trials - hits + 1, 1.0 - CONFIDENCE),
+        _ => quantile(hits, runs - hits + 1, 1.0 - CONFIDENCE),
     }
 }
 
 /// Returns the upper bound of a probability. After 0 hits it is about 3 / `trials`.
-pub(crate) fn upper_bound(hits: u64, trials: u64) -> f64 {
-    match trials - hits {
+pub(crate) fn upper_bound(hits: u64, runs: u64) -> f64 {
+    match runs - hits {
         0 => 1.0,
         misses => quantile(hits + 1, misses, CONFIDENCE),
     }
@@ -206,8 +207,8 @@ mod tests {
     }
 
     #[test]
-    fn more_clean_trials_are_worth_more() {
-        let tally = Tally { trials: 20, found: 20, ..Tally::default() };
+    fn more_clean_runs_are_worth_more() {
+        let tally = Tally { runs: 20, found: 20, ..Tally::default() };
         let sets = ByKind { generic: tally, ..ByKind::default() };
         let detection = Detection { bugs: [("one".into(), sets)].into(), ..Detection::default() };
         let one = detection.worth(Kind::Generic, 1);
@@ -218,7 +219,7 @@ mod tests {
 
     #[test]
     fn a_recipe_that_misses_its_bug_fails_the_audit() {
-        let tally = |found, undecided| Tally { trials: 5, found, undecided, first: None };
+        let tally = |found, undecided| Tally { runs: 5, found, undecided, first: None };
         let check = |recipe, generic, sound, expected| {
             let sets = ByKind { recipe, generic, ..ByKind::default() };
             let bugs = [("a".to_string(), sets)].into();
@@ -237,7 +238,7 @@ mod tests {
     #[test]
     fn shipped_audit_is_readable_and_found_something() {
         let generic = Detection::shipped().all(Kind::Generic);
-        assert!(generic.found > 0 && generic.found <= generic.trials, "{generic:?}");
+        assert!(generic.found > 0 && generic.found <= generic.runs, "{generic:?}");
     }
 
     #[test]
@@ -245,9 +246,9 @@ mod tests {
         let (audit, page) = (Detection::shipped(), include_str!("../../../docs/detection.md"));
         for kind in Kind::ALL {
             let found = audit.bugs.values().filter(|bug| bug.of(kind).found > 0).count();
-            let Tally { trials, found: wrong, undecided, .. } = audit.sound.of(kind);
+            let Tally { runs, found: wrong, undecided, .. } = audit.sound.of(kind);
             let bugs = format!("| **{found} of {}** |", audit.bugs.len());
-            let correct = format!("| {wrong} of {} | {undecided} |", trials - undecided);
+            let correct = format!("| {wrong} of {} | {undecided} |", runs - undecided);
             let is_row = |line: &str| line.contains(&bugs) && line.contains(&correct);
             assert!(page.lines().any(is_row), "{bugs} … {correct}");
         }

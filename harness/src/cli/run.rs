@@ -152,7 +152,7 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
     check_out(&options.out)?;
     let only_seed = options.seed.filter(|_| options.repeat == Some(1));
     let mut workloads = load(&arguments.files, &arguments.settings(), only_seed)?;
-    // A campaign has chosen the links of its trials.
+    // A campaign has chosen the links of its runs.
     for (file, workload) in workloads.iter_mut().filter(|_| arguments.trial.is_none()) {
         let load = |settings: &[Setting]| load::load_with(file, settings, only_seed);
         adapt_links(workload, &arguments.settings(), &options.assumed, load);
@@ -165,7 +165,7 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
         plant: arguments.plant,
         sabotage: arguments.sabotage,
         limits: arguments.limits.limits(),
-        // A campaign has asked before its first trial.
+        // A campaign has asked before its first run.
         trust: arguments.trust || arguments.trial.is_some(),
         trial: arguments.trial.clone(),
         command: &|file, workload, seed| arguments.command(file, workload, seed),

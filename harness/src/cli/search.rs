@@ -207,8 +207,8 @@ pub(super) fn show(
 /// Repeats what the run of a system that did not start has printed, such as the end of a log.
 fn explain_failed_start(directory: &Path, summary: &Summary) {
     let failed = summary.unknown.first().filter(|_| summary.exit_code == ExitCode::RunFailed);
-    let trial = failed.and_then(|note| note.run.as_ref()?.parent());
-    if let Some(Ok(text)) = trial.map(|trial| read_text(&directory.join(trial).join(MESSAGES), 1)) {
+    let run = failed.and_then(|note| note.run.as_ref()?.parent());
+    if let Some(Ok(text)) = run.map(|run| read_text(&directory.join(run).join(MESSAGES), 1)) {
         err!("{}", sanitize::message(text.trim_end()));
     }
 }

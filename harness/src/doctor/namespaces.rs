@@ -9,19 +9,19 @@ use faultline_os::processes::OURSELVES;
 
 /// Checks that a datagram passes from one network namespace to another through the switch.
 pub(super) fn switch() -> Result<String, String> {
-    static RESULT: LazyLock<Result<(), String>> = LazyLock::new(|| trial("--switch"));
+    static RESULT: LazyLock<Result<(), String>> = LazyLock::new(|| probe("--switch"));
     RESULT.clone().map(|()| "a datagram passed from one network namespace to another".into())
 }
 
 /// Checks that a file system can be mounted that loses what was not synced, and nothing else.
 pub(super) fn lossy_disk() -> Result<String, String> {
-    static RESULT: LazyLock<Result<(), String>> = LazyLock::new(|| trial("--lossy-disk"));
+    static RESULT: LazyLock<Result<(), String>> = LazyLock::new(|| probe("--lossy-disk"));
     RESULT
         .clone()
         .map(|()| "after a simulated power loss, a disk kept exactly the synced data".into())
 }
 
-fn trial(of: &str) -> Result<(), String> {
+fn probe(of: &str) -> Result<(), String> {
     let mut command = Command::new(OURSELVES);
     command.args(["first-process", "--try", of]).stdin(Stdio::null());
     let output = command.output().map_err(|error| error.to_string())?;

@@ -4,7 +4,7 @@ use crate::installed::installed;
 use crate::support::{Place, check, repository};
 
 /// Runs a workload of the toy broker on a correct server under faults, and on one with a bug.
-fn put_on_trial(workload: &str, mistake: &str, words: &str) {
+fn run_workload(workload: &str, mistake: &str, words: &str) {
     if !installed("python3") {
         return;
     }
@@ -19,12 +19,12 @@ fn put_on_trial(workload: &str, mistake: &str, words: &str) {
 
 #[test]
 fn broker_fails_if_it_forgets_what_no_consumer_acknowledged() {
-    put_on_trial("at-least-once.yaml", "forgetful", "was not delivered again");
+    run_workload("at-least-once.yaml", "forgetful", "was not delivered again");
 }
 
 #[test]
 fn broker_fails_if_it_repeats_what_was_acknowledged() {
-    put_on_trial("exactly-once.yaml", "repeating", "was delivered again after its ack");
+    run_workload("exactly-once.yaml", "repeating", "was delivered again after its ack");
 }
 
 #[test]

@@ -14,18 +14,18 @@ const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, r
 /// A guarantee that no system meets: there is never a millisecond without a success.
 const BROKEN: &str = "expect={ gap_max: 1ms }";
 
-/// The trials of a campaign, by workload and seed.
-fn trials(place: &Place, directory: &str) -> Vec<(String, u64, String)> {
+/// The runs of a campaign, by workload and seed.
+fn runs(place: &Place, directory: &str) -> Vec<(String, u64, String)> {
     let log = std::fs::read_to_string(place.path().join(directory).join("trials.jsonl")).unwrap();
-    let trial = |line: &str| {
+    let run = |line: &str| {
         let line: Value = serde_json::from_str(line).unwrap();
-        let trial = line.get("trial")?;
-        let field = |name: &str| trial[name].as_str().unwrap().to_string();
-        Some((field("workload"), trial["seed"].as_u64().unwrap(), field("outcome")))
+        let run = line.get("trial")?;
+        let field = |name: &str| run[name].as_str().unwrap().to_string();
+        Some((field("workload"), run["seed"].as_u64().unwrap(), field("outcome")))
     };
-    let mut trials: Vec<_> = log.lines().filter_map(trial).collect();
-    trials.sort();
-    trials
+    let mut runs: Vec<_> = log.lines().filter_map(run).collect();
+    runs.sort();
+    runs
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn campaign_killed_at_any_moment_goes_on_to_the_same_result() {
     check(&place, &arguments("--resume"), 0, &["PASS  4 passed", "No new violation"]);
     let all =
         ["a.yaml", "b.yaml"].map(|file| [1, 2].map(|seed| (file.into(), seed, "valid".into())));
-    assert_eq!(trials(&place, "c"), all.concat());
+    assert_eq!(runs(&place, "c"), all.concat());
     let left = std::fs::read_dir(place.path().join("c/trials")).unwrap().count();
     assert_eq!(left, 0, "nothing is kept of a trial that passed");
     check(&place, &arguments("--out"), 2, &["--resume c"]);
@@ -63,7 +63,7 @@ fn failures_are_grouped_kept_and_can_be_known() {
     let found = campaign(&["--seeds", "1..9", "--until-failure"]);
     assert_eq!(found.status.code(), Some(1), "{}", text(&found));
     // A slow host may leave earlier ones unknown.
-    let mut outcomes = trials(&place, "campaign").into_iter().map(|(_, _, outcome)| outcome);
+    let mut outcomes = runs(&place, "campaign").into_iter().map(|(_, _, outcome)| outcome);
     assert_eq!(outcomes.next_back().unwrap(), "violation");
     assert!(outcomes.all(|outcome| outcome == "undecided"), "the first failure ends it");
     let summary = std::fs::read(place.path().join("campaign/campaign.json")).unwrap();
@@ -131,7 +131,7 @@ fn campaign_without_its_log_removes_old_runs_and_nothing_else() {
 }
 
 #[test]
-fn trials_do_not_outlast_the_time_of_the_campaign() {
+fn runs_do_not_outlast_the_time_of_the_campaign() {
     let place = Place::new();
     let system = "node: { program: sleep, arguments: ['3600'] }\nleader: none\n\
                   ready: { tcp: { port: 8000 }, within: 1h }\n\

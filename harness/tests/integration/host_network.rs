@@ -139,9 +139,9 @@ fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
     let campaign =
         ["campaign", "toy.yaml", "--seeds=1..2", "--set=system.links=loopback", "--out=c"];
     place.output_expecting(&campaign, |_| true);
-    let trials = place.read("c/trials.jsonl");
-    assert_eq!(trials.matches(r#"{"trial":"#).count(), 2, "{trials}");
-    assert!(!trials.contains(r#""outcome":"failed""#), "{trials}");
+    let runs = place.read("c/trials.jsonl");
+    assert_eq!(runs.matches(r#"{"trial":"#).count(), 2, "{runs}");
+    assert!(!runs.contains(r#""outcome":"failed""#), "{runs}");
     // It gets its port back after a kill. Its counters are lost then, so the verdict is ignored.
     let kill = ["--set=faults.0.all_of=[kill: { node: n1 }]"];
     let output = text(&place.output_expecting(&[&RUN[..], &kill].concat(), |_| true));

@@ -7,7 +7,7 @@ use crate::scheduler::concurrently;
 use crate::support::{Place, check, repository};
 
 /// Runs a program for six seconds, which must pass, and with the argument that enables a bug.
-fn put_on_trial(program: &str, options: &str, mistake: &str, words: &str) {
+fn run_workload(program: &str, options: &str, mistake: &str, words: &str) {
     let fixed =
         ["maelstrom", "--time-limit", "6", "--rate", "100", "--seed", "1", "--bin", program];
     let sound: Vec<_> = fixed.into_iter().chain(options.split_whitespace()).collect();
@@ -39,7 +39,7 @@ fn python_programs_pass_without_their_bugs() {
         ("kafka", ONE_LOG, "--without-cas", "FAIL  stream"),
     ];
     concurrently(cases, |(program, options, mistake, words)| {
-        put_on_trial(&shipped(&format!("python/{program}.py")), options, mistake, words);
+        run_workload(&shipped(&format!("python/{program}.py")), options, mistake, words);
     });
 }
 
@@ -54,7 +54,7 @@ fn lock_and_transactions_that_overwrite_each_other_fail() {
     ];
     concurrently(cases, |(program, workload, words)| {
         let options = format!("-w {workload} --node-count 2 --concurrency 2n --latency 10");
-        put_on_trial(&shipped(&format!("python/{program}.py")), &options, "--without-cas", words);
+        run_workload(&shipped(&format!("python/{program}.py")), &options, "--without-cas", words);
     });
 }
 
@@ -62,7 +62,7 @@ fn lock_and_transactions_that_overwrite_each_other_fail() {
 fn raft_that_serves_reads_locally_fails() {
     if installed("python3") {
         let options = "-w lin-kv --node-count 3 --concurrency 2n --key-count 1 --latency 20";
-        put_on_trial(&shipped("python/raft.py"), options, "--local-reads", "FAIL  linearizable");
+        run_workload(&shipped("python/raft.py"), options, "--local-reads", "FAIL  linearizable");
     }
 }
 
@@ -72,9 +72,9 @@ fn javascript_programs_pass_without_their_bugs() {
         return;
     }
     let broadcast = shipped("javascript/broadcast.js");
-    put_on_trial(&broadcast, "-w broadcast", "--twice", "appears twice");
+    run_workload(&broadcast, "-w broadcast", "--twice", "appears twice");
     let options = "-w lin-kv --node-count 3 --concurrency 2n --latency 100";
-    put_on_trial(&shipped("javascript/primary.js"), options, "--local-reads", "stale read");
+    run_workload(&shipped("javascript/primary.js"), options, "--local-reads", "stale read");
 }
 
 #[test]
@@ -84,5 +84,5 @@ fn rust_program_passes_without_its_bug() {
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition", "2024", "-o"]).arg(&program).arg(shipped("rust/g_set.rs"));
     assert!(rustc.status().unwrap().success());
-    put_on_trial(program.to_str().unwrap(), "-w g-set --nemesis loss", "--once", "is lost on n");
+    run_workload(program.to_str().unwrap(), "-w g-set --nemesis loss", "--once", "is lost on n");
 }

@@ -5,7 +5,7 @@ use crate::support::{Place, check, repository};
 
 /// Runs the workload of an object on a correct server under faults, and on one that lets two
 /// requests act on the same old state.
-fn put_on_trial(object: &str) {
+fn run_workload(object: &str) {
     if !installed("python3") {
         return;
     }
@@ -19,27 +19,27 @@ fn put_on_trial(object: &str) {
 
 #[test]
 fn account_is_overdrawn_only_by_the_bug() {
-    put_on_trial("account");
+    run_workload("account");
 }
 
 #[test]
 fn job_is_taken_twice_only_by_the_bug() {
-    put_on_trial("priority-queue");
+    run_workload("priority-queue");
 }
 
 #[test]
 fn revision_is_replaced_twice_only_by_the_bug() {
-    put_on_trial("versioned-key");
+    run_workload("versioned-key");
 }
 
 #[test]
 fn limit_is_exceeded_only_by_the_bug() {
-    put_on_trial("rate-limiter");
+    run_workload("rate-limiter");
 }
 
 #[test]
 fn seat_is_reserved_twice_only_by_the_bug() {
-    put_on_trial("seat");
+    run_workload("seat");
 }
 
 #[test]

@@ -110,12 +110,12 @@ fn campaign_is_shown_with_the_run_directory_of_its_failure() {
     let campaign = format!("/{}", link(&list, "c/").trim_start_matches('/'));
     let (status, page) = server.get(&campaign);
     assert!(status == 200 && page.contains("availability"), "{page}");
-    let trial = campaign.clone() + &link(&page, "report.html");
-    let (status, report) = server.get(&trial);
+    let run = campaign.clone() + &link(&page, "report.html");
+    let (status, report) = server.get(&run);
     assert!(status == 200 && report.contains("<h1>FAIL <span>w</span></h1>"), "{report}");
-    let log = trial.replace("report.html", "logs/n1.1.log");
+    let log = run.replace("report.html", "logs/n1.1.log");
     assert_eq!(server.get(&log).0, 200);
-    assert_eq!(server.get(&trial.replace("trials/", "trials/%2E%2E/")).0, 404);
+    assert_eq!(server.get(&run.replace("trials/", "trials/%2E%2E/")).0, 404);
 
     let written = place.path().join("runs/c/report.html");
     std::fs::remove_file(&written).unwrap();

@@ -230,14 +230,14 @@ fn run_ends_when_every_kind_of_operation_has_succeeded() {
 }
 
 #[test]
-fn campaign_can_simulate_its_trials() {
+fn campaign_can_simulate_its_runs() {
     let place = Place::new();
     let quickstart = repository("workloads/quickstart.yaml");
     check(&place, &["campaign", &quickstart, "--simulate", "--seeds", "1..2"], 0, &[]);
     let log = place.read("campaign/trials.jsonl");
-    let trials: Vec<_> = log.lines().filter(|line| line.starts_with(r#"{"trial""#)).collect();
-    assert_eq!(trials.len(), 2, "{log}");
-    assert!(trials.iter().all(|trial| trial.contains(r#""simulated":true"#)), "{log}");
+    let runs: Vec<_> = log.lines().filter(|line| line.starts_with(r#"{"trial""#)).collect();
+    assert_eq!(runs.len(), 2, "{log}");
+    assert!(runs.iter().all(|run| run.contains(r#""simulated":true"#)), "{log}");
 }
 
 #[test]

@@ -44,7 +44,7 @@ struct Known {
     came_after_ack: bool,
 }
 
-struct Trial {
+struct Run {
     random: Random,
     mistake: Mistake,
     text: String,
@@ -64,7 +64,7 @@ struct Client {
     holds: Option<u64>,
 }
 
-impl Trial {
+impl Run {
     fn says(&mut self, process: u64, kind: &str, f: &str, value: &str) {
         self.text += &format!("{process} {kind} {f} {value};");
         self.now += 1;
@@ -199,8 +199,8 @@ impl Trial {
 }
 
 /// Lets four clients use a broker, and drains it.
-fn trial(seed: u64, mistake: Mistake) -> Trial {
-    let mut trial = Trial {
+fn run(seed: u64, mistake: Mistake) -> Run {
+    let mut run = Run {
         random: Random(seed),
         mistake,
         text: String::new(),
@@ -212,23 +212,23 @@ fn trial(seed: u64, mistake: Mistake) -> Trial {
     let mut clients: Vec<_> =
         (0..4).map(|process| Client { process, ..Client::default() }).collect();
     let mut next = 4;
-    for _ in 0..20 + trial.random.below(30) {
-        let number = trial.random.below(4) as usize;
+    for _ in 0..20 + run.random.below(30) {
+        let number = run.random.below(4) as usize;
         let mut client = clients[number].clone();
         match client.open {
-            None => trial.begin(&mut client),
-            Some(_) => trial.end(&mut client, &mut next),
+            None => run.begin(&mut client),
+            Some(_) => run.end(&mut client, &mut next),
         }
         clients[number] = client;
     }
     for client in &mut clients {
-        trial.end(client, &mut next);
+        run.end(client, &mut next);
     }
-    trial.drain(next);
-    trial
+    run.drain(next);
+    run
 }
 
-/// Checks trials of a broker with a bug. Returns how often it was seen.
+/// Checks runs of a broker with a bug. Returns how often it was seen.
 fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
     let options = Options {
         delivery: guarantee,
@@ -237,8 +237,8 @@ fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
     };
     let mut seen = 0;
     for seed in 1..=cases() {
-        let trial = trial(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15), mistake);
-        let report = properties::check(&history(&trial.text), Model::Delivery, &options);
+        let run = run(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15), mistake);
+        let report = properties::check(&history(&run.text), Model::Delivery, &options);
         let missing = |is_delivered| {
             let of = |(place, known): (&Place, &Known)| {
                 *place == Place::Gone
@@ -246,15 +246,15 @@ fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
                     && !known.may_be_acked
                     && known.is_delivered == is_delivered
             };
-            trial.messages.iter().zip(&trial.known).filter(|each| of(*each)).count() as i64
+            run.messages.iter().zip(&run.known).filter(|each| of(*each)).count() as i64
         };
-        let again = trial.known.iter().filter(|known| known.came_after_ack).count() as i64;
+        let again = run.known.iter().filter(|known| known.came_after_ack).count() as i64;
         let expected = [missing(false), missing(true), again];
         let found = ["lost", "not_redelivered", "after_ack"].map(|name| figure(&report, name));
-        assert_eq!(found, expected, "{mistake:?}, seed {seed}: {}\n{report:#?}", trial.text);
+        assert_eq!(found, expected, "{mistake:?}, seed {seed}: {}\n{report:#?}", run.text);
         let wrong = expected[0] + expected[1];
         let wrong = if guarantee == Guarantee::ExactlyOnce { wrong + again } else { wrong };
-        assert_eq!(report.verdict == Verdict::Invalid, wrong > 0, "{}\n{report:#?}", trial.text);
+        assert_eq!(report.verdict == Verdict::Invalid, wrong > 0, "{}\n{report:#?}", run.text);
         seen += wrong;
     }
     seen

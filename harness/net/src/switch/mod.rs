@@ -26,7 +26,7 @@ mod sockets;
 mod tap;
 #[cfg(test)]
 mod tests;
-mod trial;
+mod probe;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -50,7 +50,7 @@ use self::port::Port;
 use self::relayed::RelayedPort;
 pub use self::responses::{Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
-pub use self::trial::try_switch;
+pub use self::probe::try_switch;
 use super::engine::{Delay, Impairment, Rule, Tally};
 use super::protocols::{ProtocolReader, ProtocolRelay, StandIn};
 use super::{LinkName, Links, MessageLinks, Reading};

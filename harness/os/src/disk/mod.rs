@@ -13,7 +13,7 @@ mod calls;
 pub mod damage;
 mod lossy;
 mod marks;
-mod trial;
+mod probe;
 
 pub use self::calls::{
     Breakpoint, Counts, FileCalls, OBSERVED, OperationCounts, SparedFiles, errno, groups,
@@ -21,4 +21,4 @@ pub use self::calls::{
 };
 pub use self::lossy::LossyDisks;
 pub use self::marks::DurableWrites;
-pub use self::trial::{can_shorten_writes, try_file_calls, try_lossy_disk};
+pub use self::probe::{can_shorten_writes, try_file_calls, try_lossy_disk};

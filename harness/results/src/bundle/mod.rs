@@ -13,7 +13,7 @@ mod passwords;
 mod program;
 mod redact;
 mod script;
-mod trial;
+mod test_run;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

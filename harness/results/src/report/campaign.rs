@@ -1,4 +1,4 @@
-//! Reports of a campaign: a line for each trial, and `campaign.json`, `junit.xml`, `summary.md` and
+//! Reports of a campaign: a line for each run, and `campaign.json`, `junit.xml`, `summary.md` and
 //! `report.html` for all of them.
 
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ use super::run_record::conclusion_word;
 use super::terminal::painted_rows;
 use super::{code_word, html, nights};
 
-/// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
+/// Returns a run in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
 pub fn record_line(record: &Record, screen: &Screen) -> String {
     let word = conclusion_word(record.conclusion());
     let title = record.plan.title();
@@ -42,7 +42,7 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
         // No table, which would break long lines: users copy both fingerprints and commands.
         let row = |group: &Group| {
             let also = group.also.iter().map(|also| format!("       also: {}\n", line(also)));
-            format!(" {:<5} {}\n{}", group.trials, line(&group.cause), String::from_iter(also))
+            format!(" {:<5} {}\n{}", group.runs, line(&group.cause), String::from_iter(also))
         };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
         let (rows, commands) =
@@ -55,7 +55,7 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     }
     text += &summary.assertions.text();
     text.extend(tested(summary).map(|sentence| format!("{}\n", line(&sentence))));
-    let result = format!("{}  {}", code_word(summary.exit_code), summary.trials);
+    let result = format!("{}  {}", code_word(summary.exit_code), summary.runs);
     text + &painted_rows(&result, screen) + "\n" + &summary.meaning()
 }
 
@@ -95,14 +95,14 @@ fn tested(summary: &Summary) -> impl Iterator<Item = String> {
 fn overview(compared: &Compared<'_, Summary>) -> String {
     let summary = compared.summary;
     let word = code_word(summary.exit_code);
-    let mut text = format!("## {word}: {}\n\n{}\n", summary.trials, markdown(&summary.meaning()));
+    let mut text = format!("## {word}: {}\n\n{}\n", summary.runs, markdown(&summary.meaning()));
     text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
     text.extend(compared.earlier.map(nights::in_markdown));
     for (title, groups) in summary.sections() {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
             let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
-            let _ = writeln!(text, "| {cause} | {} | {command} |", group.trials);
+            let _ = writeln!(text, "| {cause} | {} | {command} |", group.runs);
             text.extend(
                 group.also.iter().map(|also| format!("| also: {} | | |\n", markdown(also))),
             );
@@ -123,7 +123,7 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
 /// Returns JUnit: a suite for each workload, and a test for each seed.
 fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<String> {
     let mut suites: BTreeMap<String, TestSuite> = BTreeMap::new();
-    for record in results.trials() {
+    for record in results.runs() {
         let name = line(&record.plan.title());
         let mut case = test_case(record, known, summary);
         case.set_classname(name.as_str());
@@ -145,15 +145,15 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
 
 /// Returns what no test of a run shows, so that JUnit passes only if the campaign does.
 fn why_incomplete(summary: &Summary) -> Option<String> {
-    let missing = summary.trials.missing;
+    let missing = summary.runs.missing;
     let mut reasons =
         Vec::from_iter((missing > 0).then(|| format!("{missing} runs have no result.")));
     reasons.extend_from_slice(&summary.incomplete);
-    let has_run = summary.trials.valid > 0 || summary.sections().next().is_some();
+    let has_run = summary.runs.valid > 0 || summary.sections().next().is_some();
     if reasons.is_empty() && !has_run {
         reasons.push("There are no runs.".into());
     }
-    let counts = summary.trials;
+    let counts = summary.runs;
     let has_tolerated_run = counts.known > 0 || counts.tolerates_slow_host && counts.slow_host > 0;
     if has_tolerated_run && !counts.has_pass {
         reasons.push("No run passed.".into());
@@ -163,7 +163,7 @@ fn why_incomplete(summary: &Summary) -> Option<String> {
 
 fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
     let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
-    if record.slow_host && summary.trials.tolerates_slow_host {
+    if record.slow_host && summary.runs.tolerates_slow_host {
         case.status = TestCaseStatus::skipped();
         case.status.set_description(line(&record.reason.as_deref().unwrap_or_default()));
     }

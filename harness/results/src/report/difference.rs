@@ -12,8 +12,8 @@ use super::terminal::{painted_rows, table};
 pub fn difference(difference: &Difference, screen: &Screen) -> String {
     let mut text = String::new();
     for (what, violations) in [("new", &difference.new), ("gone", &difference.gone)] {
-        for (violation, trials) in violations {
-            text += &format!("{what}: {} (in {trials} runs)\n", line(violation));
+        for (violation, runs) in violations {
+            text += &format!("{what}: {} (in {runs} runs)\n", line(violation));
         }
     }
     let mut rows = table(&["change", "figure", "new/old", "95 % interval", "pairs"], screen);

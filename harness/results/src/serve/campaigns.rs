@@ -4,7 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use faultline_search::campaign::{TRIALS, is_campaign};
+use faultline_search::campaign::{RUNS, is_campaign};
 
 /// Returns the names of the campaigns: the directory itself, or those in it.
 pub(super) fn names(directory: &Path) -> io::Result<Vec<String>> {
@@ -18,12 +18,12 @@ pub(super) fn find(directory: &Path, name: &str) -> io::Result<Option<PathBuf>> 
     Ok(all(directory)?.into_iter().find(|(own, _)| own == name).map(|(_, path)| path))
 }
 
-/// Finds the directory of a trial, which has its run directory.
-pub(super) fn trial(directory: &Path, campaign: &str, trial: &str) -> io::Result<Option<PathBuf>> {
+/// Finds the directory of a run, which has its run directory.
+pub(super) fn run(directory: &Path, campaign: &str, run: &str) -> io::Result<Option<PathBuf>> {
     let Some(campaign) = find(directory, campaign)? else { return Ok(None) };
-    let trials = subfolders(&campaign)?.into_iter().find(|(name, _)| name == TRIALS);
-    let Some((_, trials)) = trials else { return Ok(None) };
-    Ok(subfolders(&trials)?.into_iter().find(|(name, _)| name == trial).map(|(_, path)| path))
+    let runs = subfolders(&campaign)?.into_iter().find(|(name, _)| name == RUNS);
+    let Some((_, runs)) = runs else { return Ok(None) };
+    Ok(subfolders(&runs)?.into_iter().find(|(name, _)| name == run).map(|(_, path)| path))
 }
 
 fn all(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn campaigns_and_trials_are_found_by_name_and_never_through_a_link() {
+    fn campaigns_and_runs_are_found_by_name_and_never_through_a_link() {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path();
         std::fs::create_dir_all(directory.join("a/trials/w-1")).unwrap();
@@ -63,7 +63,7 @@ mod tests {
         assert_eq!(names(directory).unwrap(), ["a"]);
         assert_eq!(names(&directory.join("a")).unwrap(), ["a"]);
         assert!(find(directory, "..").unwrap().is_none() && find(directory, "link").unwrap().is_none());
-        assert!(trial(directory, "a", "w-1").unwrap().is_some());
-        assert!(["w-2", "..", "."].iter().all(|name| trial(directory, "a", name).unwrap().is_none()));
+        assert!(run(directory, "a", "w-1").unwrap().is_some());
+        assert!(["w-2", "..", "."].iter().all(|name| run(directory, "a", name).unwrap().is_none()));
     }
 }

@@ -50,8 +50,8 @@ pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> s
         .route("/runs/{run}/", get(page))
         .route("/runs/{run}/{directory}/{file}", get(file))
         .route("/campaigns/{campaign}/", get(campaign))
-        .route("/campaigns/{campaign}/trials/{trial}/{run}/report.html", get(trial))
-        .route("/campaigns/{campaign}/trials/{trial}/{run}/{directory}/{file}", get(trial_file))
+        .route("/campaigns/{campaign}/trials/{run}/{run}/report.html", get(run))
+        .route("/campaigns/{campaign}/trials/{run}/{run}/{directory}/{file}", get(run_file))
         .layer(middleware::from_fn_with_state(server.clone(), guard))
         .with_state(server);
     serve(listener, router).await
@@ -126,27 +126,27 @@ async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>)
     response(&server, page).await
 }
 
-/// Shows a recorded trial. The address is that of the file in the directory, so that the links of
+/// Shows a recorded run. The address is that of the file in the directory, so that the links of
 /// the campaign's page lead here too, but the page is built here.
-async fn trial(
+async fn run(
     State(server): State<Arc<Server>>,
-    Parts((campaign, trial, run)): Parts<(String, String, String)>,
+    Parts((campaign, entry, run)): Parts<(String, String, String)>,
 ) -> Response {
     let page = move |directory: &Path| {
-        let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
-        run_page(&trial, &run)
+        let entry = campaigns::run(directory, &campaign, &entry)?.ok_or(Failure::Absent)?;
+        run_page(&entry, &run)
     };
     response(&server, page).await
 }
 
-/// Shows a log or a trace of a trial as text.
-async fn trial_file(
+/// Shows a log or a trace of a run as text.
+async fn run_file(
     State(server): State<Arc<Server>>,
-    Parts((campaign, trial, run, part, file)): Parts<(String, String, String, String, String)>,
+    Parts((campaign, entry, run, part, file)): Parts<(String, String, String, String, String)>,
 ) -> Response {
     let page = move |directory: &Path| {
-        let trial = campaigns::trial(directory, &campaign, &trial)?.ok_or(Failure::Absent)?;
-        run_file(&trial, &run, &part, &file)
+        let entry = campaigns::run(directory, &campaign, &entry)?.ok_or(Failure::Absent)?;
+        run_file(&entry, &run, &part, &file)
     };
     response(&server, page).await
 }

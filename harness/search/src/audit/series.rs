@@ -77,7 +77,7 @@ impl Series {
         for outcome in self.plans.iter().filter_map(|plan| outcomes.get(plan)) {
             let found = self.found(outcome);
             effort = Effort { runs: effort.runs + 1, seconds: effort.seconds + outcome.seconds };
-            tally.trials += 1;
+            tally.runs += 1;
             tally.found += u64::from(found);
             tally.undecided += u64::from(!found && !outcome.decided);
             if found && tally.first.is_none() {
@@ -164,7 +164,7 @@ mod tests {
     fn only_an_expected_violation_finds_a_bug() {
         let first = Some(Effort { runs: 3, seconds: 30.0 });
         let bug = Subject::Bug("double-vote".into());
-        assert_eq!(tally(bug), Tally { trials: 4, found: 1, undecided: 1, first });
+        assert_eq!(tally(bug), Tally { runs: 4, found: 1, undecided: 1, first });
     }
 
     #[test]
@@ -175,6 +175,6 @@ mod tests {
     #[test]
     fn a_broken_harness_is_found_out_unless_the_run_passes() {
         let tally = tally(Subject::Mutant(Sabotage::KillKillsNothing));
-        assert_eq!((tally.trials, tally.found, tally.undecided), (4, 3, 0));
+        assert_eq!((tally.runs, tally.found, tally.undecided), (4, 3, 0));
     }
 }

@@ -31,13 +31,13 @@ pub fn summary(detection: &Detection) -> String {
             Kind::Simulated => "swarm workloads, simulated",
         };
         let tallies = detection.bugs.values().map(|sets| sets.of(kind));
-        let tallies = tallies.filter(|tally| tally.trials > 0);
+        let tallies = tallies.filter(|tally| tally.runs > 0);
         let tallies: Vec<_> = tallies.collect();
         if !tallies.is_empty() {
             let _ = writeln!(text, "* {name}: {}", detections(&tallies));
         }
         let sound = detection.sound.of(kind);
-        if sound.trials > 0 {
+        if sound.runs > 0 {
             let _ = writeln!(text, "* {name}, correct binary: {}", false_alarms(sound));
         }
     }
@@ -51,7 +51,7 @@ pub fn summary(detection: &Detection) -> String {
 
 fn detections(tallies: &[&Tally]) -> String {
     let found = tallies.iter().filter(|tally| tally.first.is_some()).count();
-    let runs = tallies.iter().map(|tally| tally.trials).sum::<u64>();
+    let runs = tallies.iter().map(|tally| tally.runs).sum::<u64>();
     let mut efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
     format!(
         "{found} of {} bugs found in {runs} runs; until the first finding: median {}, 95th \
@@ -62,8 +62,8 @@ fn detections(tallies: &[&Tally]) -> String {
     )
 }
 
-fn false_alarms(Tally { trials, found, undecided, .. }: &Tally) -> String {
-    let decided = trials - undecided;
+fn false_alarms(Tally { runs, found, undecided, .. }: &Tally) -> String {
+    let decided = runs - undecided;
     let bound = (1000.0 * upper_bound(*found, decided)).ceil() / 10.0; // a bound rounds up
     format!(
         "false positives in {found} of {decided} runs (at most {bound:.1} %, with 95 % \
@@ -88,7 +88,7 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
 }
 
 fn share(tally: &Tally) -> String {
-    match tally.trials {
+    match tally.runs {
         0 => "–".into(),
         runs => format!("{} of {runs}", tally.found),
     }
@@ -104,9 +104,9 @@ mod tests {
     use super::*;
     use crate::detection::ByKind;
 
-    fn tally(trials: u64, found: u64, runs: u64) -> Tally {
+    fn tally(records: u64, found: u64, runs: u64) -> Tally {
         let first = (found > 0).then_some(Effort { runs, seconds: 10.0 * runs as f64 });
-        Tally { trials, found, undecided: 0, first }
+        Tally { records, found, undecided: 0, first }
     }
 
     #[test]

@@ -28,7 +28,7 @@ impl Contents for Results {
     }
 
     fn results(&self) -> Option<String> {
-        (!self.trials.is_empty()).then(|| format!("{} runs", self.trials.len()))
+        (!self.runs.is_empty()).then(|| format!("{} runs", self.runs.len()))
     }
 
     fn kept(&self) -> BTreeSet<PathBuf> {
@@ -65,7 +65,7 @@ impl Archive {
         let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
             && self.state.has_room_for(&record);
         record.run_directory.take_if(|_| !keeps);
-        self.append(&Line::Trial(Box::new(record.clone())))?;
+        self.append(&Line::Run(Box::new(record.clone())))?;
         run.note_logs(self.directory());
         if !keeps {
             run.discard().context("cannot remove a run directory")?;
@@ -128,7 +128,7 @@ impl Archive {
             directories.find_map(|directory| Some((directory, record.run_within(directory)?)))
         };
         let mut seen = BTreeSet::new();
-        let mut wanted = self.state.trials();
+        let mut wanted = self.state.runs();
         wanted.retain(|record| {
             let before = seen.len();
             seen.extend(record.violations.iter().filter(|_| source(record).is_some()));
@@ -137,9 +137,9 @@ impl Archive {
         wanted.extend(summary.sections().flat_map(|(_, groups)| groups).map(|it| &it.example));
         for (part, run) in wanted.into_iter().filter_map(source) {
             // Its directory also has the earlier attempts.
-            let trial = run.parent().unwrap_or(&run);
+            let entry = run.parent().unwrap_or(&run);
             if part != self.directory() {
-                copy_runs(&part.join(trial), &self.directory().join(trial))?;
+                copy_runs(&part.join(entry), &self.directory().join(entry))?;
             }
         }
         Ok(())
@@ -156,7 +156,7 @@ impl Archive {
         let (current, before) = (BTreeSet::from_iter(current), &self.state.replaced);
         let mut earlier = BTreeSet::from_iter(self.state.plans.iter().flat_map(|plan| &plan.cases));
         // A violation of an unknown build is merged without its plan.
-        let executed = BTreeSet::from_iter(self.state.trials.values().map(|it| Case::of(&it.plan)));
+        let executed = BTreeSet::from_iter(self.state.runs.values().map(|it| Case::of(&it.plan)));
         earlier.extend(&executed);
         earlier.retain(|case| !current.contains(case));
         earlier
@@ -181,7 +181,7 @@ impl Results {
     /// Whether any failure of a run has too few examples. Its first violation alone would not
     /// decide that: a merge may know that one, and need the run for another.
     fn has_room_for(&self, record: &Record) -> bool {
-        let kept = self.kept.iter().filter_map(|id| self.trials.get(id));
+        let kept = self.kept.iter().filter_map(|id| self.runs.get(id));
         let kept = Vec::from_iter(kept.filter(|it| !self.replaced.contains(&Case::of(&it.plan))));
         let has_room = |cause: &str| {
             let alike = kept.iter().filter(|it| it.outcome == record.outcome);
@@ -208,7 +208,7 @@ mod tests {
     fn run_with_a_new_violation_after_a_frequent_one_is_kept() {
         let old = |seed| record(seed, RunOutcome::Violation, &["linearizable: stale read"]);
         let mut results = results((0..SAME_KEPT_MAX as u64).map(old));
-        results.kept = results.trials.keys().cloned().collect();
+        results.kept = results.runs.keys().cloned().collect();
         assert!(!results.has_room_for(&old(9)));
         let new = record(9, RunOutcome::Violation, &["linearizable: stale read", "recovery"]);
         assert!(results.has_room_for(&new));
@@ -219,7 +219,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let mut archive = Archive::open(place.path(), false).unwrap();
         archive.add_plan(plan(Some(2)), |_| true).unwrap();
-        let record = |seed| Line::Trial(Box::new(record(seed, RunOutcome::Valid, &[])));
+        let record = |seed| Line::Run(Box::new(record(seed, RunOutcome::Valid, &[])));
         archive.append(&record(1)).unwrap();
         archive.append(&record(2)).unwrap();
         let whole = archive.state.clone();
@@ -254,7 +254,7 @@ mod tests {
             Archive::open(place.path(), true).unwrap().add_shards(&[part]).unwrap();
             let results = Results::read(place.path()).unwrap();
             assert_eq!(
-                Vec::from_iter(results.trials().iter().map(|it| &it.violations)),
+                Vec::from_iter(results.runs().iter().map(|it| &it.violations)),
                 [violations]
             );
             assert!(results.outdated().is_empty());
@@ -262,12 +262,12 @@ mod tests {
     }
 
     #[test]
-    fn directory_in_use_or_with_other_trials_is_refused() {
+    fn directory_in_use_or_with_other_runs_is_refused() {
         let place = tempfile::tempdir().unwrap();
         let mut archive = Archive::open(place.path(), false).unwrap();
         let refusal = |resumes| Archive::open(place.path(), resumes).unwrap_err().to_string();
         assert!(refusal(true).contains("another campaign"), "{}", refusal(true));
-        archive.append(&Line::Trial(Box::new(record(1, RunOutcome::Valid, &[])))).unwrap();
+        archive.append(&Line::Run(Box::new(record(1, RunOutcome::Valid, &[])))).unwrap();
         drop(archive);
         assert!(refusal(false).contains("--resume"), "{}", refusal(false));
         std::fs::write(Owner::Campaign.log(place.path()), "{}\n").unwrap();

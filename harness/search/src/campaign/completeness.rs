@@ -59,17 +59,17 @@ fn missing_runs(
     let excluded = results.excluded();
     let counts = |run: &RunPlan| !excluded.contains(&Case::of(run));
     let mut seeds: BTreeMap<Case, BTreeSet<u64>> = BTreeMap::new();
-    for record in results.trials() {
+    for record in results.runs() {
         seeds.entry(case_of(&record.plan)).or_default().insert(record.plan.seed);
     }
     let (mut missing, mut untested) = (BTreeSet::new(), BTreeMap::new());
     for plan in plans {
         if plan.is_timed() {
-            let first = plan.first_trials(part).filter(counts);
+            let first = plan.first_runs(part).filter(counts);
             let first = first.filter(|run| !seeds.contains_key(&case_of(run)));
             untested.extend(first.map(|run| (case_of(&run), run.title())));
         } else {
-            let runs = plan.trials_of(part).filter(counts).map(|run| (case_of(&run), run.seed));
+            let runs = plan.runs_of(part).filter(counts).map(|run| (case_of(&run), run.seed));
             let has =
                 |(case, seed): &(Case, u64)| seeds.get(case).is_some_and(|it| it.contains(seed));
             missing.extend(runs.filter(|run| !has(run)));
@@ -171,7 +171,7 @@ fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
 }
 
 fn runs_of<'a>(results: &'a Results, cases: &BTreeSet<Case>) -> Vec<&'a Record> {
-    results.trials.values().filter(|record| cases.contains(&Case::of(&record.plan))).collect()
+    results.runs.values().filter(|record| cases.contains(&Case::of(&record.plan))).collect()
 }
 
 /// Counts runs: `16 runs (2 with a violation)`.
@@ -197,7 +197,7 @@ mod tests {
         let mut results = Results::default();
         shards.concat().into_iter().for_each(|line| _ = results.add(line));
         let summary = Summary::of(&results, &Known::default(), None);
-        (summary.exit_code, format!("{}. {}", summary.trials, summary.meaning()))
+        (summary.exit_code, format!("{}. {}", summary.runs, summary.meaning()))
     }
 
     #[track_caller]

@@ -1,6 +1,6 @@
-//! Compares the campaigns of two versions of a system, trial by trial.
+//! Compares the campaigns of two versions of a system, run by run.
 //!
-//! Trials of the same workload, seed and settings form a pair. For each figure we look at the ratio
+//! Runs of the same workload, seed and settings form a pair. For each figure we look at the ratio
 //! of new to old in every pair, and at the interval that contains the median ratio with 95 %
 //! confidence. The interval follows from the order of the ratios alone, so it holds whatever their
 //! distribution is.
@@ -24,9 +24,9 @@ const OPERATIONS: &str = "succeeded_operations";
 /// What changed from one version to the next.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Difference {
-    /// The number of trials that both campaigns have.
+    /// The number of runs that both campaigns have.
     pub pairs: usize,
-    /// Violations that only the new version has, with the number of trials.
+    /// Violations that only the new version has, with the number of runs.
     pub new: BTreeMap<String, usize>,
     /// Violations that only the old version has.
     pub gone: BTreeMap<String, usize>,
@@ -55,17 +55,17 @@ pub enum Change {
     Worse,
     /// By no more than the tolerance, if at all.
     Tolerated,
-    /// The trials are too few to decide.
+    /// The runs are too few to decide.
     Unclear,
 }
 
 impl Difference {
     /// Compares two campaigns. A figure may get worse by the share `tolerance`.
     pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
-        let [old_trials, new_trials] = [base, new].map(by_input);
-        let pairs: Vec<_> = new_trials
+        let [old_runs, new_runs] = [base, new].map(by_input);
+        let pairs: Vec<_> = new_runs
             .iter()
-            .filter_map(|(input, after)| Some((*old_trials.get(input)?, *after)))
+            .filter_map(|(input, after)| Some((*old_runs.get(input)?, *after)))
             .collect();
         let before = violations(base, &BTreeMap::new());
         let after = violations(new, &before);
@@ -73,7 +73,7 @@ impl Difference {
             // An older Faultline wrote the exit of a node with less of its signature.
             let is_same = |a: &str, b: &str| is_named_by(a, b) || is_named_by(b, a);
             let only = all.iter().filter(|(one, _)| !other.keys().any(|it| is_same(one, it)));
-            only.map(|(violation, trials)| (violation.clone(), *trials)).collect()
+            only.map(|(violation, runs)| (violation.clone(), *runs)).collect()
         };
         Self {
             pairs: pairs.len(),
@@ -96,13 +96,13 @@ impl Difference {
     }
 }
 
-/// What two trials must have in common to be compared.
+/// What two runs must have in common to be compared.
 type Input<'a> = (&'a Path, u64, &'a [String]);
 
 fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
     let input = |record: &'_ Record| -> bool { record.outcome == RunOutcome::Valid };
-    let trials = results.trials().into_iter().filter(|record| input(record));
-    trials
+    let runs = results.runs().into_iter().filter(|record| input(record));
+    runs
         .map(|record| {
             let plan = &record.plan;
             ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
@@ -110,10 +110,10 @@ fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
         .collect()
 }
 
-/// Counts the trials of each violation. One that was renamed keeps the name that it had `before`.
+/// Counts the runs of each violation. One that was renamed keeps the name that it had `before`.
 fn violations(results: &Results, before: &BTreeMap<String, usize>) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
-    for record in results.trials() {
+    for record in results.runs() {
         for violation in &record.violations {
             let former = record.former_fingerprints.get(violation);
             let name = former.filter(|it| before.contains_key(*it)).unwrap_or(violation);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_beyond_the_tolerance_is_distinguished_from_noise_and_from_too_few_trials() {
+    fn loss_beyond_the_tolerance_is_distinguished_from_noise_and_from_too_few_runs() {
         let base = [100, 110, 90, 105, 95, 100, 102, 98, 101, 99];
         let change = |factor: u64, count: usize| {
             let new = base.map(|gap| gap * factor / 100);

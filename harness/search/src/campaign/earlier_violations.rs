@@ -68,7 +68,7 @@ impl Results {
         };
 
         let mut latest = BTreeMap::new();
-        for record in self.trials.values() {
+        for record in self.runs.values() {
             if !matches!(record.outcome, RunOutcome::Valid | RunOutcome::Violation) {
                 continue;
             }

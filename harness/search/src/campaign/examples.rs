@@ -6,7 +6,7 @@ use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
 use crate::runner::{RunPlan, Variant};
 
-/// Two failures of one kind, one of another, and one trial of every other outcome.
+/// Two failures of one kind, one of another, and one run of every other outcome.
 pub fn mixed() -> Results {
     let mut failed = record(6, RunOutcome::Failed, &[]);
     failed.reason = Some("exit status: 4: <b>no such program</b>".into());
@@ -48,7 +48,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
 pub(super) fn results(records: impl IntoIterator<Item = Record>) -> Results {
     let mut results = Results::default();
     for record in records {
-        results.add(Line::Trial(Box::new(record)));
+        results.add(Line::Run(Box::new(record)));
     }
     results
 }
@@ -74,5 +74,5 @@ pub(super) fn shard(
     origin.systems.insert("store".into(), system.into());
     let cases = vec![Case::of(&run.plan)];
     let plan = CampaignPlan { cases, first_seed: 1, last_seed, origin: Some(origin.clone()) };
-    vec![Line::Plan(plan.into()), Line::Trial(run.into()), Line::Ended(origin.into())]
+    vec![Line::Plan(plan.into()), Line::Run(run.into()), Line::Ended(origin.into())]
 }

@@ -1,4 +1,4 @@
-//! Coverage gaps of a campaign: the situations that none of its trials reached.
+//! Coverage gaps of a campaign: the situations that none of its runs reached.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,7 +11,7 @@ use super::record::Record;
 /// Stands between a step of the protocol and the fault that was active.
 const DURING: &str = " during ";
 
-/// Situations that no trial reached. Bugs that need them were not looked for.
+/// Situations that no run reached. Bugs that need them were not looked for.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Gap {
     /// The kind of fault during which they were not reached. None if they never were.
@@ -26,12 +26,12 @@ impl Gap {
 
     /// Returns the gaps of a campaign: first what was never reached at all, then by kind of fault.
     /// Without traces of nodes, they are unknown.
-    pub(super) fn all(trials: &[&Record]) -> Vec<Self> {
-        let reached: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.reached).collect();
+    pub(super) fn all(runs: &[&Record]) -> Vec<Self> {
+        let reached: BTreeSet<_> = runs.iter().flat_map(|run| &run.reached).collect();
         if reached.is_empty() {
             return Vec::new();
         }
-        let faults: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.faults).collect();
+        let faults: BTreeSet<_> = runs.iter().flat_map(|run| &run.faults).collect();
         let faults: Vec<_> = faults.into_iter().map(String::as_str).collect();
         let mut gaps: Vec<Self> = Vec::new();
         for situation in situations(&faults).into_iter().filter(|one| !reached.contains(one)) {
@@ -69,7 +69,7 @@ mod tests {
 
     fn gaps(reached: &[&[&str]]) -> Vec<String> {
         let names = |names: &[&str]| names.iter().map(ToString::to_string).collect();
-        let trials: Vec<_> = reached
+        let runs: Vec<_> = reached
             .iter()
             .map(|reached| Record {
                 reached: names(reached),
@@ -77,11 +77,11 @@ mod tests {
                 ..record(1, RunOutcome::Valid, &[])
             })
             .collect();
-        Gap::all(&trials.iter().collect::<Vec<_>>()).iter().map(ToString::to_string).collect()
+        Gap::all(&runs.iter().collect::<Vec<_>>()).iter().map(ToString::to_string).collect()
     }
 
     #[test]
-    fn gaps_are_what_no_trial_reached() {
+    fn gaps_are_what_no_run_reached() {
         let gaps = gaps(&[&["election", "election during kill"], &["vote", "truncation"]]);
         let [never, during] = gaps.as_slice() else { panic!("{gaps:?}") };
         assert!(

@@ -51,12 +51,12 @@ impl Known {
         known
     }
 
-    /// Returns a warning for each line that is no violation of any trial: it may be misspelt, or
+    /// Returns a warning for each line that is no violation of any run: it may be misspelt, or
     /// mended.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
-        let trials = results.trials().into_iter();
+        let runs = results.runs().into_iter();
         let seen =
-            trials.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
+            runs.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
         self.not_among(&seen.map(String::as_str).collect())
     }
 
@@ -106,7 +106,7 @@ impl Known {
         self.lines.keys().any(|line| spellings.contains(&without_needs(line)))
     }
 
-    /// Whether a violation of a trial is known. One fingerprint of a crash may accept both.
+    /// Whether a violation of a run is known. One fingerprint of a crash may accept both.
     pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
         let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
         let former = record.former_fingerprints.get(violation);
@@ -114,14 +114,14 @@ impl Known {
         self.contains(violation) || was_accepted || aliases.any(|alias| self.names(alias))
     }
 
-    /// Moves the known violations of a trial to the end, so that a new one is named as its cause.
+    /// Moves the known violations of a run to the end, so that a new one is named as its cause.
     pub fn new_first(&self, record: &Record) -> Record {
         let mut sorted = record.clone();
         sorted.violations.shared_sort_by_key(|violation| self.accepts(record, violation));
         sorted
     }
 
-    /// Whether every violation of a trial is known. One new violation makes the trial new.
+    /// Whether every violation of a run is known. One new violation makes the run new.
     pub fn covers(&self, record: &Record) -> bool {
         let violations = &record.violations;
         !violations.is_empty() && violations.iter().all(|one| self.accepts(record, one))
@@ -198,14 +198,14 @@ mod tests {
         let (any_exit, pattern) = ("nodes-alive: … terminated unexpectedly", "node-logs: `Assert`");
         let exit = format!("{any_exit} with SIGABRT, assertion a in f");
         let line = format!("{pattern} and reports Assertion a");
-        let mut trial = record(1, RunOutcome::Violation, &[&exit, &line]);
+        let mut run = record(1, RunOutcome::Violation, &[&exit, &line]);
         let crash = |fatal| [LoggedCrash { exit: exit.clone(), line: line.clone(), fatal }].into();
-        trial.logged_crashes = crash(false);
-        assert!(list(&exit).covers(&trial) && !list(&line).covers(&trial));
-        trial.logged_crashes = crash(true);
+        run.logged_crashes = crash(false);
+        assert!(list(&exit).covers(&run) && !list(&line).covers(&run));
+        run.logged_crashes = crash(true);
         let both = format!("{any_exit}\n{pattern}");
         let other = format!("{any_exit} with SIGABRT");
-        let covers = |text: &str| list(text).covers(&trial);
+        let covers = |text: &str| list(text).covers(&run);
         assert!(covers(&exit) && covers(&line) && covers(&both));
         assert!(!covers(any_exit) && !covers(pattern) && !covers(&other));
         assert!(
@@ -222,17 +222,17 @@ mod tests {
             "\"linearizable: stale read\"\t#7",
         ] {
             let known = list(line);
-            let trial = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
-            assert!(known.covers(&trial), "{line}: {known:?}");
+            let run = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
+            assert!(known.covers(&run), "{line}: {known:?}");
         }
     }
 
     #[test]
     fn line_that_matches_nothing_gets_a_warning_with_the_nearest_fingerprint() {
-        let trial = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
+        let run = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
         let known = list("linearizable: stale read\n# note\nlinearisable: stale read\n");
         assert_eq!(
-            known.unmatched(&results([trial])),
+            known.unmatched(&results([run])),
             ["known.txt:3: no run has the violation `linearisable: stale read`; did you mean \
               `linearizable: stale read`?"]
         );

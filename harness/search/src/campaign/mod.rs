@@ -2,7 +2,7 @@
 //!
 //! A [`Campaign`] keeps a [`Record`] of each run in an [`Archive`], which survives a kill at any
 //! moment. [`Results`] of several machines merge into one. [`Summary`] says what was found, and the
-//! [`Origin`] of each shard what was tested. Stored files call a run a *trial*.
+//! [`Origin`] of each shard what was tested. Stored files call a run a *run*.
 
 mod archive;
 mod assertions;
@@ -25,7 +25,7 @@ mod starts;
 mod summary;
 
 pub use self::assertions::Assertions;
-pub use crate::runner::TRIALS;
+pub use crate::runner::RUNS;
 pub use archive::{Archive, is_campaign};
 pub use difference::{Change, Difference, Effect};
 pub use file::{CampaignFile, seeds};

@@ -34,7 +34,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// Returns the case of a trial.
+    /// Returns the case of a run.
     pub(crate) fn of(plan: &RunPlan) -> Self {
         Self { workload: plan.workload.clone(), variant: plan.variant.clone() }
     }
@@ -98,7 +98,7 @@ impl Case {
     }
 }
 
-/// Returns the variant of a trial that uses a workload with this text unchanged.
+/// Returns the variant of a run that uses a workload with this text unchanged.
 pub(super) fn unchanged(text: &str, simulated: bool) -> Variant {
     Variant { revision: Some(hash(text)), simulated, ..Variant::default() }
 }
@@ -109,27 +109,27 @@ impl CampaignPlan {
         self.last_seed.is_none()
     }
 
-    /// Returns the trials: all cases with the first seed, then with the next one. So a campaign
+    /// Returns the runs: all cases with the first seed, then with the next one. So a campaign
     /// that ends early has tried every case about as often.
-    fn trials(&self) -> impl Iterator<Item = RunPlan> + '_ {
+    fn runs(&self) -> impl Iterator<Item = RunPlan> + '_ {
         let seeds = self.first_seed..=self.last_seed.unwrap_or(u64::MAX);
         seeds
             .take_while(|_| !self.cases.is_empty())
             .flat_map(|seed| self.cases.iter().map(move |case| case.with_seed(seed)))
     }
 
-    /// Returns the first trials of one part of the campaign. They have each of its cases.
-    pub(super) fn first_trials(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
-        // The places of a part repeat after as many trials as there are cases.
+    /// Returns the first runs of one part of the campaign. They have each of its cases.
+    pub(super) fn first_runs(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
+        // The places of a part repeat after as many runs as there are cases.
         let last = self.origin.as_ref().and_then(|origin| origin.last_seed).unwrap_or(u64::MAX);
-        self.trials_of(part).take(self.cases.len()).filter(move |run| run.seed <= last)
+        self.runs_of(part).take(self.cases.len()).filter(move |run| run.seed <= last)
     }
 
-    /// Returns the trials of one part of the campaign, or of all of it.
-    pub(super) fn trials_of(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
-        let own = move |(place, trial): (u64, RunPlan)| {
-            part.is_none_or(|part| part.has(place)).then_some(trial)
+    /// Returns the runs of one part of the campaign, or of all of it.
+    pub(super) fn runs_of(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
+        let own = move |(place, run): (u64, RunPlan)| {
+            part.is_none_or(|part| part.has(place)).then_some(run)
         };
-        (0..).zip(self.trials()).filter_map(own)
+        (0..).zip(self.runs()).filter_map(own)
     }
 }

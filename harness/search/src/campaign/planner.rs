@@ -51,7 +51,7 @@ impl Campaign {
         let runner = Runner { deadline, cutoff: deadline.map(|end| end + OVERTIME), ..runner };
         let repetitions = archive.results().repetitions(&self.plan.cases, &self.known);
         let plans = || {
-            let others = self.plan.trials_of(part).filter(|plan| !repetitions.contains(plan));
+            let others = self.plan.runs_of(part).filter(|plan| !repetitions.contains(plan));
             repetitions.iter().cloned().chain(others)
         };
         let left = plans().filter(|plan| !archive.results().has(plan));
@@ -62,7 +62,7 @@ impl Campaign {
             archive,
             show,
             plans: Box::new(plans()),
-            cases: self.plan.first_trials(part).map(|plan| Case::of(&plan)).collect(),
+            cases: self.plan.first_runs(part).map(|plan| Case::of(&plan)).collect(),
             starts: StartFailures::default(),
             progress: Progress::new(self.shows_progress, total, deadline),
             passed: 0,

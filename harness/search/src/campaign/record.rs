@@ -13,7 +13,7 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Conclusion, Run, RunPlan, RunResult, TRIALS, cause_of_old_reason};
+use crate::runner::{Attempt, Conclusion, Run, RunPlan, RunResult, RUNS, cause_of_old_reason};
 
 const SUCCEEDED: &str = "succeeded_operations";
 
@@ -146,8 +146,8 @@ impl Record {
     /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
     pub fn run_within(&self, directory: &Path) -> Option<PathBuf> {
         let run_directory = self.run_directory.as_deref()?;
-        let (trial, run) = (run_directory.parent()?.file_name()?, run_directory.file_name()?);
-        Some(Path::new(TRIALS).join(trial).join(run)).filter(|path| directory.join(path).is_dir())
+        let (entry, run) = (run_directory.parent()?.file_name()?, run_directory.file_name()?);
+        Some(Path::new(RUNS).join(entry).join(run)).filter(|path| directory.join(path).is_dir())
     }
 
     /// Returns what the run has in common with others of the same cause: the fingerprint of its

@@ -15,7 +15,8 @@ use crate::runner::RunPlan;
 #[serde(rename_all = "lowercase")]
 pub(super) enum Line {
     Plan(Box<CampaignPlan>),
-    Trial(Box<Record>),
+    #[serde(rename = "trial")]
+Run(Box<Record>),
     /// The plan with this origin has run until its end.
     Ended(Box<Origin>),
     /// The results of these cases no longer count, because the directory now has another build. It
@@ -33,7 +34,7 @@ pub(super) enum Line {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Results {
     pub(super) plans: BTreeSet<CampaignPlan>,
-    pub(super) trials: BTreeMap<String, Record>,
+    pub(super) runs: BTreeMap<String, Record>,
     /// Those of them whose directory was kept.
     pub(super) kept: BTreeSet<String>,
     pub(super) ended: BTreeSet<Origin>,
@@ -49,15 +50,15 @@ impl Results {
             Line::Ended(origin) => self.ended.insert(*origin),
             Line::Replaced(cases) => std::mem::replace(&mut self.replaced, cases) != self.replaced,
             Line::Errors(errors) => std::mem::replace(&mut self.errors, errors) != self.errors,
-            Line::Trial(record) => {
+            Line::Run(record) => {
                 let id = record.plan.id();
-                let is_new = self.trials.get(&id).is_none_or(|known| known < &*record);
+                let is_new = self.runs.get(&id).is_none_or(|known| known < &*record);
                 if is_new {
                     match record.run_directory {
                         Some(_) => self.kept.insert(id.clone()),
                         None => self.kept.remove(&id),
                     };
-                    self.trials.insert(id, *record);
+                    self.runs.insert(id, *record);
                 }
                 is_new
             }
@@ -73,13 +74,13 @@ impl Results {
             plan.cases.retain(|case| !self.replaced.contains(case));
             [Line::Plan(plan.into())].into_iter().chain(end.map(|it| Line::Ended(it.into())))
         });
-        let trials = self.trials_without(&self.replaced).into_iter();
-        plans.chain(trials.map(|record| Line::Trial(record.clone().into())))
+        let runs = self.runs_without(&self.replaced).into_iter();
+        plans.chain(runs.map(|record| Line::Run(record.clone().into())))
     }
 
     /// Returns the runs that count, in the order of workload and seed.
-    pub fn trials(&self) -> Vec<&Record> {
-        self.trials_without(&self.excluded())
+    pub fn runs(&self) -> Vec<&Record> {
+        self.runs_without(&self.excluded())
     }
 
     /// Returns the plans that count.
@@ -124,7 +125,7 @@ impl Results {
 
     /// Whether a run has ended.
     pub(super) fn has(&self, plan: &RunPlan) -> bool {
-        self.trials.contains_key(&plan.id())
+        self.runs.contains_key(&plan.id())
     }
 
     /// A plan with one of these cases still counts for its other cases, unless a plan without any
@@ -137,13 +138,13 @@ impl Results {
         self.plans.iter().filter(|plan| is_whole(plan) || plan.cases.iter().any(is_left)).collect()
     }
 
-    fn trials_without(&self, cases: &BTreeSet<Case>) -> Vec<&Record> {
+    fn runs_without(&self, cases: &BTreeSet<Case>) -> Vec<&Record> {
         let counts =
             |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));
-        let mut trials = Vec::from_iter(self.trials.values().filter(counts));
-        trials.extend(self.violations_of_unknown_build());
-        trials.shared_sort_by_key(|record| &record.plan);
-        trials
+        let mut runs = Vec::from_iter(self.runs.values().filter(counts));
+        runs.extend(self.violations_of_unknown_build());
+        runs.shared_sort_by_key(|record| &record.plan);
+        runs
     }
 }
 
@@ -166,7 +167,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn part_misses_only_its_own_trials() {
+    fn part_misses_only_its_own_runs() {
         let mut results = results([1, 3].map(|seed| record(seed, RunOutcome::Valid, &[])));
         results.add(Line::Plan(plan(Some(4)).into()));
         let missing = |part: &str| missing(&results, Some(part.parse().unwrap()));
@@ -174,7 +175,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn trials_without_a_result_are_missing_and_never_passes() {
+    fn runs_without_a_result_are_missing_and_never_passes() {
         let mut results = results([1, 2].map(|seed| record(seed, RunOutcome::Valid, &[])));
         results.add(Line::Plan(plan(Some(5)).into()));
         assert_eq!(missing(&results, None), 3);
@@ -219,9 +220,9 @@ pub(super) mod tests {
                 prop_assert_eq!(&all, &merged(&[&c, &a, &b]));
                 prop_assert_eq!(&all, &merged(&[&a, &merged(&[&b, &c])]));
                 prop_assert_eq!(&all, &merged(&[&all, &b]));
-                let worst = [&a, &b, &c].iter().flat_map(|part| part.trials.values())
+                let worst = [&a, &b, &c].iter().flat_map(|part| part.runs.values())
                     .map(|record| record.outcome).max();
-                prop_assert_eq!(worst, all.trials.values().map(|record| record.outcome).max());
+                prop_assert_eq!(worst, all.runs.values().map(|record| record.outcome).max());
             }
         }
     }

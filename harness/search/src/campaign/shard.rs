@@ -27,7 +27,7 @@ impl Shard {
     /// The only part of work that is not divided.
     pub const WHOLE: Self = Self { index: 0, count: 1 };
 
-    /// Whether the trial at a place in the plan belongs to this part.
+    /// Whether the run at a place in the plan belongs to this part.
     pub fn has(self, place: u64) -> bool {
         place % self.count == self.index
     }
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_have_every_trial_once() {
+    fn parts_have_every_run_once() {
         let parts: Vec<Shard> = ["1/3", "2/3", "3/3"].map(|text| text.parse().unwrap()).into();
         for place in 0..20 {
             assert_eq!(parts.iter().filter(|part| part.has(place)).count(), 1);

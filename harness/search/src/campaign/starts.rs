@@ -1,4 +1,4 @@
-//! Gives up on a workload whose trials fail to start in the same way, seed after seed.
+//! Gives up on a workload whose runs fail to start in the same way, seed after seed.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::plan::Case;
 use super::record::{Record, RunOutcome};
 use crate::runner::RunPlan;
 
-/// After so many identical failures in a row, a workload gets no more trials.
+/// After so many identical failures in a row, a workload gets no more runs.
 const FAILURES_MAX: u32 = 3;
 /// The same for one that has started before. Its seeds may draw a setting that does not start.
 const FAILURES_MAX_AFTER_START: u32 = 10;
@@ -25,7 +25,7 @@ struct Streak {
 }
 
 impl StartFailures {
-    /// Takes note of a trial. Returns a message if its workload is given up because of it.
+    /// Takes note of a run. Returns a message if its workload is given up because of it.
     pub(super) fn add(&mut self, record: &Record) -> Option<String> {
         let streak = self.0.entry(Case::of(&record.plan)).or_default();
         let Some(reason) = start_failure(record) else {
@@ -44,7 +44,7 @@ impl StartFailures {
         Some(format!("no more runs of {title}: {max} in a row failed in the same way: {reason}"))
     }
 
-    /// Whether the workload of a trial is given up.
+    /// Whether the workload of a run is given up.
     pub(super) fn excludes(&self, plan: &RunPlan) -> bool {
         self.0.get(&Case::of(plan)).is_some_and(|streak| streak.is_given_up)
     }
@@ -55,7 +55,7 @@ impl StartFailures {
     }
 }
 
-/// Returns why a trial ended before any operation succeeded, if it did.
+/// Returns why a run ended before any operation succeeded, if it did.
 fn start_failure(record: &Record) -> Option<&str> {
     let has_failed = match record.outcome {
         RunOutcome::Failed => true,
@@ -70,7 +70,7 @@ mod tests {
     use super::super::examples::record;
     use super::*;
 
-    /// After how many of these trials the workload is given up. An empty reason is a pass.
+    /// After how many of these runs the workload is given up. An empty reason is a pass.
     fn given_up_after(reasons: &[&str]) -> Option<usize> {
         let mut failures = StartFailures::default();
         let place = reasons.iter().position(|reason| {

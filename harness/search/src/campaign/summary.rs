@@ -34,13 +34,14 @@ pub struct Summary {
     format: u32,
     #[serde(serialize_with = "exit_code_number")]
     pub exit_code: ExitCode,
-    /// The number of trials by result.
-    pub trials: Counts,
-    /// The violations, by the fingerprint of the first one of each trial.
+    /// The number of runs by result.
+    #[serde(rename = "trials")]
+pub runs: Counts,
+    /// The violations, by the fingerprint of the first one of each run.
     pub failures: Vec<Group>,
     /// Violations that the user knows already.
     pub known: Vec<Group>,
-    /// Undecided trials, by the check that was undecided.
+    /// Undecided runs, by the check that was undecided.
     pub undecided: Vec<Group>,
     /// Runs that failed themselves, by the reason.
     pub errors: Vec<Group>,
@@ -59,16 +60,16 @@ pub struct Summary {
     /// What is not known about the results, and which do not count.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// The situations that no trial reached.
+    /// The situations that no run reached.
     pub never: Vec<Gap>,
     #[serde(skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
-    /// What the trials without a violation would have noticed together, by the kind of mutant.
+    /// What the runs without a violation would have noticed together, by the kind of mutant.
     pub notices: BTreeMap<String, Noticed>,
-    /// In how many trials each check was violated that their workload leaves out.
+    /// In how many runs each check was violated that their workload leaves out.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     skipped_violations: BTreeMap<String, u64>,
-    /// How probably the clean trials would have missed a bug, where an audit has measured that.
+    /// How probably the clean runs would have missed a bug, where an audit has measured that.
     #[serde(skip)]
     miss_probability: Option<String>,
     /// How many violations are not known, with those that never come first in a run.
@@ -76,7 +77,7 @@ pub struct Summary {
     distinct_violations: usize,
 }
 
-/// Numbers of trials.
+/// Numbers of runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
     pub valid: u64,
@@ -84,7 +85,7 @@ pub struct Counts {
     pub known: u64,
     pub undecided: u64,
     pub failed: u64,
-    /// Planned trials without a result.
+    /// Planned runs without a result.
     pub missing: u64,
     /// The attempts that were unknown and repeated. The other numbers count last attempts.
     #[serde(skip_serializing_if = "is_zero")]
@@ -100,26 +101,27 @@ pub struct Counts {
     pub has_pass: bool,
 }
 
-/// Trials with the same cause.
+/// Runs with the same cause.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Group {
     pub cause: String,
-    /// How many trials had it.
-    pub trials: u64,
+    /// How many runs had it.
+    #[serde(rename = "trials")]
+pub runs: u64,
     /// The fingerprints of what was violated beside it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub also: BTreeSet<String>,
     /// The command that repeats the example.
     pub command: String,
-    /// One of the trials, with a run directory if there is one.
+    /// One of the runs, with a run directory if there is one.
     pub example: Record,
 }
 
 impl Summary {
     /// Sums up all shards of a campaign, or the part that one command runs.
     pub fn of(results: &Results, known: &Known, part: Option<Shard>) -> Self {
-        let trials = results.trials();
-        let with = |outcome| trials.iter().filter(move |record| record.outcome == outcome);
+        let runs = results.runs();
+        let with = |outcome| runs.iter().filter(move |record| record.outcome == outcome);
         let (accepted, new): (Vec<&Record>, Vec<_>) =
             with(RunOutcome::Violation).partition(|record| known.covers(record));
         let new = Vec::from_iter(new.into_iter().map(|record| known.new_first(record)));
@@ -138,7 +140,7 @@ impl Summary {
             undecided: with(RunOutcome::Undecided).count() as u64,
             failed: with(RunOutcome::Failed).count() as u64,
             missing,
-            repeated: trials.iter().map(|record| record.earlier.len() as u64).sum(),
+            repeated: runs.iter().map(|record| record.earlier.len() as u64).sum(),
             slow_host: with(RunOutcome::Undecided).filter(|record| record.slow_host).count() as u64,
             tolerates_slow_host: false,
             has_pass: with(RunOutcome::Valid).next().is_some()
@@ -151,19 +153,19 @@ impl Summary {
             incomplete: shortfalls,
             notes,
             distinct_violations: BTreeSet::from_iter(distinct).len(),
-            trials: counts,
+            runs: counts,
             failures: groups(&new),
             known: groups(accepted),
             undecided: groups(with(RunOutcome::Undecided).copied()),
             errors: groups(with(RunOutcome::Failed).copied()),
-            assertions: Assertions::sum(trials.iter().map(|trial| trial.assertions.clone())),
-            flaky: groups(trials.iter().copied().filter(|record| record.is_flaky())),
-            warnings: [warnings(&trials), broad_lines(&trials, known)].concat(),
+            assertions: Assertions::sum(runs.iter().map(|run| run.assertions.clone())),
+            flaky: groups(runs.iter().copied().filter(|record| record.is_flaky())),
+            warnings: [warnings(&runs), broad_lines(&runs, known)].concat(),
             denies_warnings: false,
-            never: Gap::all(&trials),
+            never: Gap::all(&runs),
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
-            skipped_violations: skipped_violations(&trials),
-            miss_probability: miss_probability(&trials),
+            skipped_violations: skipped_violations(&runs),
+            miss_probability: miss_probability(&runs),
         };
         results.errors.iter().for_each(|error| summary.add_error(ExitCode::Usage, error));
         summary
@@ -172,11 +174,11 @@ impl Summary {
     /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of
     /// all.
     pub fn allow_slow_host(&mut self, percent: f64) {
-        let Counts { valid, violation, known, undecided, failed, slow_host, .. } = self.trials;
+        let Counts { valid, violation, known, undecided, failed, slow_host, .. } = self.runs;
         let runs = valid + violation + known + undecided + failed;
-        self.trials.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
+        self.runs.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
         if self.exit_code == ExitCode::Undecided {
-            self.exit_code = self.trials.exit_code(self.incomplete.is_empty());
+            self.exit_code = self.runs.exit_code(self.incomplete.is_empty());
         }
     }
 
@@ -193,17 +195,17 @@ impl Summary {
 
     /// Whether it has every shard and every planned run.
     pub fn is_complete(&self) -> bool {
-        self.incomplete.is_empty() && self.trials.missing == 0
+        self.incomplete.is_empty() && self.runs.missing == 0
     }
 
-    /// Returns how frequent a failure may be and still have been missed, as a share of trials. None
-    /// unless trials passed.
+    /// Returns how frequent a failure may be and still have been missed, as a share of runs. None
+    /// unless runs passed.
     fn missed_share_max(&self) -> Option<f64> {
-        let trials = self.trials.valid;
-        (trials > 0).then(|| 1.0 - (1.0 - CONFIDENCE).powf(1.0 / trials as f64))
+        let runs = self.runs.valid;
+        (runs > 0).then(|| 1.0 - (1.0 - CONFIDENCE).powf(1.0 / runs as f64))
     }
 
-    /// Returns what the campaign means: what it found, and what its clean trials are worth.
+    /// Returns what the campaign means: what it found, and what its clean runs are worth.
     pub fn meaning(&self) -> String {
         let violations = self.distinct_violations.max(self.failures.len());
         let found = match (violations, self.missed_share_max()) {
@@ -211,7 +213,7 @@ impl Summary {
                 "No new violation in the runs that ended.".into()
             }
             // Any of the unknown runs may have been one, so the passes bound nothing.
-            (0, Some(_)) if self.trials.undecided > 0 => {
+            (0, Some(_)) if self.runs.undecided > 0 => {
                 "No new violation, but an unknown run may hide one.".into()
             }
             (0, Some(share)) => format!(
@@ -220,28 +222,28 @@ impl Summary {
                 (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
                 100.0 * CONFIDENCE
             ),
-            (0, None) if self.trials.has_pass => {
+            (0, None) if self.runs.has_pass => {
                 "No new violation, but a known one may hide it.".into()
             }
-            (0, None) if self.trials.known > 0 => {
+            (0, None) if self.runs.known > 0 => {
                 "No run passed, even apart from its known violations.".into()
             }
             (0, None) => "No run passed.".into(),
             (1, _) => "Found 1 distinct violation.".into(),
             (ways, _) => format!("Found {ways} distinct violations."),
         };
-        let skipped = self.skipped_violations.iter().map(|(name, trials)| {
-            format!("Left out by `checks`, and VIOLATED in {trials} of the runs: {name}. ")
+        let skipped = self.skipped_violations.iter().map(|(name, runs)| {
+            format!("Left out by `checks`, and VIOLATED in {runs} of the runs: {name}. ")
         });
         let incomplete = self.incomplete.iter().map(|why| sanitize::line(why) + " ");
         let incomplete = String::from_iter(incomplete);
         let skipped = sanitize::line(&skipped.collect::<String>());
         let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
-        let score = if self.trials.valid > 0 { self.mutation_score() } else { String::new() };
+        let score = if self.runs.valid > 0 { self.mutation_score() } else { String::new() };
         format!("{incomplete}{skipped}{found}{}{score}", missed.unwrap_or_default())
     }
 
-    /// Says what the trials that passed would have noticed together.
+    /// Says what the runs that passed would have noticed together.
     fn mutation_score(&self) -> String {
         let known = self.notices.iter();
         let known = known.filter_map(|(name, noticed)| Some((name.parse().ok()?, *noticed)));
@@ -253,7 +255,7 @@ impl Summary {
         }
     }
 
-    /// Returns the groups of trials that have any, with their titles.
+    /// Returns the groups of runs that have any, with their titles.
     pub fn sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
         let sections: [(_, &[Group]); 6] = [
             ("Violations", &self.failures),
@@ -270,12 +272,12 @@ impl Summary {
 impl Group {
     fn new(cause: String, example: &Record) -> Self {
         let (command, example) = (example.plan.command(), example.clone());
-        Self { cause, trials: 0, also: BTreeSet::new(), command, example }
+        Self { cause, runs: 0, also: BTreeSet::new(), command, example }
     }
 }
 
 impl Counts {
-    /// Returns that of the worst trial. A trial without a result is undecided, and so is a campaign
+    /// Returns that of the worst run. A run without a result is undecided, and so is a campaign
     /// without a pass, or without all of its shards.
     fn exit_code(self, is_complete: bool) -> ExitCode {
         let Self { violation, undecided, failed, missing, has_pass, .. } = self;
@@ -320,14 +322,14 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-fn warnings(trials: &[&Record]) -> Vec<Group> {
+fn warnings(runs: &[&Record]) -> Vec<Group> {
     let mut groups = BTreeMap::new();
-    for record in trials {
+    for record in runs {
         for warning in &record.warnings {
             groups
                 .entry(warning.kind.name())
                 .or_insert_with(|| Group::new(warning.to_string(), record))
-                .trials += 1;
+                .runs += 1;
         }
     }
     groups.into_values().collect()
@@ -340,30 +342,30 @@ fn broad_lines(runs: &[&Record], known: &Known) -> Vec<Group> {
         for violation in &record.violations {
             let Some(warning) = known.broad_line(violation) else { continue };
             let new_group = || Group::new(warning.to_string(), record);
-            groups.entry(violation).or_insert_with(new_group).trials += 1;
+            groups.entry(violation).or_insert_with(new_group).runs += 1;
         }
     }
     groups.into_values().collect()
 }
 
-fn skipped_violations(trials: &[&Record]) -> BTreeMap<String, u64> {
+fn skipped_violations(runs: &[&Record]) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
-    for name in trials.iter().flat_map(|record| &record.skipped_violations) {
+    for name in runs.iter().flat_map(|record| &record.skipped_violations) {
         *counts.entry(name.clone()).or_default() += 1;
     }
     counts
 }
 
-/// Says how probably the clean trials would have missed a bug. The audit measured that for the
+/// Says how probably the clean runs would have missed a bug. The audit measured that for the
 /// reference node under its swarm workloads in turn, so only whole rounds of these count.
-fn miss_probability(trials: &[&Record]) -> Option<String> {
+fn miss_probability(runs: &[&Record]) -> Option<String> {
     let detection = Detection::shipped();
     let workloads = &detection.conditions.generic;
     [Kind::Generic, Kind::Simulated].into_iter().find_map(|kind| {
         let clean = |path: &String| {
             let variant = unchanged(shipped::original(Path::new(path))?, kind == Kind::Simulated);
             let is_own = |plan| Case::of(plan).without_build().variant == variant;
-            let own = trials.iter().filter(|record| is_own(&record.plan));
+            let own = runs.iter().filter(|record| is_own(&record.plan));
             Some(own.filter(|record| record.outcome == RunOutcome::Valid).count())
         };
         let rounds = workloads.iter().map(clean).min()?.filter(|rounds| *rounds > 0)?;
@@ -372,7 +374,7 @@ fn miss_probability(trials: &[&Record]) -> Option<String> {
     })
 }
 
-/// Adds up what trials would have noticed.
+/// Adds up what runs would have noticed.
 fn notices<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, Noticed> {
     let mut sums: BTreeMap<String, Noticed> = BTreeMap::new();
     for (name, noticed) in records.flat_map(|record| &record.notices) {
@@ -382,21 +384,21 @@ fn notices<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, No
     sums
 }
 
-/// Groups trials by their cause, the most frequent one first.
+/// Groups runs by their cause, the most frequent one first.
 fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
     for record in records {
         let group = groups
             .entry(record.cause())
             .or_insert_with(|| Group::new(record.cause().into(), record));
-        group.trials += 1;
+        group.runs += 1;
         group.also.extend(record.violations.iter().skip(1).cloned());
         if group.example.run_directory.is_none() && record.run_directory.is_some() {
             (group.command, group.example) = (record.plan.command(), record.clone());
         }
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.shared_sort_by_key(|group| std::cmp::Reverse(group.trials));
+    groups.shared_sort_by_key(|group| std::cmp::Reverse(group.runs));
     groups
 }
 
@@ -410,7 +412,7 @@ mod tests {
     fn failures_are_grouped_by_their_first_violation() {
         let summary = Summary::of(&mixed(), &Known::default(), None);
         let groups: Vec<_> =
-            summary.failures.iter().map(|group| (group.cause.as_str(), group.trials)).collect();
+            summary.failures.iter().map(|group| (group.cause.as_str(), group.runs)).collect();
         assert_eq!(groups, [("linearizable: stale read", 2), ("vote-once: … voted twice", 1)]);
         assert_eq!(summary.failures[0].also, BTreeSet::from(["recovery".to_string()]));
         assert_eq!(summary.undecided[0].cause, "host");
@@ -426,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn exit_code_is_that_of_the_worst_trial() {
+    fn exit_code_is_that_of_the_worst_run() {
         let code = |outcomes: &[RunOutcome]| {
             let records =
                 outcomes.iter().zip(1..).map(|(outcome, seed)| record(seed, *outcome, &[]));
@@ -441,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn clean_trials_bound_the_frequency_of_missed_failures() {
+    fn clean_runs_bound_the_frequency_of_missed_failures() {
         let records = (1..=100).map(|seed| record(seed, RunOutcome::Valid, &[]));
         let share =
             Summary::of(&results(records), &Known::default(), None).missed_share_max().unwrap();
@@ -451,12 +453,12 @@ mod tests {
     #[test]
     fn miss_probability_is_given_only_for_what_the_audit_measured() {
         let meaning = |workloads: &[&str], variant: Variant| {
-            let trial = |name: &&str| {
+            let run = |name: &&str| {
                 let case = Case::new(Path::new(name), variant.clone()).unwrap();
                 let plan = RunPlan { workload: case.workload, seed: 1, variant: case.variant };
                 Record { plan, ..record(1, RunOutcome::Valid, &[]) }
             };
-            Summary::of(&results(workloads.iter().map(trial)), &Known::default(), None).meaning()
+            Summary::of(&results(workloads.iter().map(run)), &Known::default(), None).meaning()
         };
         let (generic, same) = (["swarm", "swarm-members", "swarm-disks"], Variant::default);
         let real = meaning(&generic, same());
@@ -476,8 +478,8 @@ mod tests {
     #[test]
     fn violations_of_skipped_checks_are_named() {
         let skipped_violations = ["linearizable".to_string()].into();
-        let trial = Record { skipped_violations, ..record(1, RunOutcome::Valid, &[]) };
-        let summary = Summary::of(&results([trial]), &Known::default(), None);
+        let run = Record { skipped_violations, ..record(1, RunOutcome::Valid, &[]) };
+        let summary = Summary::of(&results([run]), &Known::default(), None);
         assert!(
             summary.meaning().contains("VIOLATED in 1 of the runs: linearizable"),
             "{summary:?}"

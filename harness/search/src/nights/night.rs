@@ -91,7 +91,7 @@ impl Night {
     /// Reduces the results of the campaign in `folder`.
     pub fn of_campaign(directory: &Path, results: &Results, known: &Known) -> Self {
         let mut night = Self::new(directory, &results.origins());
-        for record in results.trials() {
+        for record in results.runs() {
             let (workload, id) = (Workload::of(record), id(record.plan.id()));
             let runs = night.runs.entry(workload.clone()).or_default();
             let has_passed = record.outcome == RunOutcome::Valid;

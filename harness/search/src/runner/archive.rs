@@ -12,7 +12,7 @@ use super::log::Log;
 use super::process::{MESSAGES, remove_killed_run};
 
 /// The directory of the runs.
-pub const TRIALS: &str = "trials";
+pub const RUNS: &str = "trials";
 /// The directory of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 pub(crate) const DATA: &str = "data";
 
@@ -92,7 +92,7 @@ impl<C: Contents> Archive<C> {
     }
 
     pub(crate) fn runs_directory(&self) -> PathBuf {
-        self.directory.join(TRIALS)
+        self.directory.join(RUNS)
     }
 
     /// Writes a line, unless it says nothing new. Remove the files of its run only afterwards: a
@@ -150,10 +150,10 @@ fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
         let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
         owner == Owner::Campaign && (!path.is_dir() || path.join(MESSAGES).exists() || is_empty())
     };
-    let mut entries = directory.join(TRIALS).read_dir().into_iter().flatten().flatten();
+    let mut entries = directory.join(RUNS).read_dir().into_iter().flatten().flatten();
     ensure!(
         owner.log(directory).exists() || entries.all(|it| is_run(&it.path())),
-        "{name}/{TRIALS} is not empty: name another --out"
+        "{name}/{RUNS} is not empty: name another --out"
     );
     Ok(())
 }

@@ -9,7 +9,7 @@ use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
 use super::state::State;
-use crate::runner::{self, Contents, DATA, Owner, Run, TRIALS, Variant, copy_runs};
+use crate::runner::{self, Contents, DATA, Owner, Run, RUNS, Variant, copy_runs};
 
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;
@@ -124,7 +124,7 @@ fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
         Line::Run(record) => record.directory.as_deref(),
     };
     let is_plain = |run: &Path| {
-        run.starts_with(TRIALS) && run.components().all(|it| matches!(it, Component::Normal(_)))
+        run.starts_with(RUNS) && run.components().all(|it| matches!(it, Component::Normal(_)))
     };
     ensure!(run.is_none_or(is_plain), "a run directory is outside that of the search");
     Ok(run)
@@ -134,7 +134,7 @@ fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
 fn relative_directory(run: &Run) -> Option<PathBuf> {
     let directory = run.directory()?;
     let attempts = directory.parent()?;
-    Some(Path::new(TRIALS).join(attempts.file_name()?).join(directory.file_name()?))
+    Some(Path::new(RUNS).join(attempts.file_name()?).join(directory.file_name()?))
 }
 
 /// Removes all attempts of a run, and its workload.

@@ -24,7 +24,7 @@ pub(in super::super) fn campaign(
     let mut page = head(&format!("{word}: campaign"), "form-action 'none'");
     page += &format!(
         "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{}</p>{}</header>\n",
-        escape(&summary.trials.to_string()),
+        escape(&summary.runs.to_string()),
         escape(&summary.meaning()),
         nights::tested(&summary.origins, &summary.notes),
     );
@@ -51,7 +51,7 @@ fn section(directory: &Path, group: &Group) -> String {
     let mut text = format!(
         "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n",
         escape(&group.cause),
-        counted(group.trials, "run"),
+        counted(group.runs, "run"),
     );
     if let Some(reason) = &group.example.reason {
         text += &format!("<p>{}</p>\n", escape(reason));
@@ -63,7 +63,7 @@ fn section(directory: &Path, group: &Group) -> String {
     }
     if let Some(run) = group.example.run_within(directory) {
         let link = address(&run.to_string_lossy());
-        text += &Quotes::of_trial(directory, &run, true);
+        text += &Quotes::of_run(directory, &run, true);
         text += &format!(
             "<p><a href=\"{link}/report.html\">Report of seed {}</a></p>\n",
             group.example.plan.seed
@@ -72,13 +72,13 @@ fn section(directory: &Path, group: &Group) -> String {
     text + &format!("<p>Again: <code>{}</code></p></section>\n", escape(&group.command))
 }
 
-/// Lists the trials of each workload.
+/// Lists the runs of each workload.
 fn workloads(results: &Results) -> String {
     let mut cases: BTreeMap<String, [u64; 5]> = BTreeMap::new();
-    for record in results.trials() {
-        let [trials, passed, violated, undecided, took_ms] =
+    for record in results.runs() {
+        let [runs, passed, violated, undecided, took_ms] =
             cases.entry(record.plan.title()).or_default();
-        *trials += 1;
+        *runs += 1;
         *took_ms += record.took_ms;
         *match record.outcome {
             RunOutcome::Valid => passed,
@@ -86,8 +86,8 @@ fn workloads(results: &Results) -> String {
             RunOutcome::Undecided | RunOutcome::Failed => undecided,
         } += 1;
     }
-    let row = |(title, [trials, passed, violated, undecided, took_ms]): (&String, &[u64; 5])| {
-        let seconds = format!("{:.1} s", *took_ms as f64 / 1e3 / *trials as f64);
+    let row = |(title, [runs, passed, violated, undecided, took_ms]): (&String, &[u64; 5])| {
+        let seconds = format!("{:.1} s", *took_ms as f64 / 1e3 / *runs as f64);
         let numbers = [passed, violated, undecided].map(u64::to_string);
         [escape(title)].into_iter().chain(numbers).chain([seconds]).collect()
     };

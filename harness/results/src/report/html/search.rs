@@ -50,7 +50,7 @@ fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
     html += &list(directory, &items, false);
     if let Some(run) = &finding.run {
         html += &(timeline(&directory.join(run)).unwrap_or_default()
-            + &Quotes::of_trial(directory, run, true));
+            + &Quotes::of_run(directory, run, true));
     }
     html + &listing("The workload", finding.workload.lines()) + "</section>\n"
 }
@@ -106,7 +106,7 @@ fn time(summary: &Summary) -> String {
 fn list(directory: &Path, items: &[Item<'_>], with_logs: bool) -> String {
     let entry = |it: &Item<'_>| {
         let logs = match it.path {
-            Some(run) if with_logs => Quotes::of_trial(directory, run, false),
+            Some(run) if with_logs => Quotes::of_run(directory, run, false),
             _ => String::new(),
         };
         format!("<li>{}{logs}</li>\n", item(directory, it))

@@ -108,7 +108,7 @@ impl Section {
         for (name, Source(source)) in &self.fields {
             rules.fields.insert(name.clone(), term::compile(source, mapping)?);
         }
-        objection(&rules).map_or(Ok(rules), |reason| Err(reason.into()))
+        problem(&rules).map_or(Ok(rules), |reason| Err(reason.into()))
     }
 
     /// Rejects the keys that apply before the operation of a record is known.
@@ -134,7 +134,7 @@ fn field_name(field: &Value) -> String {
 }
 
 /// Says which rule is missing, or would have no effect.
-fn objection(rules: &Rules) -> Option<&'static str> {
+fn problem(rules: &Rules) -> Option<&'static str> {
     let any = |keys: &[Key]| keys.iter().any(|key| rules.has(*key));
     Some(match rules.has(Key::Invocation) {
         _ if !rules.has(Key::Op) => "`op` is missing",

@@ -110,9 +110,9 @@ pub(super) fn refuse<'a>(
         resources::check(out).map_err(|it| Refused::for_lack(file, workload, &it))?;
         let system = &workload.system;
         let probes = assumed.probes(out, system.node_names().len() as u32, SystemFile::of(system));
-        if let Some(objections) = refusal(file, workload, &probes) {
-            err!("{objections}");
-            let reasons = Vec::from_iter(objections.problems.into_iter().map(|it| it.message));
+        if let Some(problems) = refusal(file, workload, &probes) {
+            err!("{problems}");
+            let reasons = Vec::from_iter(problems.problems.into_iter().map(|it| it.message));
             refused.push(Refused::run(file, workload, &reasons.join("; ")));
         }
     }

@@ -38,7 +38,7 @@ pub(super) fn read(
     let moved = of_maelstrom.and_then(|program| original.with_program(&program));
     let original = moved.unwrap_or(original);
     let rules = as_rules(&stored_run.schedule_text, workload.duration);
-    let objection = simulation::objections(&stored_run.dir, workload);
+    let problem = simulation::problems(&stored_run.dir, workload);
     let history = History::read(&stored_run.dir.join("history.jsonl")).ok();
     Ok(Failure {
         timeline: history.and_then(|it| Timeline::of(&it, &stored_run.run_verdict, &violations)),
@@ -47,7 +47,7 @@ pub(super) fn read(
         violations,
         explicit: original.with_faults(rules).filter(|_| !workload.is_reactive()),
         original,
-        can_simulate: program.is_none() && objection.is_none(),
+        can_simulate: program.is_none() && problem.is_none(),
         variant: Variant {
             plant: info.planted.clone(),
             simulated: is_simulated,

@@ -62,12 +62,12 @@ pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
     check_out(&arguments.out)?;
     let only_seed = arguments.seed.filter(|_| arguments.repeat == 1);
     let workloads = load(&arguments.files, &arguments.settings, only_seed)?;
-    let objections: Vec<_> = workloads
+    let problems: Vec<_> = workloads
         .iter()
-        .filter_map(|(file, workload)| simulation::objections(file, workload))
+        .filter_map(|(file, workload)| simulation::problems(file, workload))
         .collect();
-    if !objections.is_empty() {
-        objections.iter().for_each(|objection| err!("{objection}"));
+    if !problems.is_empty() {
+        problems.iter().for_each(|problem| err!("{problem}"));
         let reason = "nothing was simulated: use `faultline run`, which supports all of this";
         return Err(usage(reason));
     }

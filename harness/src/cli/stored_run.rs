@@ -155,7 +155,7 @@ fn workload(
     schedule: &Schedule,
     trust: Trust,
 ) -> Result<Workload, String> {
-    let wrong = |name: &str, objection: &str| format!("{}: {objection}", dir.join(name).display());
+    let wrong = |name: &str, problem: &str| format!("{}: {problem}", dir.join(name).display());
     let first_problem =
         |problems: Diagnostics| problems.to_string().lines().next().unwrap_or_default().to_string();
     let refusal = "the run names its own executables, which are not started automatically; if you \
@@ -183,12 +183,12 @@ fn workload(
         return Err(wrong("workload.yaml", refusal));
     }
     workload.name.clone_from(&info.workload);
-    if let Some(objection) = load::objection_to_name(&workload) {
-        return Err(wrong("run.json", &objection));
+    if let Some(problem) = load::problem_with_name(&workload) {
+        return Err(wrong("run.json", &problem));
     }
     let mut planned = schedule.faults();
-    match planned.find_map(|planned| load::objection_to(&workload, &planned.fault)) {
-        Some(objection) => Err(wrong("schedule.jsonl", &objection)),
+    match planned.find_map(|planned| load::problem_with(&workload, &planned.fault)) {
+        Some(problem) => Err(wrong("schedule.jsonl", &problem)),
         None => Ok(workload),
     }
 }

@@ -141,7 +141,7 @@ pub(crate) fn refusal(
     needed.sort_unstable();
     needed.dedup();
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(capability)).collect();
-    let objection = |who: &str, needs: &[Capability]| {
+    let problem = |who: &str, needs: &[Capability]| {
         let told = |finding: &ProbeResult| {
             format!("{who} needs {} ({})", finding.reason(), finding.remedy())
         };
@@ -149,16 +149,16 @@ pub(crate) fn refusal(
         (!reasons.is_empty()).then(|| reasons.join("; "))
     };
     let of_system = match workload.needs_switch() {
-        true => objection("a system in network namespaces", &[Capability::Switch]).map(|why| {
+        true => problem("a system in network namespaces", &[Capability::Switch]).map(|why| {
             why + "; for what runs without it, see docs/faults.md#without-network-namespaces"
         }),
         false => None,
     };
-    let of_copies = objection("`copies`", for_copies);
-    let of_copies = of_copies.or_else(|| objection("watching files", for_files));
-    let of_copies = of_copies.or_else(|| objection("`prepare_for`", &for_requests));
-    object(file, workload, objection("every run", EVERY_RUN).or(of_system).or(of_copies), |fault| {
-        objection(&format!("`{}`", fault.requirement().name), needs(fault))
+    let of_copies = problem("`copies`", for_copies);
+    let of_copies = of_copies.or_else(|| problem("watching files", for_files));
+    let of_copies = of_copies.or_else(|| problem("`prepare_for`", &for_requests));
+    object(file, workload, problem("every run", EVERY_RUN).or(of_system).or(of_copies), |fault| {
+        problem(&format!("`{}`", fault.requirement().name), needs(fault))
     })
 }
 

@@ -275,7 +275,7 @@ impl Expression {
 
     /// Says which field of `node` or `kept` the expression uses that does not exist. Such an
     /// expression would never hold.
-    pub fn objection(&self, scope: &Scope) -> Option<String> {
+    pub fn problem(&self, scope: &Scope) -> Option<String> {
         let mut used = self.variables.0.clone();
         used.retain(|path| path.starts_with("node.") || path.starts_with("kept."));
         let missing = scope.missing_field(used)?;

@@ -53,8 +53,8 @@ fn cycle_through_different_files_of_two_modules_is_found() {
 
 #[test]
 fn readers_of_histories_are_in_layers() {
-    let objections = objections_to_readers(&crate::workspace().join("checker/base/src"));
-    assert!(objections.is_empty(), "see checker/base/src/history/read/mod.rs: {objections:#?}");
+    let problems = problems_with_readers(&crate::workspace().join("checker/base/src"));
+    assert!(problems.is_empty(), "see checker/base/src/history/read/mod.rs: {problems:#?}");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn import_that_breaks_the_layers_of_readers_is_found() {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        let found = objections_to_readers(source.path()).concat();
+        let found = problems_with_readers(source.path()).concat();
         assert_eq!(found.is_empty(), expected.is_empty(), "{text}: {found}");
         assert!(found.contains(expected), "{text}: {found}");
     };
@@ -90,17 +90,17 @@ fn import_that_breaks_the_layers_of_readers_is_found() {
 }
 
 /// Lists what breaks the layers of [`READ`], and the cycles within each of its directories.
-fn objections_to_readers(source: &Path) -> Vec<String> {
+fn problems_with_readers(source: &Path) -> Vec<String> {
     let readers = Readers::read(source);
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     let mut directories = BTreeMap::<PathBuf, Graph>::new();
     for (module, imports) in &readers.imports {
         if readers.depth(module).is_none() {
-            objections.push(format!("{} is in no listed layer", module.display()));
+            problems.push(format!("{} is in no listed layer", module.display()));
         }
         for import in imports {
-            if let Some(reason) = readers.objection(module, import) {
-                objections.push(format!(
+            if let Some(reason) = readers.problem(module, import) {
+                problems.push(format!(
                     "{} uses {}, {reason}",
                     module.display(),
                     import.display()
@@ -113,10 +113,10 @@ fn objections_to_readers(source: &Path) -> Vec<String> {
     for (directory, graph) in directories {
         let cyclic = in_cycles(graph);
         if !cyclic.is_empty() {
-            objections.push(format!("{} has a cycle among {cyclic:?}", directory.display()));
+            problems.push(format!("{} has a cycle among {cyclic:?}", directory.display()));
         }
     }
-    objections
+    problems
 }
 
 /// The modules below [`READ`]. Paths of Rust are written like those of files: `crate/history`.
@@ -159,7 +159,7 @@ impl Readers {
     }
 
     /// Says why a module must not name a path.
-    fn objection(&self, module: &Path, import: &Path) -> Option<&'static str> {
+    fn problem(&self, module: &Path, import: &Path) -> Option<&'static str> {
         // Whatever `lib.rs` has beside its modules is a re-export too.
         let is_type_of_root = import.iter().nth(1)?.to_str()?.starts_with(char::is_uppercase);
         if is_type_of_root || self.reexports.iter().any(|path| import.starts_with(path)) {

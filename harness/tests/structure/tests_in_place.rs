@@ -12,14 +12,14 @@ const LISTED: &str = "harness/tests";
 #[test]
 fn tests_end_their_source_file_or_have_one_of_their_own() {
     let sources = crates().into_iter().flat_map(|path| files(&path.join("src"), &["rs"]));
-    let objections: Vec<_> = sources
-        .filter_map(|file| Some((objection(&std::fs::read_to_string(&file).unwrap())?, file)))
+    let problems: Vec<_> = sources
+        .filter_map(|file| Some((problem(&std::fs::read_to_string(&file).unwrap())?, file)))
         .collect();
-    assert!(objections.is_empty(), "{objections:#?}");
+    assert!(problems.is_empty(), "{problems:#?}");
 }
 
 /// Says what is wrong with the place of the tests of a source file.
-fn objection(text: &str) -> Option<String> {
+fn problem(text: &str) -> Option<String> {
     text.split("\n#[cfg(test)]\n").skip(1).find_map(|rest| {
         let (_, module) = rest.lines().next()?.split_once("mod ")?;
         if !module.starts_with("tests") && !module.starts_with("oracle") {
@@ -39,7 +39,7 @@ fn objection(text: &str) -> Option<String> {
 #[test]
 fn misplaced_tests_are_found() {
     let check = |text: &str, expected: &str| {
-        let found = objection(&format!("fn f() {{}}\n\n#[cfg(test)]\n{text}")).unwrap_or_default();
+        let found = problem(&format!("fn f() {{}}\n\n#[cfg(test)]\n{text}")).unwrap_or_default();
         assert!(found.contains(expected) && found.is_empty() == expected.is_empty(), "{found}");
     };
     check("mod tests {\n    fn g() {}\n}\n", "");

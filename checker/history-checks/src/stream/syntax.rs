@@ -7,7 +7,7 @@ use checker_base::text::describe_value;
 use super::offset::Offset;
 use super::receipt::Receipt;
 use super::steps::{Call, Hints, Role, Step, start};
-use super::unclear::{self, Objection};
+use super::unclear::{self, Problem};
 use crate::syntax::Syntax;
 
 /// What the model reads.
@@ -31,17 +31,17 @@ const OFFSETS: &str =
     "an offset must be an integer (possibly in a string) or an ID such as \"1700-0\"";
 
 fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
-    let objection = unreadable(history)
+    let problem = unreadable(history)
         .or_else(|| unclear::several_logs(history))
         .or_else(|| unclear::values_in_parts(history))
         .or_else(|| {
             first_hint(history).filter(|_| super::depends_on_hints(history, options.stream()))
         });
-    let Some((place, reason)) = objection else { return Ok(()) };
+    let Some((place, reason)) = problem else { return Ok(()) };
     Err(format!("line {}: {reason}", history.view(place as usize).line()))
 }
 
-fn unreadable(history: &History) -> Option<Objection> {
+fn unreadable(history: &History) -> Option<Problem> {
     let values = history.values();
     Call::all(history, Hints::Ignored).find_map(|call| {
         let reason = unreadable_transaction(values, call)
@@ -51,7 +51,7 @@ fn unreadable(history: &History) -> Option<Objection> {
 }
 
 /// Finds the first value that may or may not be an offset.
-fn first_hint(history: &History) -> Option<Objection> {
+fn first_hint(history: &History) -> Option<Problem> {
     let steps = |hints| {
         let calls = Call::all(history, hints).filter(|call| !call.has_steps());
         calls.flat_map(|call| call.steps().map(move |step| (call.place, step)))

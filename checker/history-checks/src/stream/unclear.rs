@@ -9,10 +9,10 @@ use super::steps::{Call, Hints, Step};
 use crate::elements::Elements;
 
 /// An operation, and what is wrong with it.
-pub(super) type Objection = (u32, String);
+pub(super) type Problem = (u32, String);
 
 /// Finds a key that stands for several partitions or topics.
-pub(super) fn several_logs(history: &History) -> Option<Objection> {
+pub(super) fn several_logs(history: &History) -> Option<Problem> {
     let values = history.values();
     let fields = ["partition", "topic"].map(|name| (name, history.field(name)));
     let mut first = FxHashMap::default();
@@ -46,7 +46,7 @@ pub(super) fn several_logs(history: &History) -> Option<Objection> {
 
 /// Finds a value that only sends have, or only polls, and of which the other side has a part: a
 /// batch, or an entry in an envelope.
-pub(super) fn values_in_parts(history: &History) -> Option<Objection> {
+pub(super) fn values_in_parts(history: &History) -> Option<Problem> {
     let values = history.values();
     let mut has_structures = false;
     for_each_value(history, |_, _, value| has_structures |= !value.is_scalar());

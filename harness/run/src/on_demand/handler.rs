@@ -11,7 +11,7 @@ use faultline_spec::plan::CLIENTS;
 use faultline_spec::workload::{Fault, Workload};
 use faultline_spec::yaml;
 use faultline_systems::System;
-use faultline_systems::load::objection_to;
+use faultline_systems::load::problem_with;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
@@ -111,7 +111,7 @@ impl Handler {
             let problems = Vec::from_iter(wrong.problems.into_iter().map(|it| it.message));
             format!("{} (a fault looks like 'kill: {{ node: n1 }}')", problems.join("; "))
         })?;
-        objection_to(&self.workload, &fault).map_or(Ok(()), Err)?;
+        problem_with(&self.workload, &fault).map_or(Ok(()), Err)?;
         if let Fault::PowerLoss(_) = fault {
             self.system.check_power_loss().map_err(|error| format!("{error:#}"))?;
         }

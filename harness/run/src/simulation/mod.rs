@@ -24,4 +24,4 @@ mod world;
 
 pub(crate) use self::clock::SimulatedClock;
 pub(crate) use self::cluster::{SimulatedProcess, Simulation, SimulationSetup};
-pub use self::refusal::objections;
+pub use self::refusal::problems;

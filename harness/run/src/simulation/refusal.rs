@@ -9,7 +9,7 @@ use faultline_systems::load;
 
 /// Says what of a workload has no counterpart in a simulation, with its place in the file. Returns
 /// None if everything has.
-pub fn objections(path: &Path, workload: &Workload) -> Option<Diagnostics> {
+pub fn problems(path: &Path, workload: &Workload) -> Option<Diagnostics> {
     let whole = unsupported_system(workload).map(str::to_string);
     load::object(path, workload, whole, |fault| load::unsupported_in_simulation(fault, workload))
 }

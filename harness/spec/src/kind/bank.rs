@@ -4,7 +4,7 @@ use checker::models::Model;
 use checker::properties::Options;
 
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Objections, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, on, once,
 };
 use crate::check::Check;
 
@@ -59,9 +59,9 @@ impl Kind for Bank {
         Some(Operation::on(key, Action::FillAccounts { accounts, balance }))
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
-        objections.within("accounts", work.accounts, 2..=1_000);
-        objections.within("balance", work.balance, 1..=1_000_000);
+    fn validate(&self, work: &Work, problems: &mut Problems) {
+        problems.within("accounts", work.accounts, 2..=1_000);
+        problems.within("balance", work.balance, 1..=1_000_000);
     }
 }
 

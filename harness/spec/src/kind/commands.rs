@@ -193,7 +193,7 @@ impl Suite {
     }
 
     /// Returns the errors, each with its key.
-    pub fn objections(&self) -> Vec<(&'static str, String)> {
+    pub fn problems(&self) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         let mut refuse = |is_wrong: bool, key, message: &str| {
             if is_wrong {

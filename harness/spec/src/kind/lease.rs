@@ -6,7 +6,7 @@ use checker::models::Model;
 use checker::properties::Options;
 
 use super::{
-    Action, FinalStep, Generator, Kind, LeaseStep, Objections, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Kind, LeaseStep, Problems, Operation, Profile, Work, on, once,
 };
 use crate::check::Check;
 
@@ -49,11 +49,11 @@ impl Kind for Lease {
         Options { ttl, drift, ..Options::default() }
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
+    fn validate(&self, work: &Work, problems: &mut Problems) {
         let is_possible = (TTL_MIN..=TTL_MAX).contains(&ttl(work));
-        objections.require(is_possible, &["ttl"], "must be from 100ms to 5s");
+        problems.require(is_possible, &["ttl"], "must be from 100ms to 5s");
         let is_short = work.drift.is_none_or(|drift| drift < ttl(work));
-        objections.require(is_short, &["drift"], "must be shorter than the time to live");
+        problems.require(is_short, &["drift"], "must be shorter than the time to live");
     }
 }
 

@@ -44,7 +44,7 @@ pub use self::operation::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, 
 pub use self::register::WrongCas;
 pub use self::scan::Scan;
 pub use self::session::{SessionAction, StreamStep};
-use self::validate::Objections;
+use self::validate::Problems;
 pub use self::work::Work;
 use crate::check::Check;
 use crate::objects::LastingName;
@@ -155,7 +155,7 @@ pub(crate) trait Kind {
     }
 
     /// Validates the values of the kind's own keys.
-    fn validate(&self, _: &Work, _: &mut Objections) {}
+    fn validate(&self, _: &Work, _: &mut Problems) {}
 
     /// Returns why the mix could hardly detect a bug, and what helps.
     fn weakness(&self, _: &Work) -> Option<String> {

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::set_full::{add, read};
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Objections, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, on, once,
 };
 use crate::check::Check;
 
@@ -48,8 +48,8 @@ impl Kind for Set {
         on(key, [read, add, Action::Remove(1), Action::Contains(1)])
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
-        objections.within("elements", work.elements, 1..=10_000);
+    fn validate(&self, work: &Work, problems: &mut Problems) {
+        problems.within("elements", work.elements, 1..=10_000);
     }
 }
 

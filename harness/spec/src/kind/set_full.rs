@@ -5,7 +5,7 @@ use checker::properties::Options;
 use serde_json::{Value, json};
 
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Objections, Operation, Profile, Work, once,
+    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, once,
 };
 use crate::check::Check;
 
@@ -40,9 +40,9 @@ impl Kind for SetFull {
         Options { linearizable, eventual: work.eventual, ..Options::default() }
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
+    fn validate(&self, work: &Work, problems: &mut Problems) {
         let is_both = work.eventual && work.linearizable == Some(true);
-        objections.require(!is_both, &["linearizable"], "an `eventual` set is not linearizable");
+        problems.require(!is_both, &["linearizable"], "an `eventual` set is not linearizable");
     }
 }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::generator::key_name;
 use super::{
-    Action, FinalStep, Generator, Kind, Objections, Operation, Profile, SessionAction, StreamStep,
+    Action, FinalStep, Generator, Kind, Problems, Operation, Profile, SessionAction, StreamStep,
     Work, on, once,
 };
 use crate::check::Check;
@@ -88,32 +88,32 @@ impl Kind for Stream {
         Options { linearizable, delivery: work.delivery.unwrap_or_default(), ..Options::default() }
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
-        objections.key_rotation(work);
+    fn validate(&self, work: &Work, problems: &mut Problems) {
+        problems.key_rotation(work);
         let message = "a stream is `at-least-once` or `exactly-once`";
-        objections.require(work.delivery != Some(Guarantee::AtMostOnce), &["delivery"], message);
-        objections.within("txn_length", work.txn_length, 1..=64);
-        objections.within("in_flight", work.in_flight, 1..=64);
+        problems.require(work.delivery != Some(Guarantee::AtMostOnce), &["delivery"], message);
+        problems.within("txn_length", work.txn_length, 1..=64);
+        problems.within("in_flight", work.in_flight, 1..=64);
         let has = |f| work.weight(f) > 0;
         for (key, is_given) in
             [("txn_length", work.txn_length.is_some()), ("aborts", work.aborts.is_some())]
         {
-            objections.require(!is_given || has("txn"), &[key], "this needs `txn` in `mix`");
+            problems.require(!is_given || has("txn"), &[key], "this needs `txn` in `mix`");
         }
         let message = "this needs `send` in `mix`";
-        objections.require(work.in_flight.is_none() || has("send"), &["in_flight"], message);
+        problems.require(work.in_flight.is_none() || has("send"), &["in_flight"], message);
         let message = "must be below 100%, because a pass needs a transaction that commits";
-        objections.require(work.aborts.is_none_or(|share| share.0 < 1.0), &["aborts"], message);
+        problems.require(work.aborts.is_none_or(|share| share.0 < 1.0), &["aborts"], message);
         let is_idle = (has("assign") || has("subscribe")) && !work.has_polling_sessions();
-        objections.require(!is_idle, &["mix"], "`assign` and `subscribe` need `poll` or `txn`");
+        problems.require(!is_idle, &["mix"], "`assign` and `subscribe` need `poll` or `txn`");
         let message =
             "with `txn`, `assign` or `subscribe`, a poll need not reach the end of its keys";
         let is_too_strict = work.has_sessions() && work.linearizable == Some(true);
-        objections.require(!is_too_strict, &["linearizable"], message);
+        problems.require(!is_too_strict, &["linearizable"], message);
         // The history does not show which offsets a transaction of unknown outcome has committed.
         let commits_twice = work.commits && has("txn") && has("subscribe");
         let message = "the transactions of subscribers commit their offsets: remove `commits`";
-        objections.require(!commits_twice, &["commits"], message);
+        problems.require(!commits_twice, &["commits"], message);
     }
 }
 

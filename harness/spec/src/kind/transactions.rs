@@ -4,7 +4,7 @@ use checker::models::Model;
 
 use super::generator::key_name;
 use super::{
-    Action, FinalStep, Generator, Kind, Micro, Objections, Operation, Profile, Scan, Work, once,
+    Action, FinalStep, Generator, Kind, Micro, Problems, Operation, Profile, Scan, Work, once,
 };
 use crate::check::Check;
 
@@ -47,11 +47,11 @@ impl<T: Transactional> Kind for T {
         vec![("txn", 1)]
     }
 
-    fn validate(&self, work: &Work, objections: &mut Objections) {
-        objections.within("txn_length", work.txn_length, 1..=64);
-        objections.key_rotation(work);
+    fn validate(&self, work: &Work, problems: &mut Problems) {
+        problems.within("txn_length", work.txn_length, 1..=64);
+        problems.key_rotation(work);
         let is_checkable = !work.has_scans() || work.initial.is_none();
-        objections.require(is_checkable, &["initial"], "`initial` cannot be combined with scans");
+        problems.require(is_checkable, &["initial"], "`initial` cannot be combined with scans");
     }
 }
 

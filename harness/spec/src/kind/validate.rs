@@ -12,9 +12,9 @@ const KEYS_MAX: u32 = 100_000;
 
 /// Errors, each with its path in the section.
 #[derive(Default)]
-pub(crate) struct Objections(Vec<(Vec<Segment>, String)>);
+pub(crate) struct Problems(Vec<(Vec<Segment>, String)>);
 
-impl Objections {
+impl Problems {
     pub(super) fn require(&mut self, holds: bool, path: &[&str], message: impl Into<String>) {
         if !holds {
             self.0.push((path.iter().map(|key| Segment::from(*key)).collect(), message.into()));
@@ -37,20 +37,20 @@ impl Objections {
 
 impl Work {
     /// Returns the errors of the section, except those of `mix`, each with its path in the section.
-    pub fn objections(&self) -> Vec<(Vec<Segment>, String)> {
-        let mut objections = Objections::default();
+    pub fn problems(&self) -> Vec<(Vec<Segment>, String)> {
+        let mut problems = Problems::default();
         let message =
             "no object is specified: set `kind: register` or another kind, or `object: FILE`";
-        objections.require(self.kind != undecided(), &[], message);
-        objections.require(self.keys > 0, &["keys"], "at least one key is needed");
-        objections.require(self.keys <= KEYS_MAX, &["keys"], format!("at most {KEYS_MAX} keys"));
-        self.validate_initial(&mut objections);
+        problems.require(self.kind != undecided(), &[], message);
+        problems.require(self.keys > 0, &["keys"], "at least one key is needed");
+        problems.require(self.keys <= KEYS_MAX, &["keys"], format!("at most {KEYS_MAX} keys"));
+        self.validate_initial(&mut problems);
         for key in self.specific_keys() {
             let applies = self.kind.profile().keys.contains(&key);
-            objections.require(applies, &[key], self.does_not_apply(key));
+            problems.require(applies, &[key], self.does_not_apply(key));
         }
-        self.kind.definition().validate(self, &mut objections);
-        objections.0
+        self.kind.definition().validate(self, &mut problems);
+        problems.0
     }
 
     /// Says what happens before clients begin, for messages. None if nothing does.
@@ -90,26 +90,26 @@ impl Work {
         format!("`{key}` does not apply to `kind: {}`", self.kind.name())
     }
 
-    fn validate_initial(&self, objections: &mut Objections) {
+    fn validate_initial(&self, problems: &mut Problems) {
         let Some(initial) = &self.initial else { return };
         let path = ["initial"];
         let (fits, needed): (fn(&Value) -> bool, _) = match self.kind.profile().initial {
             Initial::Number(..) => (Value::is_i64, "a whole number"),
             Initial::List(..) => (is_list, "a list of distinct whole numbers"),
-            Initial::Elsewhere(advice) => return objections.require(false, &path, advice),
+            Initial::Elsewhere(advice) => return problems.require(false, &path, advice),
             Initial::Empty => {
-                return objections.require(false, &path, self.does_not_apply(path[0]));
+                return problems.require(false, &path, self.does_not_apply(path[0]));
             }
         };
         let message = format!("the initial value of a {} must be {needed}", self.kind.name());
         let Some(keys) = initial.as_object() else {
-            return objections.require(fits(initial), &path, message);
+            return problems.require(fits(initial), &path, message);
         };
         let (known, last) = (self.key_names(), self.keys.saturating_sub(1));
         for (key, value) in keys {
             let unknown = format!("there is no object `{key}`: they are k0 to k{last}");
-            objections.require(known.contains(key), &["initial", key], unknown);
-            objections.require(fits(value), &["initial", key], &message);
+            problems.require(known.contains(key), &["initial", key], unknown);
+            problems.require(fits(value), &["initial", key], &message);
         }
     }
 }

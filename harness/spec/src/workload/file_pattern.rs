@@ -46,7 +46,7 @@ impl FilePattern {
     }
 
     /// Returns why a text is no pattern of files within a data directory, if so.
-    pub fn objection(written: &str) -> Option<String> {
+    pub fn problem(written: &str) -> Option<String> {
         if let Err(error) = Self::new(written) {
             return Some(format!("invalid glob pattern: {error}"));
         }

@@ -31,7 +31,7 @@ pub struct NodeLimits {
 impl NodeLimits {
     /// Returns the keys of the limits that are out of range, and what the range is. It ends at what
     /// the node uses by default.
-    pub fn objections(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+    pub fn problems(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let chunk = (100..=256 << 10, "from 100B to 256KiB");
         let all: [(_, _, (RangeInclusive<u64>, _)); 4] = [
             ("segment", self.segment, (1_000..=64 << 20, "from 1kB to 64MiB")),

@@ -150,9 +150,9 @@ impl Target {
     }
 
     /// Returns why a fault cannot affect the target in a cluster of these nodes.
-    pub fn objections(&self, layout: &Layout) -> Vec<String> {
+    pub fn problems(&self, layout: &Layout) -> Vec<String> {
         if let Self::OfRole(part, role) = self {
-            return objection_to_part(*part, role, layout).into_iter().collect();
+            return problem_with_part(*part, role, layout).into_iter().collect();
         }
         let (nodes, voters, mut found) = (&layout.nodes, layout.voters().len(), Vec::new());
         let counted = if voters < nodes.len() { "voters" } else { "nodes" };
@@ -214,7 +214,7 @@ impl Target {
 }
 
 /// Returns why a cluster does not have this part of a role.
-fn objection_to_part(part: Part, name: &str, layout: &Layout) -> Option<String> {
+fn problem_with_part(part: Part, name: &str, layout: &Layout) -> Option<String> {
     let known: Vec<_> = layout.roles.iter().map(|role| role.name.as_str()).collect();
     match layout.role(name) {
         None if known.is_empty() => Some(format!("unknown role `{name}`: the system has no roles")),
@@ -312,14 +312,14 @@ mod tests {
 
     #[test]
     fn unknown_name_may_be_a_misspelt_role() {
-        let objection = |name: &str, nodes: &[&str]| {
+        let problem = |name: &str, nodes: &[&str]| {
             let nodes: Vec<_> = nodes.iter().map(ToString::to_string).collect();
-            Target::Node(name.into()).objections(&Layout { nodes, roles: Vec::new() }).concat()
+            Target::Node(name.into()).problems(&Layout { nodes, roles: Vec::new() }).concat()
         };
-        assert_eq!(objection("n4", &["n1", "n2"]), "there is no node n4: the nodes are n1 to n2");
-        assert!(objection("laeder", &["n1"]).ends_with("did you mean `leader`?"));
-        assert!(objection("db-9", &["db-1", "db-2"]).starts_with("unknown target `db-9`; did you"));
-        assert_eq!(objection("db-1", &["db-1"]), "");
+        assert_eq!(problem("n4", &["n1", "n2"]), "there is no node n4: the nodes are n1 to n2");
+        assert!(problem("laeder", &["n1"]).ends_with("did you mean `leader`?"));
+        assert!(problem("db-9", &["db-1", "db-2"]).starts_with("unknown target `db-9`; did you"));
+        assert_eq!(problem("db-1", &["db-1"]), "");
     }
 
     #[test]
@@ -335,7 +335,7 @@ mod tests {
             ("db", "`db` is a role: write `all of db` or `any of db`"),
         ] {
             let target = Target::parse(written).unwrap();
-            assert_eq!(target.objections(&layout).concat(), wanted);
+            assert_eq!(target.problems(&layout).concat(), wanted);
             assert_eq!(serde_json::to_value(target).unwrap(), written);
         }
         for wrong in ["follower of db", "leader of ", "all of ", "all of a b"] {

@@ -5,7 +5,7 @@ mod draft;
 mod find;
 mod maelstrom_draft;
 mod named_secrets;
-mod objection;
+mod problem;
 mod suite;
 #[cfg(test)]
 mod tests;
@@ -28,9 +28,9 @@ pub use self::draft::{Draft, is_file};
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::named_secrets::declare_named;
-pub use self::objection::object;
+pub use self::problem::object;
 use self::validate::{is_plain, validate};
-pub use self::validate::{objection_to, objection_to_name, unsupported_in_simulation};
+pub use self::validate::{problem_with, problem_with_name, unsupported_in_simulation};
 use crate::system_file::file::{COPIES, SystemFile};
 use crate::system_file::image_digests;
 

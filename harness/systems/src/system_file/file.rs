@@ -349,7 +349,7 @@ impl SystemFile {
     }
 
     /// Returns why a workload on objects of this kind cannot choose these values.
-    pub fn objection(
+    pub fn problem(
         &self,
         kind: Option<ObjectKind>,
         chosen: &BTreeMap<String, Value>,

@@ -67,7 +67,7 @@ impl RecoverRules {
         }
         let expressions = conditions().filter_map(|asked| asked.rules.when.as_ref());
         let mut expressions = expressions.chain([&self.position.rules.value]);
-        expressions.find_map(|expression| expression.objection(scope)).map_or(Ok(()), Err)
+        expressions.find_map(|expression| expression.problem(scope)).map_or(Ok(()), Err)
     }
 }
 

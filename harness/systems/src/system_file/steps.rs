@@ -146,7 +146,7 @@ impl Step {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
                 try_request(request, scope)?;
-                rules.when.as_ref().and_then(|when| when.objection(scope)).map_or(Ok(()), Err)
+                rules.when.as_ref().and_then(|when| when.problem(scope)).map_or(Ok(()), Err)
             }
             Action::Run(spec) => spec.try_out_once(scope),
         }

@@ -108,7 +108,7 @@ impl FileDamage {
                            `copy_range`, `restore`";
             return of("", message);
         }
-        if let Some(message) = FilePattern::objection(&self.files) {
+        if let Some(message) = FilePattern::problem(&self.files) {
             return Some(("files", message));
         }
         for (key, amount) in [

@@ -128,7 +128,7 @@ impl Disk {
             let message = "expected exactly one of `error`, `delay`, `stall`, `short`";
             return Some(("", message.into()));
         }
-        if let Some(message) = FilePattern::objection(&self.files) {
+        if let Some(message) = FilePattern::problem(&self.files) {
             return Some(("files", message));
         }
         if self.short && self.on != FileOperation::Write {

@@ -52,7 +52,7 @@ impl<'a> Errors<'a> {
 
     /// Rejects a target that the cluster cannot have.
     pub(super) fn target(&mut self, keys: &[&str], target: &Target) {
-        for message in target.objections(self.layout) {
+        for message in target.problems(self.layout) {
             self.require(false, keys, message);
         }
     }

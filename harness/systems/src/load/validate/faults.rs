@@ -150,7 +150,7 @@ impl Validation<'_> {
             Trigger::File(FileEvent { node, files, nth, .. }) => {
                 self.require(one(node), &path, NOT_ONE);
                 self.require(*nth != Some(0), &path, "operations are counted from 1");
-                if let Some(message) = FilePattern::objection(files) {
+                if let Some(message) = FilePattern::problem(files) {
                     self.require(false, &extended(&path, ["files".into()]), message);
                 }
             }
@@ -188,7 +188,7 @@ impl Validation<'_> {
     }
 
     pub(super) fn target(&mut self, path: &[Segment], target: &Target) {
-        for message in target.objections(&self.workload.system.layout()) {
+        for message in target.problems(&self.workload.system.layout()) {
             self.require(false, path, message);
         }
         self.key_leader(path, target);

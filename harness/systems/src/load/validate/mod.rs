@@ -43,17 +43,17 @@ pub(super) fn is_plain(c: char) -> bool {
 }
 
 /// Returns why the name of a workload is invalid, if it is.
-pub fn objection_to_name(workload: &Workload) -> Option<String> {
-    first_objection(workload, |check| check.name())
+pub fn problem_with_name(workload: &Workload) -> Option<String> {
+    first_problem(workload, |check| check.name())
 }
 
 /// Returns why a fault from elsewhere, such as the schedule of a run, does not fit a workload.
 /// Returns None if it does.
-pub fn objection_to(workload: &Workload, fault: &Fault) -> Option<String> {
-    first_objection(workload, |check| check.fault(&[], fault))
+pub fn problem_with(workload: &Workload, fault: &Fault) -> Option<String> {
+    first_problem(workload, |check| check.fault(&[], fault))
 }
 
-fn first_objection(workload: &Workload, check: impl FnOnce(&mut Validation<'_>)) -> Option<String> {
+fn first_problem(workload: &Workload, check: impl FnOnce(&mut Validation<'_>)) -> Option<String> {
     let map = Node::nowhere();
     let mut validation = Validation { workload, map: &map, problems: Vec::new() };
     check(&mut validation);
@@ -145,7 +145,7 @@ impl Validation<'_> {
         let is_some_entries = system.snapshot_entries != Some(0);
         let message = "a snapshot covers at least one entry";
         self.require(is_some_entries, &path!["system", "snapshot_entries"], message);
-        for (key, message) in system.limits.unwrap_or_default().objections() {
+        for (key, message) in system.limits.unwrap_or_default().problems() {
             self.require(false, &path!["system", "limits", key], message);
         }
         let count = path!["clients", "count"];
@@ -189,7 +189,7 @@ impl Validation<'_> {
         if work.suite().is_none() {
             self.mix();
         }
-        for (keys, message) in work.objections() {
+        for (keys, message) in work.problems() {
             self.require(false, &[&path!["workload"], &keys[..]].concat(), message);
         }
         if let Some(setup) = work.setup() {

@@ -160,7 +160,7 @@ impl Validation<'_> {
         versions.sort_unstable();
         versions.dedup();
         let wrong = |with: &BTreeMap<_, _>| {
-            versions.iter().find_map(|version| file.objection(kind, with, *version))
+            versions.iter().find_map(|version| file.problem(kind, with, *version))
         };
         let Some(message) = wrong(&system.with) else { return };
         let mut alone = system.with.iter().filter(|(name, value)| {

@@ -24,7 +24,7 @@ impl SystemFile {
         let values = suite.environment.iter().flatten().map(|(_, value)| ("environment", value));
         let all = words.chain(values).chain(suite.template.iter().map(|it| ("template", it)));
         let wrong = all.filter_map(|(key, template)| Some((key, template.render(&scope).err()?)));
-        wrong.chain(suite.objections()).collect()
+        wrong.chain(suite.problems()).collect()
     }
 
     /// Returns the files in the directories below `base` that the commands of this file or of a

@@ -104,7 +104,7 @@ fn try_asked(
     scope: &Scope,
 ) -> Result<(), String> {
     try_request(request, scope)?;
-    rules.iter().find_map(|rule| rule.as_ref()?.objection(scope)).map_or(Ok(()), Err)
+    rules.iter().find_map(|rule| rule.as_ref()?.problem(scope)).map_or(Ok(()), Err)
 }
 
 /// Gives the node fields that it has in some places only.

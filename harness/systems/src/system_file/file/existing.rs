@@ -52,7 +52,7 @@ impl ExistingNode {
         described
     }
 
-    fn objection(&self) -> Option<String> {
+    fn problem(&self) -> Option<String> {
         // Names and addresses become arguments of commands, and must not look like options.
         let is_plain = |text: &str, signs: &str| {
             text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == ':')
@@ -88,9 +88,9 @@ impl SystemFile {
 
     /// Returns what is wrong with `nodes`, and what cannot be had of nodes that the harness did not
     /// start, each with the path of the key that it stands under.
-    pub(super) fn objections_to_running(&self) -> Vec<(Vec<&str>, String)> {
+    pub(super) fn problems_with_running(&self) -> Vec<(Vec<&str>, String)> {
         if !self.is_existing_cluster() {
-            return self.objections_to_started();
+            return self.problems_with_started();
         }
         let mut found = Vec::new();
         let mut object = |key, message: &str| found.push((vec![key], message.to_string()));
@@ -108,7 +108,7 @@ impl SystemFile {
         if names.len() < self.nodes.len() {
             object("nodes", "two nodes have the same name");
         }
-        self.nodes.iter().filter_map(ExistingNode::objection).for_each(|why| object("nodes", &why));
+        self.nodes.iter().filter_map(ExistingNode::problem).for_each(|why| object("nodes", &why));
         let unread = "cannot read the logs of an existing cluster: use http, tcp or command";
         if self.ready_sections().any(|ready| matches!(ready.request, Request::Log(_))) {
             object("ready", unread);
@@ -140,7 +140,7 @@ impl SystemFile {
     }
 
     /// The same for nodes that the harness starts.
-    fn objections_to_started(&self) -> Vec<(Vec<&str>, String)> {
+    fn problems_with_started(&self) -> Vec<(Vec<&str>, String)> {
         let with_commands = self.hooks.iter().filter(|(_, hook)| hook.commands().is_some());
         let message = "`begin` and `end` apply only to an existing cluster (`nodes`): here a \
              hook must be a request";
@@ -158,16 +158,16 @@ mod tests {
 
     use super::*;
 
-    fn objections(yaml: &str) -> Vec<String> {
+    fn problems(yaml: &str) -> Vec<String> {
         let rest = "ready: { tcp: { port: 1 } }\nclients: {}\n";
         let file: SystemFile = serde_yaml::from_str(&format!("{yaml}\n{rest}")).unwrap();
-        file.objections_to_running().into_iter().map(|(_, message)| message).collect()
+        file.problems_with_running().into_iter().map(|(_, message)| message).collect()
     }
 
     #[test]
     fn running_nodes_have_plain_names_and_exclude_what_needs_a_start() {
         let node = "{ name: db-0, address: db-0.db, port: 7 }";
-        assert!(objections(&format!("nodes: [{node}]")).is_empty());
+        assert!(problems(&format!("nodes: [{node}]")).is_empty());
         for (yaml, wanted) in [
             ("name: x".to_string(), "set `node` to define"),
             (format!("node: {{ program: x }}\nnodes: [{node}]"), "remove one of them"),
@@ -177,7 +177,7 @@ mod tests {
             ("nodes: [{ name: a, address: -oProxyCommand=x }]".into(), "invalid address"),
             (format!("nodes: [{node}]\nleader: {{ log: x }}"), "cannot read the logs"),
         ] {
-            let found = objections(&yaml);
+            let found = problems(&yaml);
             assert!(found.len() == 1 && found[0].contains(wanted), "{yaml}: {found:?}");
         }
         let wrong: Result<ExistingNode, _> = serde_yaml::from_str("{ name: a }");

@@ -84,7 +84,7 @@ pub(crate) struct NodeSpec {
 
 impl NodeSpec {
     /// Returns what is wrong with the combination of keys, with the key that it stands under.
-    pub(super) fn objections(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn problems(&self) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         let mut refuse = |is_wrong: bool, key, message: &str| {
             found.extend(is_wrong.then(|| (key, format!("`{key}` {message}"))));
@@ -133,8 +133,8 @@ impl NodeSpec {
         if self.restart != RestartPolicy::No {
             return Err("`run` takes no `restart`".into());
         }
-        let objection = self.objections().into_iter().next();
-        objection.map_or_else(|| self.try_out(scope), |(_, message)| Err(message))
+        let problem = self.problems().into_iter().next();
+        problem.map_or_else(|| self.try_out(scope), |(_, message)| Err(message))
     }
 
     /// Fills in the templates, to find errors.

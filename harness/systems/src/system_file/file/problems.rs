@@ -9,7 +9,7 @@ use super::{Asked, LeaderRules, Leadership, Request, SystemFile, dry_run};
 const PORT_ZERO: &str = "a node cannot listen on port 0";
 
 /// Messages, each with the path of the key that it stands under.
-type Objections<'a> = Vec<(Vec<&'a str>, String)>;
+type Problems<'a> = Vec<(Vec<&'a str>, String)>;
 
 impl SystemFile {
     /// Returns all problems. `map` has the positions of the keys.
@@ -21,10 +21,10 @@ impl SystemFile {
         let placed =
             |(path, message): (Vec<&str>, String)| Diagnostic { place: Some(at(&path)), message };
         let sections =
-            [self.objections_to_running(), self.objections_to_roles(), self.objections_to_names()];
+            [self.problems_with_running(), self.problems_with_roles(), self.problems_with_names()];
         let mut problems: Vec<_> = sections.concat().into_iter().map(placed).collect();
         // Templates see the nodes of the roles, so these must be valid first.
-        if self.roles.is_empty() || self.objections_to_roles().is_empty() {
+        if self.roles.is_empty() || self.problems_with_roles().is_empty() {
             for (path, message) in dry_run::mistakes(self) {
                 let place = Some(at(&path).of_quoted(&self.text, &message));
                 problems.push(Diagnostic { place, message });
@@ -32,18 +32,18 @@ impl SystemFile {
         }
         // A version would repeat the problems of the defaults.
         if problems.is_empty() {
-            problems.extend(self.objections_to_versions().into_iter().map(placed));
+            problems.extend(self.problems_with_versions().into_iter().map(placed));
             problems.extend(self.search_errors().into_iter().map(placed));
         }
-        let rest = self.objections_to_nodes().into_iter().chain(self.objection_to_leader());
+        let rest = self.problems_with_nodes().into_iter().chain(self.problem_with_leader());
         let of_keys = self.key_leader.as_ref().and_then(|rules| rules.error());
         let rest = rest.chain(of_keys.map(|message| (vec!["key_leader", "log"], message)));
-        problems.extend(rest.chain(self.objections_to_shards()).map(placed));
+        problems.extend(rest.chain(self.problems_with_shards()).map(placed));
         problems
     }
 
     /// Finds kinds that their client does not support, and values of versions without a default.
-    fn objections_to_names(&self) -> Objections<'_> {
+    fn problems_with_names(&self) -> Problems<'_> {
         let mut found = Vec::new();
         for (kind, spec) in &self.clients {
             found.extend(spec.offers(*kind).err().map(|why| (vec!["clients", kind.name()], why)));
@@ -57,23 +57,23 @@ impl SystemFile {
         found
     }
 
-    fn objections_to_versions(&self) -> Objections<'_> {
+    fn problems_with_versions(&self) -> Problems<'_> {
         let versions = self.versions.keys().map(String::as_str);
         let wrong = versions.filter_map(|version| {
-            let message = self.objection(None, &BTreeMap::new(), Some(version))?;
+            let message = self.problem(None, &BTreeMap::new(), Some(version))?;
             Some((vec!["versions", version], message))
         });
         wrong.collect()
     }
 
-    fn objections_to_nodes(&self) -> Objections<'_> {
+    fn problems_with_nodes(&self) -> Problems<'_> {
         let mut found = Vec::new();
         if self.links.port == Some(0) {
             found.push((vec!["links", "port"], PORT_ZERO.into()));
         }
         for (path, node) in self.node_specs() {
             let zero = node.ports.contains(&0).then(|| ("ports", PORT_ZERO.into()));
-            for (key, message) in node.objections().into_iter().chain(zero) {
+            for (key, message) in node.problems().into_iter().chain(zero) {
                 found.push(([&path[..], &[key]].concat(), message));
             }
         }
@@ -81,7 +81,7 @@ impl SystemFile {
     }
 
     /// Finds keys that assume one replicated group.
-    fn objections_to_shards(&self) -> Objections<'_> {
+    fn problems_with_shards(&self) -> Problems<'_> {
         let has_log = matches!(&self.leader, Leadership::Sources(sources)
             if sources.iter().any(|source| matches!(source.request, Request::Log(_))));
         let all = [
@@ -94,7 +94,7 @@ impl SystemFile {
         found.map(|(_, key, advice)| (vec![key], format!("with `sharded`, {advice}"))).collect()
     }
 
-    fn objection_to_leader(&self) -> Option<(Vec<&str>, String)> {
+    fn problem_with_leader(&self) -> Option<(Vec<&str>, String)> {
         let Leadership::Sources(sources) = &self.leader else { return None };
         let lacks_condition = |source: &Asked<LeaderRules>| {
             !matches!(source.request, Request::Log(_)) && source.rules.leads.is_none()

@@ -1,6 +1,6 @@
 //! The section `roles` of a system file, and which section applies to which node.
 
-mod objections;
+mod problems;
 #[cfg(test)]
 mod tests;
 

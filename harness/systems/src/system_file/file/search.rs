@@ -106,7 +106,7 @@ impl SystemFile {
         for version in upgrades.iter().filter(|version| !self.versions.contains_key(*version)) {
             found.push((vec!["search", "upgrades"], format!("`{version}` is not in `versions`")));
         }
-        let invalid = damage.as_deref().and_then(FilePattern::objection);
+        let invalid = damage.as_deref().and_then(FilePattern::problem);
         found.extend(invalid.map(|message| (vec!["search", "damage"], message)));
         found
     }
@@ -116,7 +116,7 @@ impl SystemFile {
             return Some(format!("`{name}` has no default in `with`"));
         }
         let chosen = |value: &Value| BTreeMap::from([(name.to_string(), value.clone())]);
-        let invalid = values.iter().find_map(|value| self.objection(None, &chosen(value), None));
+        let invalid = values.iter().find_map(|value| self.problem(None, &chosen(value), None));
         invalid.or_else(|| values.is_empty().then(|| "list at least one value".into()))
     }
 }

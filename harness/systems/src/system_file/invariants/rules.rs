@@ -122,7 +122,7 @@ impl Invariant {
                      must know of every restart"
                     .into())
             }
-            _ => self.expressions().find_map(|it| it.objection(scope)).map_or(Ok(()), Err),
+            _ => self.expressions().find_map(|it| it.problem(scope)).map_or(Ok(()), Err),
         }
     }
 }

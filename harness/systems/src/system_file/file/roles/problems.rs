@@ -6,27 +6,27 @@ use faultline_spec::yaml::suggest;
 use super::{RoleSpec, SystemFile};
 
 /// The path of a key, and what is wrong with it.
-type Objection<'a> = (Vec<&'a str>, String);
+type Problem<'a> = (Vec<&'a str>, String);
 
 impl SystemFile {
     /// Returns what is wrong with `roles`, and says so if `ready` is missing.
-    pub(in super::super) fn objections_to_roles(&self) -> Vec<Objection<'_>> {
+    pub(in super::super) fn problems_with_roles(&self) -> Vec<Problem<'_>> {
         if self.roles.is_empty() {
             let missing = self.ready.is_none().then(|| (vec![], "missing key `ready`".into()));
             return missing.into_iter().collect();
         }
-        let whole = self.objections_to_all_roles().into_iter().map(|why| (vec!["roles"], why));
+        let whole = self.problems_with_all_roles().into_iter().map(|why| (vec!["roles"], why));
         let mut found: Vec<_> = whole.collect();
         for role in self.roles.iter() {
-            let all = [role.objections(self), role.objections_to_names(self)].concat();
-            for (keys, why) in all.into_iter().chain(role.objection_to_after(self)) {
+            let all = [role.problems(self), role.problems_with_names(self)].concat();
+            for (keys, why) in all.into_iter().chain(role.problem_with_after(self)) {
                 found.push(([vec!["roles", role.name.as_str()], keys].concat(), why));
             }
         }
         found
     }
 
-    fn objections_to_all_roles(&self) -> Vec<String> {
+    fn problems_with_all_roles(&self) -> Vec<String> {
         let lacks = |has: fn(&RoleSpec) -> bool| !self.roles.iter().any(has);
         let least = |role: &RoleSpec| u64::from(role.fixed_count().unwrap_or(1));
         let nodes: u64 = self.roles.iter().map(least).sum();
@@ -51,7 +51,7 @@ impl SystemFile {
 }
 
 impl RoleSpec {
-    fn objections(&self, file: &SystemFile) -> Vec<Objection<'static>> {
+    fn problems(&self, file: &SystemFile) -> Vec<Problem<'static>> {
         let size = if self.names.is_some() { "names" } else { "count" };
         let namesakes = file.roles.iter().filter(|role| role.name == self.name).count();
         let errors = [
@@ -78,9 +78,9 @@ impl RoleSpec {
         errors.map(|(_, key, why)| (Vec::from_iter(key), why.to_string())).collect()
     }
 
-    fn objections_to_names(&self, file: &SystemFile) -> Vec<Objection<'static>> {
+    fn problems_with_names(&self, file: &SystemFile) -> Vec<Problem<'static>> {
         let names = self.names.as_deref().unwrap_or_default();
-        let objection = |(place, name): (usize, &String)| {
+        let problem = |(place, name): (usize, &String)| {
             let other = file.roles.iter().find(|role| role.name != self.name && role.has(name));
             if !is_valid_name(name) {
                 Some(format!(
@@ -94,10 +94,10 @@ impl RoleSpec {
                 other.map(|other| format!("`{name}` is also a node of the role `{}`", other.name))
             }
         };
-        names.iter().enumerate().filter_map(objection).map(|why| (vec!["names"], why)).collect()
+        names.iter().enumerate().filter_map(problem).map(|why| (vec!["names"], why)).collect()
     }
 
-    fn objection_to_after(&self, file: &SystemFile) -> Option<Objection<'static>> {
+    fn problem_with_after(&self, file: &SystemFile) -> Option<Problem<'static>> {
         let known: Vec<_> = file.roles.iter().map(|role| role.name.as_str()).collect();
         let why = match self.after.iter().find(|name| !known.contains(&name.as_str())) {
             Some(name) => format!("unknown role `{name}`{}", suggest(name, &known)),

@@ -1,4 +1,4 @@
-//! Reports objections to a valid workload, each with its position in the file.
+//! Reports problems with a valid workload, each with its position in the file.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Node};
 
 use super::validate::step_path;
 
-/// Collects the objections to single faults, with their positions, and to the workload as a whole.
+/// Collects the problems with single faults, with their positions, and to the workload as a whole.
 /// Returns None if there are none.
 pub fn object(
     path: &Path,
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_objection_has_the_position_of_its_fault() {
+    fn every_problem_has_the_position_of_its_fault() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("w.yaml");
         let yaml = "\
@@ -55,15 +55,15 @@ faults:
 ";
         std::fs::write(&path, yaml).unwrap();
         let workload = super::super::load(&path).unwrap();
-        let objections = |whole: Option<&str>, kind: &str| -> Vec<String> {
+        let problems = |whole: Option<&str>, kind: &str| -> Vec<String> {
             let against = |fault: &Fault| (fault.kind() == kind).then(|| "no".to_string());
             let diagnostics = object(&path, &workload, whole.map(str::to_string), against);
             let told = diagnostics.map(|diagnostics| diagnostics.to_string()).unwrap_or_default();
             let places = told.lines().filter_map(|line| line.split_once("w.yaml:"));
             places.map(|(_, place)| place.to_string()).collect()
         };
-        assert_eq!(objections(None, "pause"), ["6:53: no", "10:29: no"]);
-        assert_eq!(objections(Some("never"), "kill"), [" never", "6:33: no", "9:29: no"]);
-        assert!(objections(None, "wipe").is_empty());
+        assert_eq!(problems(None, "pause"), ["6:53: no", "10:29: no"]);
+        assert_eq!(problems(Some("never"), "kill"), [" never", "6:33: no", "9:29: no"]);
+        assert!(problems(None, "wipe").is_empty());
     }
 }

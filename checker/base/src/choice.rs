@@ -20,7 +20,7 @@ pub struct Choice {
     pub assumption: Option<String>,
     /// A weaker model to which some evidence points. A violation must be one of it, too.
     pub rival: Option<Rival>,
-    /// The model of the operations alone, if it is stronger. It counts if this one is undecided.
+    /// The model of the operations alone, if it is stronger. It counts if this one is unknown.
     pub stronger: Option<Model>,
 }
 

@@ -27,7 +27,7 @@ pub trait Specification {
     fn step(&self, state: &Self::State, call: &Call<'_>) -> Vec<Self::State>;
 
     /// Like [`Self::step`], for a specification that can be wrong itself. After an error, the
-    /// history is valid or undecided, because the operation may have led anywhere.
+    /// history is valid or unknown, because the operation may have led anywhere.
     ///
     /// # Errors
     ///

@@ -12,7 +12,7 @@ use strum::EnumMessage;
 pub enum Verdict {
     /// The property holds for the whole history, and there was something to check.
     Valid,
-    /// Undecided: a limit was reached, or there was nothing to check.
+    /// Unknown: a limit was reached, or there was nothing to check.
     Unknown,
     /// The property is violated.
     Invalid,

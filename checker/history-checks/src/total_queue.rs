@@ -8,7 +8,7 @@
 //! An element is lost only if the queue was found empty after it was acknowledged: by a `drain`, or
 //! by a `dequeue` that returned `null`. Jepsen assumes that the queue was drained; here nothing is
 //! proved without that. A `dequeue` of unknown outcome may have taken one element, and a `drain`
-//! any number of them. So many losses are undecided.
+//! any number of them. So many losses are unknown.
 
 use std::collections::BTreeMap;
 
@@ -252,7 +252,7 @@ impl<'a> Queue<'a> {
         }
     }
 
-    /// Says why this queue is undecided.
+    /// Says why this queue is unknown.
     fn doubt(&self, lost: usize, unseen: usize) -> Option<String> {
         let missing = counted(lost, "acknowledged element");
         if self.dequeued == 0 && lost == 0 {

@@ -372,7 +372,7 @@ impl Recovery {
         self.after.map_or_else(|| end_time(history), |after| self.ended + after)
     }
 
-    /// Whether the system recovered in time, or why that is undecided.
+    /// Whether the system recovered in time, or why that is unknown.
     fn is_in_time(&self, history: &History, limit: u64) -> Result<bool, String> {
         let id = &self.fault.id;
         let end = end_time(history);

@@ -25,7 +25,7 @@ pub const NAME: &str = "durable-copies";
 /// upper bytes of their binary forms.
 pub const MARKED: Range<i64> = 66_743_000_000_000..66_743_100_000_000;
 
-/// The check is undecided if more than this share of the writes may be on too few disks.
+/// The check is unknown if more than this share of the writes may be on too few disks.
 const UNPROVED_MAX: f64 = 0.1;
 
 /// On how many disks an acknowledged write was at that moment.

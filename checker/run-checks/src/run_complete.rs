@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn interrupted_run_is_undecided() {
+    fn interrupted_run_is_unknown() {
         let phase = |value: &str| nemesis("phase", value);
         let check = |nemesis| check(&of_nemesis(nemesis)).verdict;
         let drive = phase(r#"{"phase":"drive"}"#);

@@ -40,7 +40,7 @@ impl Check for OptionalRule {
             return Ok(Output::default()); // It is checked when its traces are complete.
         }
         let applies =
-            |report: &Report| report.verdict != Verdict::Unknown || report.has_undecided_case;
+            |report: &Report| report.verdict != Verdict::Unknown || report.has_unknown_case;
         Ok(raft::check(input.name, input.traces).filter(applies).into())
     }
 }

@@ -379,7 +379,7 @@ fn transactions_on_several_registers_are_atomic() {
 }
 
 #[test]
-fn values_of_the_wrong_type_are_undecided() {
+fn values_of_the_wrong_type_are_unknown() {
     let result = evaluate("counter", &alone(0, "add", r#""x""#, r#""x""#));
     assert_eq!(result.verdict, Verdict::Unknown);
     let detail = &result.checks[0].detail;

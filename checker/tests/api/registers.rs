@@ -198,7 +198,7 @@ fn an_info_write_takes_effect_once() {
 }
 
 #[test]
-fn exceeded_limit_is_undecided_and_named() {
+fn exceeded_limit_is_unknown_and_named() {
     // Eight open writes of four values, and reads of each. This takes longer than no time at all.
     let mut text = String::new();
     for process in 0..8 {

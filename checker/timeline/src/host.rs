@@ -233,7 +233,7 @@ impl Excuse {
         limits.iter().map(|(name, limit)| (name.clone(), limit.saturating_add(self.slow))).collect()
     }
 
-    /// Says why a check is undecided.
+    /// Says why a check is unknown.
     pub fn doubt(self, what: &str) -> String {
         format!("{what}, but the host was slow, which cost {}", duration(self.slow))
     }

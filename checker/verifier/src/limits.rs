@@ -1,4 +1,4 @@
-//! Limits the time and the memory of a verification. A limit can only make it undecided.
+//! Limits the time and the memory of a verification. A limit can only make it unknown.
 
 use std::time::{Duration, Instant};
 

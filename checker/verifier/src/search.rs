@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn search_over_its_limits_is_undecided() {
+    fn search_over_its_limits_is_unknown() {
         let open = |number| item(Action::Write(value(number)), number as u32, NEVER);
         let many: Vec<_> = (0..129).map(open).collect();
         assert!(matches!(stuck(Model::Register, &many), Err(GaveUp { .. })));

@@ -42,12 +42,12 @@ impl OldRun {
 
     /// Returns the result in a word, one of [`RESULTS`].
     pub fn result(&self) -> &'static str {
-        let [valid, violation, undecided, failed, running] = RESULTS;
+        let [valid, violation, unknown, failed, running] = RESULTS;
         match self.verdict {
             _ if self.is_running() => running,
             Some(Verdict::Valid) => valid,
             Some(Verdict::Invalid) => violation,
-            Some(Verdict::Unknown) => undecided,
+            Some(Verdict::Unknown) => unknown,
             None => failed,
         }
     }

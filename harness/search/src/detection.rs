@@ -85,8 +85,9 @@ pub struct Tally {
 pub runs: u64,
     /// Runs with an expected violation; of the correct program, with any violation.
     pub found: u64,
-    /// Runs that ended undecided, or failed. They count as not found.
-    pub undecided: u64,
+    /// Runs that ended unknown, or failed. They count as not found.
+    #[serde(rename = "undecided")]
+pub unknown: u64,
     /// The effort until the first run that found something.
     pub first: Option<Effort>,
 }
@@ -128,7 +129,7 @@ impl Detection {
         self.bugs.values().map(|sets| sets.of(kind)).fold(Tally::default(), |sum, tally| Tally {
             runs: sum.runs + tally.runs,
             found: sum.found + tally.found,
-            undecided: sum.undecided + tally.undecided,
+            unknown: sum.unknown + tally.unknown,
             first: None,
         })
     }
@@ -143,7 +144,7 @@ impl Detection {
         {
             return ExitCode::Violation;
         }
-        match sound.iter().any(|tally| tally.undecided > 0) {
+        match sound.iter().any(|tally| tally.unknown > 0) {
             true => ExitCode::Undecided,
             false => ExitCode::Valid,
         }
@@ -219,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_recipe_that_misses_its_bug_fails_the_audit() {
-        let tally = |found, undecided| Tally { runs: 5, found, undecided, first: None };
+        let tally = |found, unknown| Tally { runs: 5, found, unknown, first: None };
         let check = |recipe, generic, sound, expected| {
             let sets = ByKind { recipe, generic, ..ByKind::default() };
             let bugs = [("a".to_string(), sets)].into();
@@ -227,11 +228,11 @@ mod tests {
             let detection = Detection { bugs, sound, ..Detection::default() };
             assert_eq!(detection.exit_code(), expected, "{detection:?}");
         };
-        let (found, missed, undecided) = (tally(1, 0), tally(0, 0), tally(0, 1));
+        let (found, missed, unknown) = (tally(1, 0), tally(0, 0), tally(0, 1));
         check(found.clone(), missed.clone(), missed.clone(), ExitCode::Valid);
         check(missed.clone(), found.clone(), missed.clone(), ExitCode::Violation);
-        check(undecided.clone(), found.clone(), missed.clone(), ExitCode::Violation);
-        check(found.clone(), missed.clone(), undecided, ExitCode::Undecided);
+        check(unknown.clone(), found.clone(), missed.clone(), ExitCode::Violation);
+        check(found.clone(), missed.clone(), unknown, ExitCode::Undecided);
         check(found.clone(), missed, found, ExitCode::Violation);
     }
 
@@ -246,9 +247,9 @@ mod tests {
         let (audit, page) = (Detection::shipped(), include_str!("../../../docs/detection.md"));
         for kind in Kind::ALL {
             let found = audit.bugs.values().filter(|bug| bug.of(kind).found > 0).count();
-            let Tally { runs, found: wrong, undecided, .. } = audit.sound.of(kind);
+            let Tally { runs, found: wrong, unknown, .. } = audit.sound.of(kind);
             let bugs = format!("| **{found} of {}** |", audit.bugs.len());
-            let correct = format!("| {wrong} of {} | {undecided} |", runs - undecided);
+            let correct = format!("| {wrong} of {} | {unknown} |", runs - unknown);
             let is_row = |line: &str| line.contains(&bugs) && line.contains(&correct);
             assert!(page.lines().any(is_row), "{bugs} … {correct}");
         }

@@ -59,7 +59,7 @@ struct Section {
     ignore: Vec<Value>,
     operations: BTreeMap<String, Self>,
     /// The open questions of a draft.
-    undecided: Option<Value>,
+    unknown: Option<Value>,
 }
 
 #[derive(Clone, Copy, Deserialize)]
@@ -76,7 +76,7 @@ struct Source(String);
 
 impl Section {
     fn mapping(&self) -> Result<Mapping, String> {
-        if let Some(questions) = &self.undecided {
+        if let Some(questions) = &self.unknown {
             let questions = questions.as_array().into_iter().flatten().map(expression);
             return Err(format!(
                 "this draft is unfinished: answer what is under `undecided`, then delete that section{}",
@@ -120,7 +120,7 @@ impl Section {
             ("unit", self.unit.is_some()),
             ("ignore", !self.ignore.is_empty()),
             ("operations", !self.operations.is_empty()),
-            ("undecided", self.undecided.is_some()),
+            ("undecided", self.unknown.is_some()),
         ]);
         keys.find(|key| key.1)
             .map_or(Ok(()), |(key, _)| Err(format!("`{key}` belongs at the top level")))
@@ -172,7 +172,7 @@ impl<'de> Visitor<'de> for Section {
                 ("ignore", _) => self.ignore = map.next_value()?,
                 ("fields", _) => self.fields = map.next_value()?,
                 ("operations", _) => self.operations = map.next_value()?,
-                ("undecided", _) => self.undecided = Some(map.next_value()?),
+                ("undecided", _) => self.unknown = Some(map.next_value()?),
                 _ => {
                     let names = [Key::NAMES, &SETTINGS].concat();
                     let (all, hint) = (names.join(", "), hint(&name, &names));

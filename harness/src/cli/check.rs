@@ -59,7 +59,7 @@ pub(super) struct CheckArguments {
     input_limits: InputLimitArguments,
 }
 
-/// Limits of a check. Over a limit it is undecided (exit 3), never a pass.
+/// Limits of a check. Over a limit it is unknown (exit 3), never a pass.
 #[derive(Clone, Debug, Args)]
 pub(super) struct LimitArguments {
     /// Time limit for the checker's search

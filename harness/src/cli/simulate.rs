@@ -84,7 +84,7 @@ struct Attempt {
 
 impl SimulateArguments {
     /// Simulates a workload with each seed, one on each processor at a time. Of several runs, keeps
-    /// those that are worse than all before: the first that is undecided, and the first with a
+    /// those that are worse than all before: the first that is unknown, and the first with a
     /// violation.
     fn simulate(&self, file: &Path, workload: &Workload) -> ExitCode {
         let first = self.seed.or(workload.seed).unwrap_or_else(fresh_seed);
@@ -209,7 +209,7 @@ struct Summary<'a> {
     first_seed: u64,
     runs: u64,
     invalid: u64,
-    undecided: u64,
+    unknown: u64,
     /// Whether a pass with a warning counts as unknown.
     denies_warnings: bool,
     /// How many runs violated each check, and the first seed.
@@ -225,7 +225,7 @@ struct Summary<'a> {
 
 impl Summary<'_> {
     fn code(&self) -> ExitCode {
-        match (self.invalid, self.undecided) {
+        match (self.invalid, self.unknown) {
             (0, 0) => ExitCode::Valid,
             (0, _) => ExitCode::Undecided,
             _ => ExitCode::Violation,
@@ -238,7 +238,7 @@ impl Summary<'_> {
         self.runs += 1;
         let code = Conclusion::of(run_verdict).denying_warnings(self.denies_warnings).exit_code();
         self.invalid += u64::from(code == ExitCode::Violation);
-        self.undecided += u64::from(code == ExitCode::Undecided);
+        self.unknown += u64::from(code == ExitCode::Undecided);
         for check in run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             self.violated.entry(check.name.clone()).or_insert((0, seed)).0 += 1;
         }
@@ -248,11 +248,11 @@ impl Summary<'_> {
     }
 
     fn text(&self) -> String {
-        let Self { runs, invalid, undecided, .. } = self;
+        let Self { runs, invalid, unknown, .. } = self;
         let (name, last) = (self.workload, self.first_seed.wrapping_add(runs - 1));
-        let valid = runs - invalid - undecided;
+        let valid = runs - invalid - unknown;
         let mut text = format!(
-            "{name}, seeds {} to {last}: {valid} passed, {invalid} with a violation, {undecided} \
+            "{name}, seeds {} to {last}: {valid} passed, {invalid} with a violation, {unknown} \
              unknown",
             self.first_seed
         );
@@ -275,7 +275,7 @@ impl Summary<'_> {
             "first_seed": self.first_seed,
             "runs": self.runs,
             "invalid": self.invalid,
-            "undecided": self.undecided,
+            "undecided": self.unknown,
             "violated": self.violated,
             "simulated_seconds": self.virtual_time.as_secs_f64(),
             "recording_seconds": self.recording.as_secs_f64(),

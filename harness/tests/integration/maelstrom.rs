@@ -68,7 +68,7 @@ fn line_that_is_no_message_is_named() {
 }
 
 #[test]
-fn messages_without_room_leave_a_run_undecided() {
+fn messages_without_room_leave_a_run_unknown() {
     run("unique-ids, keys: 1", "floods", "none", 3, &["messages to n0 were lost without a fault"]);
 }
 

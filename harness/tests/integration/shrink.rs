@@ -1,4 +1,4 @@
-//! `faultline shrink`: a failing run becomes small, and one that does not reproduce is undecided.
+//! `faultline shrink`: a failing run becomes small, and one that does not reproduce is unknown.
 
 use std::path::Path;
 
@@ -39,7 +39,7 @@ fn a_large_run_becomes_a_small_workload_that_shows_the_same_violation() {
 }
 
 #[test]
-fn a_violation_that_does_not_reproduce_is_undecided() {
+fn a_violation_that_does_not_reproduce_is_unknown() {
     let place = Place::new();
     place.simulate_violation("large.yaml", LARGE);
     // The same run, but of a node without the bug.

@@ -162,7 +162,7 @@ impl<'a> Blame<'a> {
     }
 }
 
-/// Returns the operations that pass a test. Gives up at one for which it is undecided.
+/// Returns the operations that pass a test. Gives up at one for which it is unknown.
 fn those_that(places: &[u32], test: impl Fn(u32) -> Option<bool>) -> impl Iterator<Item = u32> {
     let results = places.iter().map_while(move |place| Some((*place, test(*place)?)));
     results.filter_map(|(place, passes)| passes.then_some(place))

@@ -79,7 +79,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Whether an object is linearizable, without an explanation. Returns nothing if that is
-    /// undecided.
+    /// unknown.
     pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         let Self { history, model, .. } = *self;
         let search = match &self.algorithm {

@@ -13,7 +13,7 @@ pub(crate) enum Decision<R = Refutation> {
     },
     /// Not linearizable.
     Invalid(Box<R>),
-    /// Undecided: the limit that was reached, and how far the search came.
+    /// Unknown: the limit that was reached, and how far the search came.
     Undecided(String),
 }
 

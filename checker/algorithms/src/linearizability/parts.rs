@@ -20,15 +20,15 @@ pub(super) fn check_parts<R: Send>(
     let Some(parts) = split(history, model, object) else { return evaluate(object) };
     let decide = |places: &Vec<u32>| evaluate(&object.part(places));
     let decisions: Vec<_> = parts.par_iter().map(decide).collect();
-    let (mut orders, mut undecided) = (Vec::with_capacity(parts.len()), None);
+    let (mut orders, mut unknown) = (Vec::with_capacity(parts.len()), None);
     for decision in decisions {
         match decision {
             Ok(Decision::Valid { order }) => orders.push(order),
             Ok(Decision::Invalid(refutation)) => return Ok(Decision::Invalid(refutation)),
-            other => undecided = undecided.or(Some(other)),
+            other => unknown = unknown.or(Some(other)),
         }
     }
-    undecided.unwrap_or_else(|| {
+    unknown.unwrap_or_else(|| {
         let orders: Option<Vec<_>> = orders.into_iter().collect();
         Ok(Decision::Valid { order: orders.map(|orders| merged(history, &orders)) })
     })

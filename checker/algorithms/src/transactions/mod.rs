@@ -110,7 +110,7 @@ fn check_within(
     if (0..case.transactions.len() as u32)
         .all(|place| case.transactions.outcome(place) != Outcome::Ok)
     {
-        return Ok(case.undecided("no transaction succeeded, so the result is unknown".into()));
+        return Ok(case.unknown("no transaction succeeded, so the result is unknown".into()));
     }
     if let Some((place, stray)) = case.transactions.stray_row {
         let mut anomalies = Anomalies::default();
@@ -125,7 +125,7 @@ fn check_within(
                 findings.report.detail += "; keys with a repeated value were left out";
                 findings
             }
-            _ => case.undecided(case.duplicate_write(&twice)),
+            _ => case.unknown(case.duplicate_write(&twice)),
         }
     }))
 }

@@ -116,7 +116,7 @@ impl Case<'_> {
         format!("{} on {keys}", counted(self.transactions.len(), "transaction"))
     }
 
-    pub(super) fn undecided(&self, detail: String) -> Results {
+    pub(super) fn unknown(&self, detail: String) -> Results {
         let name = self.consistency.name().to_string();
         let report = Report::new(name, Verdict::Unknown, detail);
         let ruled_out = RuledOut::default();

@@ -45,7 +45,8 @@ pub struct Report {
     /// The nanoseconds that a slow host took from a deadline, if they excuse that it was missed.
     pub excused_ns: Option<u64>,
     /// Whether it is unknown although its situation arose. Only a new report says that.
-    pub has_undecided_case: bool,
+    #[serde(rename = "has_undecided_case")]
+pub has_unknown_case: bool,
     /// Of `nodes-alive`: the crashes that `node-logs` reports too.
     pub logged_crashes: BTreeSet<LoggedCrash>,
     /// What only this check reports.
@@ -105,7 +106,7 @@ impl Report {
             figures: BTreeMap::new(),
             has_possible_violation: false,
             excused_ns: None,
-            has_undecided_case: false,
+            has_unknown_case: false,
             logged_crashes: BTreeSet::new(),
             attachments: Attachments::default(),
         }

@@ -36,7 +36,7 @@ impl From<Report> for CheckReport {
             mut figures,
             has_possible_violation,
             excused_ns,
-            has_undecided_case: _,
+            has_unknown_case: _,
             logged_crashes,
             attachments,
         } = report;
@@ -88,7 +88,7 @@ impl From<CheckReport> for Report {
             groups: take(&mut figures, GROUPS).unwrap_or_default(),
             has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
             excused_ns: take(&mut figures, EXCUSED),
-            has_undecided_case: false,
+            has_unknown_case: false,
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             attachments: Attachments {
                 affected: take(&mut figures, AFFECTED),

@@ -110,7 +110,7 @@ impl Run<'_> {
         }
         let reason = "the verdict depends on whether a name in this operation is that of the lock: \
                       give the request a `lock` and an `owner`";
-        self.undecided(report, place, reason)
+        self.unknown(report, place, reason)
     }
 
     /// Nor must it depend on a guess about which responses are refusals.
@@ -127,13 +127,13 @@ impl Run<'_> {
         match (report.verdict, other) {
             (Verdict::Invalid, Some(other)) => found(other, false),
             (Verdict::Invalid, None) | (Verdict::Valid, Some(_)) => {
-                found(self.undecided(report, place, MAY_BE_REFUSAL), true)
+                found(self.unknown(report, place, MAY_BE_REFUSAL), true)
             }
             _ => found(report, false),
         }
     }
 
-    fn undecided(&self, report: Report, place: u32, reason: &str) -> Report {
+    fn unknown(&self, report: Report, place: u32, reason: &str) -> Report {
         let reason = lines::at(self.history, place, reason);
         Report { verdict: Verdict::Unknown, detail: reason, violations: Vec::new(), ..report }
     }

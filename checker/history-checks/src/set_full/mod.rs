@@ -428,7 +428,7 @@ impl<'a> Set<'a> {
         totals.doubts.extend(self.doubt(checked).map(|doubt| at_key(&self.key) + &doubt));
     }
 
-    /// Says why this set is undecided.
+    /// Says why this set is unknown.
     fn doubt(&self, checked: usize) -> Option<String> {
         if let Some(place) = self.odd_read {
             let read = self.history.view(place as usize);

@@ -179,7 +179,7 @@ fn recovery_is_not_required_over_links_that_stay_lossy() {
 }
 
 #[test]
-fn recovery_without_a_majority_is_undecided() {
+fn recovery_without_a_majority_is_unknown() {
     let at = |time, event| Event { time, ..event };
     let phases = || {
         [
@@ -221,7 +221,7 @@ fn fault_beyond_the_budget_excuses_nothing_once_a_majority_is_whole_again() {
 }
 
 #[test]
-fn slow_host_makes_a_late_recovery_undecided() {
+fn slow_host_makes_a_late_recovery_unknown() {
     // The heal at 1 s; the first success at 4 s, of which 2 to 3 s were slow.
     let checked = |success: &str, slow: u64, within: u64| {
         let noises = [noise(1, 1, 1), noise(2, slow, 1), noise(3, 1, 1)];

@@ -140,7 +140,7 @@ fn ids_that_each_connection_counts_belong_to_their_process() {
 }
 
 #[test]
-fn message_that_may_still_come_is_undecided() {
+fn message_that_may_still_come_is_unknown() {
     check_unknown(Model::Delivery, "", "no message was delivered");
     check_unknown(Model::Delivery, &receive(2, "null"), "no message was delivered");
     let text = publish(1, "7") + &publish(1, "8") + &receive(2, "[1,7]") + &ack(2, "1");

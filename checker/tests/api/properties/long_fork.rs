@@ -48,7 +48,7 @@ fn opposite_orders_are_a_fork() {
 }
 
 #[test]
-fn what_cannot_be_compared_is_undecided() {
+fn what_cannot_be_compared_is_unknown() {
     check_unknown(Model::LongFork, &writes(), "fewer than two transactions");
     let early = writes() + &group(3, "null", "null") + &group(4, "1", "1");
     check_unknown(Model::LongFork, &early, "no read fell between two writes");

@@ -34,7 +34,7 @@ fn unequal_states_are_named_with_their_nodes() {
 }
 
 #[test]
-fn a_run_in_which_nothing_was_compared_is_undecided() {
+fn a_run_in_which_nothing_was_compared_is_unknown() {
     check_unknown(Model::StateDigests, "", "no node reported");
     check_unknown(Model::StateDigests, &digest("n1", "7", "aa"), "only n1 reported");
     let apart = digest("n1", "7", "aa") + &digest("n2", "8", "aa") + &digest("n1", "7", "aa");

@@ -72,7 +72,7 @@ fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
 }
 
 #[test]
-fn entry_that_no_consumer_looked_for_is_undecided() {
+fn entry_that_no_consumer_looked_for_is_unknown() {
     let both = || send(1, 10, 3) + &send(1, 11, 5);
     let end = both() + &poll(3, "0", "[[3,10]]");
     let report = evaluate(Model::Stream, &end);

@@ -71,7 +71,7 @@ fn unexpected_elements_are_violations_and_duplicates_are_reported() {
 }
 
 #[test]
-fn element_that_may_still_be_queued_is_undecided() {
+fn element_that_may_still_be_queued_is_unknown() {
     check_unknown(Model::TotalQueue, "", "no queue was used");
     check_unknown(Model::TotalQueue, &enqueue(1, "7"), "no element was dequeued");
     check_unknown(Model::TotalQueue, &drain("[]"), "no element was dequeued");

@@ -122,7 +122,7 @@ fn is_left_out(model: Model, level: Consistency) -> bool {
     model == Model::RwRegister && snapshots.contains(&level)
 }
 
-/// Compares the verdict on one level. Only a history without dependencies may stay undecided.
+/// Compares the verdict on one level. Only a history without dependencies may stay unknown.
 fn check_level(model: Model, history: &History, level: Consistency, holds: bool) -> Verdict {
     let report = findings(history, model, level).report;
     let agrees = match report.verdict {
@@ -153,12 +153,12 @@ fn compare(model: Model, first_seed: u64) {
         }
     }
     for (level, counts) in &counts {
-        let [valid, undecided, invalid] = *counts;
+        let [valid, unknown, invalid] = *counts;
         println!(
-            "{model} {level}: {valid} valid, {invalid} invalid, {undecided} without dependencies"
+            "{model} {level}: {valid} valid, {invalid} invalid, {unknown} without dependencies"
         );
         assert!(valid * 10 > cases && invalid * 50 > cases, "{level}: {counts:?}");
-        assert!(valid + undecided + invalid > cases * 9 / 10);
+        assert!(valid + unknown + invalid > cases * 9 / 10);
     }
 }
 

@@ -198,7 +198,7 @@ fn fractured_read_is_compatible_with_levels_that_allow_it() {
 }
 
 #[test]
-fn unwritten_value_is_a_violation_and_a_duplicate_write_is_undecided() {
+fn unwritten_value_is_a_violation_and_a_duplicate_write_is_unknown() {
     let thin = [WRITE, [r#"1 invoke [["r", "x", null]]"#, r#"1 ok [["r", "x", 3]]"#]].concat();
     let found = check(RwRegister, "read-uncommitted", &thin, Verdict::Invalid, &["thin-air"]);
     assert_eq!(
@@ -421,7 +421,7 @@ fn writers_whose_keys_are_linearizable_are_ordered_by_who_read_them_first() {
 }
 
 #[test]
-fn history_without_dependencies_is_undecided() {
+fn history_without_dependencies_is_unknown() {
     let failed = [r#"0 invoke [["append", "x", 1]]"#, r#"0 fail [["append", "x", 1]]"#];
     let found = check(ListAppend, "serializable", &failed, Verdict::Unknown, &[]);
     assert!(found.report.detail.contains("no transaction succeeded"), "{}", found.report.detail);

@@ -29,18 +29,18 @@ impl Verifier<'_> {
             uncertain.push(*place);
         }
         let (level, time) = parts(self.consistency);
-        let undecided = || {
+        let unknown = || {
             let (count, consistency) = (core.len(), self.consistency);
             Err(Refusal::Undecided(format!(
                 "this verifier cannot try {count} transactions in every order for {consistency}"
             )))
         };
         if time == TimeOrder::RealTime || !is_defined(level) {
-            return undecided();
+            return unknown();
         }
         let sessions = time == TimeOrder::Process;
         match is_explained(facts, core, &uncertain, level, sessions, self.steps_max) {
-            None => undecided(),
+            None => unknown(),
             Some(true) => refuse("some order of the transactions explains the reads".into()),
             Some(false) => Ok(()),
         }

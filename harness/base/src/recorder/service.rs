@@ -171,8 +171,8 @@ impl Nodes {
         self.active_faults += u32::from(stage == Stage::Plan);
         if stage == Stage::End {
             self.active_faults = self.active_faults.saturating_sub(1);
-            let undecided = self.turns.values_mut().filter(|turns| turns.changes < TURNS_MIN);
-            undecided.for_each(|turns| turns.changes = 0);
+            let unknown = self.turns.values_mut().filter(|turns| turns.changes < TURNS_MIN);
+            unknown.for_each(|turns| turns.changes = 0);
             let kinds = self.nodes.values_mut().flat_map(|node| node.kinds.values_mut());
             kinds.for_each(|kind| kind.is_served = false);
         }

@@ -48,7 +48,7 @@ pub(super) fn text(
     text += &promised(about, &repetition.check);
     text += &happened(about, info, run_verdict, check, violation);
     text += &logs(log);
-    text += &undecided(run_verdict);
+    text += &unknown(run_verdict);
     text += &settings(about);
     text += &how_to_repeat(info, repetition);
     text += "## Versions\n\n| program | version |\n|---|---|\n";
@@ -77,7 +77,7 @@ fn logs(log: &MergedLog) -> String {
 }
 
 /// Lists the checks without a result, whose causes may also explain the violation.
-fn undecided(run_verdict: &RunVerdict) -> String {
+fn unknown(run_verdict: &RunVerdict) -> String {
     let checks = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
     let line = |check: &Report| {
         format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn report_has_every_fault_and_every_undecided_check() {
+    fn report_has_every_fault_and_every_unknown_check() {
         let fault = serde_json::json!({
             "id": "f", "kind": "kill", "action": "kill n1", "effective": true, "began": 9,
             "effect": "",
@@ -341,7 +341,7 @@ mod tests {
         let (earlier, info) = (earlier.into(), RunInfo::sample("one"));
         let text = happened(&About::default(), &info, &run_verdict, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);
-        assert!(undecided(&run_verdict).contains("* `host`: slow"));
+        assert!(unknown(&run_verdict).contains("* `host`: slow"));
     }
 
     #[test]

@@ -204,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_group_failures_and_count_what_is_undecided_as_an_error() {
+    fn reports_group_failures_and_count_what_is_unknown_as_an_error() {
         let place = tempfile::tempdir().unwrap();
         let (results, known) = (examples::mixed(), Known::default());
         let summary = Summary::of(&results, &known, None);

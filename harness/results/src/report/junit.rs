@@ -1,4 +1,4 @@
-//! JUnit for CI, one report for all runs of a command. A violation is a failure, an undecided check
+//! JUnit for CI, one report for all runs of a command. A violation is a failure, an unknown check
 //! is an error, and only the checks that a workload leaves out are skipped.
 
 use std::collections::BTreeMap;
@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn violation_is_a_failure_and_everything_undecided_is_an_error() {
+    fn violation_is_a_failure_and_everything_unknown_is_an_error() {
         let counts = |verdict| {
             let xml = junit(&[record(verdict)], 0).unwrap();
             assert!(!xml.contains("<skipped"), "{xml}");

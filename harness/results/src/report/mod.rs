@@ -156,7 +156,7 @@ pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyho
     html::comparison_page([checked(first)?, checked(second)?], limits)
 }
 
-/// Returns the word for a verdict. Undecided is no kind of pass.
+/// Returns the word for a verdict. Unknown is no kind of pass.
 fn word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Valid => "PASS",
@@ -501,13 +501,13 @@ mod tests {
     #[test]
     fn reason_counts_other_checks_and_names_an_interruption() {
         assert_eq!(reason(&run_verdict(Verdict::Valid)), "every check holds");
-        let mut undecided = run_verdict(Verdict::Unknown);
-        undecided.checks[0].detail = "no operation completed".into();
-        assert_eq!(reason(&undecided), "linearizable: no operation completed");
-        undecided.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
-        undecided.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
+        let mut unknown = run_verdict(Verdict::Unknown);
+        unknown.checks[0].detail = "no operation completed".into();
+        assert_eq!(reason(&unknown), "linearizable: no operation completed");
+        unknown.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
+        unknown.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
         let told = "run-complete: the run was interrupted; 2 more checks are unknown";
-        assert_eq!(reason(&undecided), told);
+        assert_eq!(reason(&unknown), told);
         let mut violated = run_verdict(Verdict::Invalid);
         violated.checks[0].detail = "1 key".into();
         violated.checks.push(check("bank", Verdict::Invalid, "a total is wrong"));

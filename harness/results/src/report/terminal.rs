@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn undecided_names_its_reason_and_the_fault_without_effect() {
+    fn unknown_names_its_reason_and_the_fault_without_effect() {
         let text = shown(Verdict::Unknown);
         assert!(text.contains("UNKNOWN  linearizable: 8 keys"), "{text}");
         assert!(text.contains("WITHOUT EFFECT"), "{text}");

@@ -79,7 +79,7 @@ impl Series {
             effort = Effort { runs: effort.runs + 1, seconds: effort.seconds + outcome.seconds };
             tally.runs += 1;
             tally.found += u64::from(found);
-            tally.undecided += u64::from(!found && !outcome.decided);
+            tally.unknown += u64::from(!found && !outcome.decided);
             if found && tally.first.is_none() {
                 tally.first = Some(effort);
             }
@@ -164,7 +164,7 @@ mod tests {
     fn only_an_expected_violation_finds_a_bug() {
         let first = Some(Effort { runs: 3, seconds: 30.0 });
         let bug = Subject::Bug("double-vote".into());
-        assert_eq!(tally(bug), Tally { runs: 4, found: 1, undecided: 1, first });
+        assert_eq!(tally(bug), Tally { runs: 4, found: 1, unknown: 1, first });
     }
 
     #[test]
@@ -175,6 +175,6 @@ mod tests {
     #[test]
     fn a_broken_harness_is_found_out_unless_the_run_passes() {
         let tally = tally(Subject::Mutant(Sabotage::KillKillsNothing));
-        assert_eq!((tally.runs, tally.found, tally.undecided), (4, 3, 0));
+        assert_eq!((tally.runs, tally.found, tally.unknown), (4, 3, 0));
     }
 }

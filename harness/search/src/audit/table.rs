@@ -62,12 +62,12 @@ fn detections(tallies: &[&Tally]) -> String {
     )
 }
 
-fn false_alarms(Tally { runs, found, undecided, .. }: &Tally) -> String {
-    let decided = runs - undecided;
+fn false_alarms(Tally { runs, found, unknown, .. }: &Tally) -> String {
+    let decided = runs - unknown;
     let bound = (1000.0 * upper_bound(*found, decided)).ceil() / 10.0; // a bound rounds up
     format!(
         "false positives in {found} of {decided} runs (at most {bound:.1} %, with 95 % \
-         confidence); {undecided} more unknown"
+         confidence); {unknown} more unknown"
     )
 }
 
@@ -106,7 +106,7 @@ mod tests {
 
     fn tally(records: u64, found: u64, runs: u64) -> Tally {
         let first = (found > 0).then_some(Effort { runs, seconds: 10.0 * runs as f64 });
-        Tally { records, found, undecided: 0, first }
+        Tally { records, found, unknown: 0, first }
     }
 
     #[test]

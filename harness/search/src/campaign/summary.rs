@@ -41,8 +41,9 @@ pub runs: Counts,
     pub failures: Vec<Group>,
     /// Violations that the user knows already.
     pub known: Vec<Group>,
-    /// Undecided runs, by the check that was undecided.
-    pub undecided: Vec<Group>,
+    /// Unknown runs, by the check that was unknown.
+    #[serde(rename = "undecided")]
+pub unknown: Vec<Group>,
     /// Runs that failed themselves, by the reason.
     pub errors: Vec<Group>,
     /// Runs that passed at a later attempt, by the check that was unknown in the first.
@@ -83,7 +84,8 @@ pub struct Counts {
     pub valid: u64,
     pub violation: u64,
     pub known: u64,
-    pub undecided: u64,
+    #[serde(rename = "undecided")]
+pub unknown: u64,
     pub failed: u64,
     /// Planned runs without a result.
     pub missing: u64,
@@ -137,7 +139,7 @@ impl Summary {
             valid: with(RunOutcome::Valid).count() as u64,
             violation: new.len() as u64,
             known: accepted.len() as u64,
-            undecided: with(RunOutcome::Undecided).count() as u64,
+            unknown: with(RunOutcome::Undecided).count() as u64,
             failed: with(RunOutcome::Failed).count() as u64,
             missing,
             repeated: runs.iter().map(|record| record.earlier.len() as u64).sum(),
@@ -156,7 +158,7 @@ impl Summary {
             runs: counts,
             failures: groups(&new),
             known: groups(accepted),
-            undecided: groups(with(RunOutcome::Undecided).copied()),
+            unknown: groups(with(RunOutcome::Undecided).copied()),
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(runs.iter().map(|run| run.assertions.clone())),
             flaky: groups(runs.iter().copied().filter(|record| record.is_flaky())),
@@ -174,8 +176,8 @@ impl Summary {
     /// Tolerates the runs that a slow host made unknown, if they are at most this percentage of
     /// all.
     pub fn allow_slow_host(&mut self, percent: f64) {
-        let Counts { valid, violation, known, undecided, failed, slow_host, .. } = self.runs;
-        let runs = valid + violation + known + undecided + failed;
+        let Counts { valid, violation, known, unknown, failed, slow_host, .. } = self.runs;
+        let runs = valid + violation + known + unknown + failed;
         self.runs.tolerates_slow_host = 100.0 * slow_host as f64 / runs as f64 <= percent;
         if self.exit_code == ExitCode::Undecided {
             self.exit_code = self.runs.exit_code(self.incomplete.is_empty());
@@ -213,7 +215,7 @@ impl Summary {
                 "No new violation in the runs that ended.".into()
             }
             // Any of the unknown runs may have been one, so the passes bound nothing.
-            (0, Some(_)) if self.runs.undecided > 0 => {
+            (0, Some(_)) if self.runs.unknown > 0 => {
                 "No new violation, but an unknown run may hide one.".into()
             }
             (0, Some(share)) => format!(
@@ -260,7 +262,7 @@ impl Summary {
         let sections: [(_, &[Group]); 6] = [
             ("Violations", &self.failures),
             ("Known violations", &self.known),
-            ("Unknown", &self.undecided),
+            ("Unknown", &self.unknown),
             ("Failed runs", &self.errors),
             ("Flaky", &self.flaky),
             ("Warnings", &self.warnings),
@@ -277,16 +279,16 @@ impl Group {
 }
 
 impl Counts {
-    /// Returns that of the worst run. A run without a result is undecided, and so is a campaign
+    /// Returns that of the worst run. A run without a result is unknown, and so is a campaign
     /// without a pass, or without all of its shards.
     fn exit_code(self, is_complete: bool) -> ExitCode {
-        let Self { violation, undecided, failed, missing, has_pass, .. } = self;
+        let Self { violation, unknown, failed, missing, has_pass, .. } = self;
         let tolerated = if self.tolerates_slow_host { self.slow_host } else { 0 };
         let codes = [
             (violation > 0, ExitCode::Violation),
             (failed > 0, ExitCode::RunFailed),
             (
-                undecided > tolerated || missing > 0 || !has_pass || !is_complete,
+                unknown > tolerated || missing > 0 || !has_pass || !is_complete,
                 ExitCode::Undecided,
             ),
         ];
@@ -306,7 +308,7 @@ impl fmt::Display for Counts {
             (self.valid, "passed"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
-            (self.undecided - self.slow_host, "unknown"),
+            (self.unknown - self.slow_host, "unknown"),
             (self.slow_host, slow_host),
             (self.failed, "failed to run"),
             (self.missing, "missing"),
@@ -415,7 +417,7 @@ mod tests {
             summary.failures.iter().map(|group| (group.cause.as_str(), group.runs)).collect();
         assert_eq!(groups, [("linearizable: stale read", 2), ("vote-once: … voted twice", 1)]);
         assert_eq!(summary.failures[0].also, BTreeSet::from(["recovery".to_string()]));
-        assert_eq!(summary.undecided[0].cause, "host");
+        assert_eq!(summary.unknown[0].cause, "host");
         assert_eq!(summary.exit_code, ExitCode::Violation);
     }
 

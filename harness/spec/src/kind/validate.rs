@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
-use super::work::undecided;
+use super::work::unknown;
 use super::{Initial, Work};
 use crate::yaml::Segment;
 
@@ -41,7 +41,7 @@ impl Work {
         let mut problems = Problems::default();
         let message =
             "no object is specified: set `kind: register` or another kind, or `object: FILE`";
-        problems.require(self.kind != undecided(), &[], message);
+        problems.require(self.kind != unknown(), &[], message);
         problems.require(self.keys > 0, &["keys"], "at least one key is needed");
         problems.require(self.keys <= KEYS_MAX, &["keys"], format!("at most {KEYS_MAX} keys"));
         self.validate_initial(&mut problems);

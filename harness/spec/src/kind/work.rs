@@ -158,7 +158,7 @@ fn consistency_models(_: &mut SchemaGenerator) -> Schema {
 }
 
 /// The kind of objects that are not known yet.
-pub(super) fn undecided() -> ObjectKind {
+pub(super) fn unknown() -> ObjectKind {
     ObjectKind::Custom("")
 }
 

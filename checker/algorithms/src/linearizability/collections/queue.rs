@@ -9,7 +9,7 @@
 //! value was added before another one that was at the front later, it must have been removed by
 //! then. That is its deadline. The earliest deadline gets the earliest such dequeue. If there are
 //! too few of them, the queue is not linearizable. If the rest fits, it is. The algorithm leaves
-//! everything in between undecided.
+//! everything in between unknown.
 
 mod merge;
 
@@ -24,7 +24,7 @@ use super::queue_order::{self, is_added_before, is_front_before};
 const QUEUE: Names = Names { add: "enqueue", remove: "dequeue", peek: "peek" };
 
 /// Checks a queue. Returns nothing if values are not unique, or if dequeues with unknown outcome
-/// leave it undecided.
+/// leave it unknown.
 pub(in crate::linearizability) fn queue(
     history: &History,
     object: &Object<'_>,

@@ -30,7 +30,7 @@ const STACK: Names = Names { add: "push", remove: "pop", peek: "peek" };
 const PEELED_FOR_CORE_MAX: usize = 4_000_000;
 
 /// Checks a stack. Returns nothing if values are not unique, or if pops with unknown outcome leave
-/// it undecided.
+/// it unknown.
 pub(in crate::linearizability) fn stack(
     history: &History,
     object: &Object<'_>,

@@ -49,7 +49,7 @@ pub(in crate::linearizability) fn mutex(
 }
 
 /// Checks a set. Returns nothing if an element was added twice and the adds may have changed
-/// nothing, or if reads of the whole set leave it undecided.
+/// nothing, or if reads of the whole set leave it unknown.
 pub(in crate::linearizability) fn set(
     history: &History,
     object: &Object<'_>,

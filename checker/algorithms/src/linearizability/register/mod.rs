@@ -57,7 +57,7 @@ impl<'a> RegisterChecker<'a> {
         unique::zones_of_all(&self.functions, self.history)
     }
 
-    /// Whether a register is linearizable. Returns nothing if that is undecided.
+    /// Whether a register is linearizable. Returns nothing if that is unknown.
     pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         let register = Register::prepare(self.history, &self.functions, object);
         Some(decide(&register, budget, false).ok()?.is_ok())

@@ -68,7 +68,7 @@ impl<'a> ObjectChecker<'a> {
         })
     }
 
-    /// Whether an object is linearizable. Returns nothing if that is undecided.
+    /// Whether an object is linearizable. Returns nothing if that is unknown.
     pub(in super::super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         with_specification!(self.model, S => test::<S>(self, object, budget), None)
     }

@@ -27,7 +27,7 @@
 //! configurations, and takes info operations only if it must. If any survive, the history is
 //! linearizable. If none do, it goes back and keeps more. The second pass over-approximates: it
 //! lets info operations take effect any number of times. If nothing survives even so, the history
-//! is not linearizable. Only what both leave undecided needs the third pass, which is exact.
+//! is not linearizable. Only what both leave unknown needs the third pass, which is exact.
 //!
 //! Info operations with repeated values can explain a result in many ways, and keeping them all
 //! fills the beam. So a long history first gets a *greedy* beam, which keeps only the cheapest way.

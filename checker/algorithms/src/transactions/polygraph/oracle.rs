@@ -264,7 +264,7 @@ fn is_explained(transactions: &[Transaction], promise: Promise) -> bool {
 
 fn differ(model: Consistency, promise: Promise, first_seed: u64) {
     let cases = std::env::var("FAULTLINE_CASES").map_or(CASES, |text| text.parse().unwrap());
-    let (mut valid, mut invalid, mut undecided) = (0, 0, 0);
+    let (mut valid, mut invalid, mut unknown) = (0, 0, 0);
     for seed in first_seed..first_seed + cases {
         let transactions = transactions(&mut Random(seed));
         let history = history(&transactions);
@@ -278,7 +278,7 @@ fn differ(model: Consistency, promise: Promise, first_seed: u64) {
             Verdict::Unknown => {
                 // Nothing is proved if no transaction depends on another, or none succeeded.
                 assert!(detail.contains("the result is unknown") && is_explained, "{}", shown());
-                undecided += 1;
+                unknown += 1;
                 continue;
             }
         }
@@ -287,7 +287,7 @@ fn differ(model: Consistency, promise: Promise, first_seed: u64) {
         let verified = verify(&history, claim, &found.proofs);
         assert!(verified.is_ok(), "{verified:?} {:?}\n{}", found.proofs, shown());
     }
-    println!("{model}: {cases} cases, {valid} valid, {invalid} invalid, {undecided} undecided");
+    println!("{model}: {cases} cases, {valid} valid, {invalid} invalid, {unknown} undecided");
     assert!(valid * 10 > cases && invalid * 20 > cases, "{valid} {invalid} of {cases}");
 }
 

@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn votes_of_nodes_without_a_trace_are_undecided() {
+    fn votes_of_nodes_without_a_trace_are_unknown() {
         unknown(check, "n1.1 0 start n1 n2 n3\nn1.1 2 vote n1\nn1.1 2 leader 0@0");
         unknown(check, "n1.1 0 start\nn1.1 2 vote n1\nn1.1 2 leader 0@0");
     }

@@ -45,7 +45,7 @@ pub fn check(traces: &[Trace]) -> Report {
     if unclear > 0 {
         report.figures.insert("unclear".to_string(), unclear.into());
     }
-    report.has_undecided_case = unclear > 0;
+    report.has_unknown_case = unclear > 0;
     report
 }
 

@@ -206,7 +206,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn empty_traces_are_undecided() {
+    fn empty_traces_are_unknown() {
         for &(name, property) in INVARIANTS {
             for text in ["", "n1.1 0 start n1 n2 n3\nn1.1 0 follower"] {
                 let report = check(name, &traces(text)).unwrap();

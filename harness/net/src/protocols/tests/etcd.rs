@@ -67,7 +67,7 @@ fn entry_that_two_leaders_sent_passes_log_matching() {
 }
 
 #[test]
-fn member_that_is_added_leaves_quorums_undecided() {
+fn member_that_is_added_leaves_quorums_unknown() {
     // The only voter has committed the change by itself.
     let change = bytes(7, &[field(1, 1), entry((2, 3, "add n2"))].concat());
     let by_entry = [message(APPEND, 2, 2, 3, None), change].concat();

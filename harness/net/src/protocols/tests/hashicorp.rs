@@ -256,7 +256,7 @@ fn quorums_are_checked_only_in_the_terms_before_the_members_change() {
 }
 
 #[test]
-fn nodes_that_may_have_no_vote_leave_quorums_undecided() {
+fn nodes_that_may_have_no_vote_leave_quorums_unknown() {
     let mut never_asked = Wire::elected();
     never_asked.request((1, 4), APPEND, 2).request((1, 5), APPEND, 2);
     never_asked.replicate((1, 2), 2, 3).commit((1, 2), 2, 3);

@@ -76,19 +76,19 @@ fn section(directory: &Path, group: &Group) -> String {
 fn workloads(results: &Results) -> String {
     let mut cases: BTreeMap<String, [u64; 5]> = BTreeMap::new();
     for record in results.runs() {
-        let [runs, passed, violated, undecided, took_ms] =
+        let [runs, passed, violated, unknown, took_ms] =
             cases.entry(record.plan.title()).or_default();
         *runs += 1;
         *took_ms += record.took_ms;
         *match record.outcome {
             RunOutcome::Valid => passed,
             RunOutcome::Violation => violated,
-            RunOutcome::Undecided | RunOutcome::Failed => undecided,
+            RunOutcome::Undecided | RunOutcome::Failed => unknown,
         } += 1;
     }
-    let row = |(title, [runs, passed, violated, undecided, took_ms]): (&String, &[u64; 5])| {
+    let row = |(title, [runs, passed, violated, unknown, took_ms]): (&String, &[u64; 5])| {
         let seconds = format!("{:.1} s", *took_ms as f64 / 1e3 / *runs as f64);
-        let numbers = [passed, violated, undecided].map(u64::to_string);
+        let numbers = [passed, violated, unknown].map(u64::to_string);
         [escape(title)].into_iter().chain(numbers).chain([seconds]).collect()
     };
     let rows: Vec<Vec<String>> = cases.iter().map(row).collect();

@@ -198,7 +198,7 @@ fn final_steps_change_nothing_if_no_change_of_the_workload_succeeded() {
 }
 
 #[test]
-fn run_with_too_few_keys_for_its_writes_is_undecided() {
+fn run_with_too_few_keys_for_its_writes_is_unknown() {
     for (keys, verdict) in [(8, Verdict::Unknown), (40, Verdict::Valid)] {
         let work = format!("kind: stream, keys: {keys}, writes_per_key: 16");
         expect(verdict, &workload(RAFT, &work), &[Correct]);

@@ -25,7 +25,7 @@
 //! most promising configurations. If any survive, the history is linearizable. If none do, it goes
 //! back and keeps more. The second pass over-approximates: it lets *info* operations take effect
 //! any number of times. If nothing survives even so, the history is not linearizable. Only what
-//! both leave undecided needs the third pass, which is exact.
+//! both leave unknown needs the third pass, which is exact.
 
 mod frontier;
 mod window;

@@ -392,8 +392,8 @@ pub mod raft {
 
     /// Checks what nodes sent to each other on their links, where that can be read. It has the form
     /// of traces, and lacks what a node does without informing the others.
-    pub fn check_said(said: &[Trace]) -> impl Iterator<Item = CheckReport> {
-        let check = |name| wire::check(name, said, &History::default());
+    pub fn check_said(traces: &[Trace]) -> impl Iterator<Item = CheckReport> {
+        let check = |name| wire::check(name, traces, &History::default());
         OF_MESSAGES.into_iter().filter_map(check).map(CheckReport::from)
     }
 }

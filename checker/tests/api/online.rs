@@ -56,8 +56,8 @@ fn check(lines: &str, summary: &str) {
         (&online.summary, &online.time, &online.key),
         (&offline.summary, &offline.time, &offline.key)
     );
-    for (said, known) in online.explanation.iter().zip(&offline.explanation) {
-        assert_eq!(said, known);
+    for (printed, known) in online.explanation.iter().zip(&offline.explanation) {
+        assert_eq!(printed, known);
     }
 }
 

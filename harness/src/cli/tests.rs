@@ -141,7 +141,7 @@ fn committed_page_is_current() {
 
 #[test]
 fn wrong_usage_is_explained() {
-    let said = |arguments: &str| {
+    let printed = |arguments: &str| {
         let words = std::iter::once("faultline").chain(arguments.split_whitespace());
         let response = Cli::try_parse_from(words).unwrap_err();
         format!("$ faultline {arguments}\n{}", response.render())
@@ -155,7 +155,7 @@ fn wrong_usage_is_explained() {
         "campaign w.yaml --seeds 5",
         "schema workloads",
     ];
-    insta::assert_snapshot!(all.map(said).join("\n"));
+    insta::assert_snapshot!(all.map(printed).join("\n"));
 }
 
 #[test]

@@ -97,20 +97,20 @@ fn power_sample(workload: &str) -> (Option<i32>, String, String) {
 #[test]
 fn header_within_one_sector_is_never_torn() {
     if installed("python3") && can_lose_power() {
-        let (code, said, _) = power_sample("torn-sector.yaml");
-        assert_eq!(code, Some(0), "{said}");
+        let (code, printed, _) = power_sample("torn-sector.yaml");
+        assert_eq!(code, Some(0), "{printed}");
     }
 }
 
 #[test]
 fn log_that_keeps_growing_is_written_back() {
     if installed("python3") && can_lose_power() {
-        let (code, said, log) = power_sample("writeback.yaml");
+        let (code, printed, log) = power_sample("writeback.yaml");
         // The power may fail just after a writeback, and then nothing is lost.
-        assert!(matches!(code, Some(0 | 1)), "{said}");
+        assert!(matches!(code, Some(0 | 1)), "{printed}");
         // Elements count up, to about 200 when the power fails.
         let first: u32 = log.lines().next().unwrap().parse().unwrap();
-        assert!(first < 100, "the log begins with {first}: {said}");
+        assert!(first < 100, "the log begins with {first}: {printed}");
     }
 }
 

@@ -112,11 +112,11 @@ fn following_does_not_report_what_a_field_explains() {
     let arguments =
         ["check", "h.jsonl", "--follow", "--model", "lease", "--options", r#"{"ttl":1000000}"#];
     let mut child = place.faultline(&arguments).stderr(Stdio::piped()).spawn().unwrap();
-    let mut said = String::new();
-    BufReader::new(child.stderr.as_mut().unwrap()).read_line(&mut said).unwrap();
+    let mut printed = String::new();
+    BufReader::new(child.stderr.as_mut().unwrap()).read_line(&mut printed).unwrap();
     let end = r#"{"index":9,"time":9,"process":"nemesis","type":"info","f":"phase","value":{"phase":"end"}}"#;
     let mut file = std::fs::OpenOptions::new().append(true).open(path).unwrap();
     writeln!(file, "{end}").unwrap();
-    assert!(said.contains("checked when it ends"), "{said}");
+    assert!(printed.contains("checked when it ends"), "{printed}");
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }

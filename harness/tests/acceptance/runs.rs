@@ -122,10 +122,10 @@ fn transactions_are_checked_by_their_dependencies_and_read_back() {
     let workload = "system: { kind: raft, nodes: 3 }\nclients: { count: 6, rate: 150/s }\n\
                     workload: { kind: list-append, keys: 12 }\nduration: 3s\n\
                     faults: [{ at: 500ms, for: 700ms, all_of: [kill: { node: leader }] }]\n";
-    let said = place.run(workload, 0, &[]);
+    let printed = place.run(workload, 0, &[]);
     let verdict = place.json("verdict.json");
     assert_eq!(verdict["checks"][0]["name"], "strict-serializable");
-    assert!(said.contains("all 12 keys were read after the heal"), "{said}");
+    assert!(printed.contains("all 12 keys were read after the heal"), "{printed}");
 }
 
 #[test]
@@ -232,13 +232,13 @@ fn a_node_that_dies_uninvited_is_a_violation() {
          {faultline} \"$@\" &\nsleep 2\necho 'out of luck' >&2\nkill -9 $!\nexit 7\n"
     );
     place.script("node.sh", &script);
-    let said = check(
+    let printed = check(
         &place,
         &["run", "w.yaml", "--node-bin", "node.sh"],
         1,
         &["n2 terminated unexpectedly (exit status: 7)"],
     );
-    assert!(said.contains("out of luck"), "the end of its log is shown: {said}");
+    assert!(printed.contains("out of luck"), "the end of its log is shown: {printed}");
     place.assert_no_processes();
 }
 
@@ -259,8 +259,8 @@ fn the_first_violation_ends_a_run_that_fails_fast_and_only_a_violation_does() {
         "w.yaml",
         &workload("3s", "[{ at: 500ms, for: 1s, all_of: [kill: { node: leader }] }]"),
     );
-    let said = check(&place, &["run", "w.yaml", "--seed", "1", "--fail-fast"], 0, &[]);
-    assert!(!said.contains("not checked online"), "{said}");
+    let printed = check(&place, &["run", "w.yaml", "--seed", "1", "--fail-fast"], 0, &[]);
+    assert!(!printed.contains("not checked online"), "{printed}");
 }
 
 #[test]

@@ -45,10 +45,10 @@ fn kill_is_injected_in_the_middle_of_a_membership_change() {
                   - { for: 2s, next: 100ms, all_of: [kill: { node: [n2, n3, n4] }] }\n      \
                   - { for: 100ms, next: 100ms, all_of: [members: { remove: n5 }] }\n      \
                   - { for: 300ms, all_of: [pause: { node: n1 }] }";
-    let said = place.run(&workload("6s", faults), 0, &[]);
+    let printed = place.run(&workload("6s", faults), 0, &[]);
     let time = |f: &str| lines(&place, f).last().unwrap()["time"].as_u64().unwrap();
     let changed = time("change-members");
-    assert!(time("pause") < changed && time("resume") < changed, "{said}");
+    assert!(time("pause") < changed && time("resume") < changed, "{printed}");
 }
 
 #[test]
@@ -60,6 +60,6 @@ fn cut_between_followers_has_no_effect_and_cut_that_follows_the_leader_has() {
     place.run(&workload("3s", &format!("{transfer}{vacuous}")), 3, &["keep-alives only"]);
 
     let follows = "{ for: 2s, all_of: [partition: { isolate: leader, follow: true }] }";
-    let said = place.run(&workload("4s", &format!("{transfer}{follows}")), 0, &[]);
-    assert!(!lines(&place, "move-fault").is_empty(), "{said}");
+    let printed = place.run(&workload("4s", &format!("{transfer}{follows}")), 0, &[]);
+    assert!(!lines(&place, "move-fault").is_empty(), "{printed}");
 }

@@ -29,9 +29,9 @@ impl Engine {
         // A signal to the group of the tests must not keep it from cleaning up.
         let supervisor = start.process_group(0).spawn().unwrap();
         let mut engine = Self { place, supervisor };
-        let mut said = String::new();
-        BufReader::new(engine.supervisor.stdout.take().unwrap()).read_line(&mut said).unwrap();
-        assert_eq!(said, "ready\n", "the engine did not start");
+        let mut printed = String::new();
+        BufReader::new(engine.supervisor.stdout.take().unwrap()).read_line(&mut printed).unwrap();
+        assert_eq!(printed, "ready\n", "the engine did not start");
         Some(engine)
     }
 

@@ -60,9 +60,9 @@ fn workloads_without_end_or_with_hostile_text_are_refused_in_a_few_words() {
     );
     let name = "x\x1b[2J\nPASS  every check holds.yaml";
     place.file(name, &format!("{GOOD}{}: \x07\n", "y".repeat(100_000)));
-    let said = check(&place, &["run", name], 2, &[]);
-    assert!(said.len() < 8_000, "{}", said.len());
-    assert!(!said.contains(['\x1b', '\x07']) && !said.contains("\nPASS"), "{said}");
+    let printed = check(&place, &["run", name], 2, &[]);
+    assert!(printed.len() < 8_000, "{}", printed.len());
+    assert!(!printed.contains(['\x1b', '\x07']) && !printed.contains("\nPASS"), "{printed}");
     let long = format!("{}.yaml", "n".repeat(230));
     place.file(&long, GOOD);
     check(&place, &["run", &long], 2, &["a name has at most 200 characters"]);
@@ -130,6 +130,6 @@ fn a_node_program_that_ends_at_once_gets_a_hint_on_what_is_expected_of_it() {
     let script =
         "#!/bin/sh\nhead -c 8000000 /dev/zero | tr '\\0' x\nprintf '\\n\\033[2J\\007'\nexit 3\n";
     place.script("loud.sh", script);
-    let said = check(&place, &["run", "w.yaml", "--node-bin", "loud.sh"], 4, &[]);
-    assert!(said.len() < 8_000 && !said.contains(['\x1b', '\x07']), "{said}");
+    let printed = check(&place, &["run", "w.yaml", "--node-bin", "loud.sh"], 4, &[]);
+    assert!(printed.len() < 8_000 && !printed.contains(['\x1b', '\x07']), "{printed}");
 }

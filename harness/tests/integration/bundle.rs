@@ -66,12 +66,12 @@ fn a_bundle_repeats_the_violation_in_an_empty_directory() {
     let report = std::fs::read_to_string(directory.join("bug-report.md")).unwrap();
     let rate = format!("it reproduced in {} of 4 runs", result["came_back"]);
     assert!(report.contains(&rate) && report.contains("## Expected behaviour"), "{report}");
-    let (code, said) = reproduce(&directory, &path_with_faultline());
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("Reproduced in run 1"), "{said}");
-    let (code, said) = reproduce(&directory, "/usr/bin:/bin");
-    assert_eq!(code, Some(4), "{said}");
-    assert!(said.contains("there is no program `faultline` on the PATH"), "{said}");
+    let (code, printed) = reproduce(&directory, &path_with_faultline());
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains("Reproduced in run 1"), "{printed}");
+    let (code, printed) = reproduce(&directory, "/usr/bin:/bin");
+    assert_eq!(code, Some(4), "{printed}");
+    assert!(printed.contains("there is no program `faultline` on the PATH"), "{printed}");
     let run_files = directory.join("recording");
     check(&elsewhere, &["check", run_files.to_str().unwrap()], 1, &["linearizable"]);
 }
@@ -91,11 +91,11 @@ fn a_bundle_reveals_nothing_about_the_machine_and_lists_what_it_replaced() {
         assert_eq!(output.status.code(), Some(0), "{}", text(&output));
         text(&output)
     };
-    let said = bundle("one.tar.gz");
+    let printed = bundle("one.tar.gz");
     for listed in ["the value of DB_PASSWORD", "192.168.7.9", "/home/carol/cluster/…"] {
-        assert!(said.contains(listed), "{listed}: {said}");
+        assert!(printed.contains(listed), "{listed}: {printed}");
     }
-    assert!(!said.contains(secret), "{said}");
+    assert!(!printed.contains(secret), "{printed}");
     bundle("two.tar.gz");
     let [one, two] = ["one.tar.gz", "two.tar.gz"].map(|name| place.path().join(name));
     assert!(std::fs::read(&one).unwrap() == std::fs::read(two).unwrap(), "the same bytes");
@@ -185,8 +185,8 @@ fn the_files_of_a_run_are_found_from_any_directory_even_if_the_system_file_is_go
     check(&elsewhere, &arguments, 0, &["reproduced   "]);
     let empty = Place::new();
     let directory = unpacked(&elsewhere.path().join("toy.tar.gz"), &empty);
-    let (code, said) = reproduce(&directory, &path_with_faultline());
-    assert_eq!(code, Some(1), "{said}");
+    let (code, printed) = reproduce(&directory, &path_with_faultline());
+    assert_eq!(code, Some(1), "{printed}");
 }
 
 /// Bundles the latest run, and repeats it where the files of the run are gone. Returns the report.
@@ -197,8 +197,8 @@ fn repeats_elsewhere(place: Place) -> String {
     check(&place, &[&arguments[..], &[bundle.to_str().unwrap()]].concat(), 0, &["reproduced   "]);
     drop(place);
     let directory = unpacked(&bundle, &empty);
-    let (code, said) = reproduce(&directory, &path_with_faultline());
-    assert_eq!(code, Some(1), "{said}");
+    let (code, printed) = reproduce(&directory, &path_with_faultline());
+    assert_eq!(code, Some(1), "{printed}");
     std::fs::read_to_string(directory.join("bug-report.md")).unwrap()
 }
 
@@ -225,8 +225,8 @@ fn private_key_is_in_no_run_or_bundle_and_a_replay_uses_the_original() {
     assert!(copies.join("server.py").exists() && !copies.join("tls.pem").exists());
 
     let bundle = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries", "1", "-o", "b.tgz"];
-    let said = text(&place.output(&bundle));
-    assert!(said.contains("tls.pem: it contains a private key"), "{said}");
+    let printed = text(&place.output(&bundle));
+    assert!(printed.contains("tls.pem: it contains a private key"), "{printed}");
     let empty = Place::new();
     let files = texts(&unpacked(&place.path().join("b.tgz"), &empty));
     assert!(files.iter().all(|(_, text)| !text.contains("hush")));

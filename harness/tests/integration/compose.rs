@@ -61,13 +61,13 @@ fn project() -> Place {
 fn printed_steps_lead_from_a_compose_file_to_a_valid_workload() {
     let place = project();
     let new = ["new", "--from-compose", "compose.yaml"];
-    let said = check(&place, &new, 0, &["system.yaml written", "proxy: ignored `ports`"]);
+    let printed = check(&place, &new, 0, &["system.yaml written", "proxy: ignored `ports`"]);
     check(&place, &new, 4, &["it already exists"]);
     let written = place.read("system.yaml");
     assert!(written.contains("restart: always"), "{written}");
     let (start, example) = written.split_at(written.find("# clients:").unwrap());
     place.file("system.yaml", &(start.to_string() + &example.replace("# ", "")));
-    let steps: Vec<_> = said.lines().filter_map(|line| line.strip_prefix("  faultline ")).collect();
+    let steps: Vec<_> = printed.lines().filter_map(|line| line.strip_prefix("  faultline ")).collect();
     assert_eq!(steps.last(), Some(&"run faults.yaml"));
     for step in &steps[..steps.len() - 1] {
         check(&place, &Vec::from_iter(step.split(' ')), 0, &[]);
@@ -119,7 +119,7 @@ fn existing_workload_is_kept_beside_converted_test_templates() {
     let service = "{ image: 'oci:none', volumes: ['./lib:/opt/antithesis/test/v1/db'] }";
     place.file("suite.yaml", &format!("services: {{ a: {service} }}"));
     place.file("faults.yaml", "mine");
-    let said = ["faults.yaml was kept", "system.yaml written"];
-    check(&place, &["new", "--from-compose", "suite.yaml"], 0, &said);
+    let printed = ["faults.yaml was kept", "system.yaml written"];
+    check(&place, &["new", "--from-compose", "suite.yaml"], 0, &printed);
     assert_eq!(place.read("faults.yaml"), "mine");
 }

@@ -211,8 +211,8 @@ fn clock_of_a_node_shows_what_the_fault_says() {
         let run = place.output_or_unknown(&[&["run", "w.yaml", "--seed", "1"], arguments].concat());
         (run.status.code(), text(&run))
     };
-    let (code, said) = run("clock: { node: n1, which: monotonic, jump: 1h }", &[]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = run("clock: { node: n1, which: monotonic, jump: 1h }", &[]);
+    assert_eq!(code, Some(0), "{printed}");
     let evidence = &place.end_of("f1")["nodes"][0];
     assert!(evidence["asked"].as_u64().unwrap() > 0, "{evidence}");
     let shown = |name: &str| evidence["monotonic"][name].as_i64().unwrap();
@@ -221,12 +221,12 @@ fn clock_of_a_node_shows_what_the_fault_says() {
     assert!(shown("before_ns").abs() <= error, "{evidence}");
 
     // Our node asks for the time of day only when a connection begins, to check its certificates.
-    let (code, said) = run("clock: { node: n1, jump: 1h }", &[]);
+    let (code, printed) = run("clock: { node: n1, jump: 1h }", &[]);
     let asked = place.end_of("f1")["nodes"][0]["asked"].as_u64().unwrap();
-    assert_eq!(code, Some(if asked == 0 { 3 } else { 0 }), "{said}");
-    assert!(said.contains(&format!("asked for the time {asked} time")), "{said}");
+    assert_eq!(code, Some(if asked == 0 { 3 } else { 0 }), "{printed}");
+    assert!(printed.contains(&format!("asked for the time {asked} time")), "{printed}");
 
-    let (code, said) = run("clock: { node: n1, jump: 1h }", &["--pretend-missing", "clocks"]);
-    assert_eq!(code, Some(4), "{said}");
-    assert!(said.contains("needs clocks"), "{said}");
+    let (code, printed) = run("clock: { node: n1, jump: 1h }", &["--pretend-missing", "clocks"]);
+    assert_eq!(code, Some(4), "{printed}");
+    assert!(printed.contains("needs clocks"), "{printed}");
 }

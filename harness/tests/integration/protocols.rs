@@ -82,8 +82,8 @@ fn each_rule_that_a_proxy_makes_etcd_break_is_found() {
     // A rule that the workload names is not left out if no message concerns it.
     for file in std::fs::read_dir(place.path().join("runs/latest/wire")).unwrap() {
         let path = file.unwrap().path();
-        let said = std::fs::read_to_string(&path).unwrap();
-        std::fs::write(path, said.split_inclusive('\n').next().unwrap()).unwrap();
+        let printed = std::fs::read_to_string(&path).unwrap();
+        std::fs::write(path, printed.split_inclusive('\n').next().unwrap()).unwrap();
     }
     let words = ["UNKNOWN  election-quorum", "the result is unknown (observed on the wire)"];
     check(&place, &["check", "runs/latest"], 3, &words);

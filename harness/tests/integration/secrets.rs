@@ -98,9 +98,9 @@ fn run_and_bundle_have_no_secret_and_the_receiver_is_asked_for_each() {
     let root = unpacked(&place.path().join("b.tgz"), &elsewhere);
     assert_absent("CANARY", &contents(&root));
     assert_absent("LITERAL", &contents(&root.join("bug-report.md")));
-    let (code, said) = reproduce(&root, &path_with_faultline());
+    let (code, printed) = reproduce(&root, &path_with_faultline());
     for name in ["FROM_SHELL", "FROM_FILE", "SECRET_TOKEN", "system/c.txt", "system/client.p12"] {
-        assert!(code == Some(4) && said.contains(name), "{name}: {said}");
+        assert!(code == Some(4) && printed.contains(name), "{name}: {printed}");
     }
 }
 

@@ -326,21 +326,21 @@ mod tests {
         let named = |names: &str| -> Vec<Consistency> {
             names.split(',').map(|name| name.trim().parse().unwrap()).collect()
         };
-        let mut said = Vec::new();
+        let mut sentences = Vec::new();
         for chain in models.lines().flat_map(|line| line.split(';')) {
             let chain: Vec<_> = chain.split("─>").map(named).collect();
             for pair in chain.windows(2) {
-                said.extend(pair[0].iter().flat_map(|a| pair[1].iter().map(move |b| (*a, *b))));
+                sentences.extend(pair[0].iter().flat_map(|a| pair[1].iter().map(move |b| (*a, *b))));
             }
         }
-        said.sort_unstable();
-        said.dedup();
+        sentences.sort_unstable();
+        sentences.dedup();
         let implied =
             |model: Consistency| model.implies().iter().map(move |weaker| (model, *weaker));
         let mut known: Vec<_> = Consistency::all().flat_map(implied).collect();
         known.sort_unstable();
-        assert_eq!(said, known);
-        for (model, weaker) in said {
+        assert_eq!(sentences, known);
+        for (model, weaker) in sentences {
             assert!(RuledOut::from_weakest([weaker]).has(model), "{model} implies {weaker}");
         }
     }

@@ -41,15 +41,15 @@ impl SequentialSpecification for Set {
 
     fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
         let value = recorded.value();
-        let said = recorded.truth();
-        let (element, result) = said.map_or((value, None), |(element, said)| {
-            (element, recorded.is_certain.then_some(said))
+        let reported = recorded.truth();
+        let (element, result) = reported.map_or((value, None), |(element, reported)| {
+            (element, recorded.is_certain.then_some(reported))
         });
         Ok(match recorded.function {
             "add" => Some(Add(element, result)),
             "remove" => Some(Remove(element, result)),
             "contains" if recorded.is_certain => {
-                let (element, result) = said.ok_or(Unreadable("needs an element and a boolean"))?;
+                let (element, result) = reported.ok_or(Unreadable("needs an element and a boolean"))?;
                 Some(Contains(element, result))
             }
             "read" if recorded.is_certain => {

@@ -29,9 +29,9 @@ fn sources_of_variables_are_named_without_their_values() {
     let result = attempt(&compose, &[(".env", "TOKEN=no\nFILED=f")], &variables).unwrap();
     let expected = json!({ "A": "<TOKEN>", "B": "f", "C": "", "D": "x", "PASSED": "p" });
     assert_eq!(result.node("a")["environment"], expected);
-    result.assert_says("your environment (check them for secrets): PASSED");
-    result.assert_says("env files (check them for secrets): FILED");
-    result.assert_says("empty or left out: LOST, NONE");
+    result.assert_contains("your environment (check them for secrets): PASSED");
+    result.assert_contains("env files (check them for secrets): FILED");
+    result.assert_contains("empty or left out: LOST, NONE");
     assert!(!result.conversion.warnings.concat().contains("hunter2"));
 }
 
@@ -106,8 +106,8 @@ fn services_of_other_profiles_and_override_files_are_named() {
     let compose = "services: { a: { image: i }, b: { image: j, profiles: [debug] } }";
     let result = attempt(compose, &[("compose.override.yaml", "")], &[]).unwrap();
     assert_eq!(result.roles(), json!({ "a": ["a"] }));
-    result.assert_says("left out b; COMPOSE_PROFILES selects among the profiles debug");
-    result.assert_says("compose.override.yaml was not read");
+    result.assert_contains("left out b; COMPOSE_PROFILES selects among the profiles debug");
+    result.assert_contains("compose.override.yaml was not read");
     let result = attempt(compose, &[], &[("COMPOSE_PROFILES", "x,debug")]).unwrap();
     assert_eq!(result.roles(), json!({ "a": ["a"], "b": ["b"] }));
 }

@@ -86,7 +86,7 @@ impl Converted {
 
     /// Asserts that both the comments and the warnings have these words.
     #[track_caller]
-    fn assert_says(&self, words: &str) {
+    fn assert_contains(&self, words: &str) {
         let Conversion { text, warnings, .. } = &self.conversion;
         let comments = text.lines().filter_map(|line| line.trim_start().strip_prefix('#'));
         assert!(comments.collect::<String>().contains(words), "no `{words}` in\n{text}");

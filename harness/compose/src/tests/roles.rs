@@ -89,7 +89,7 @@ fn fixed_addresses_become_those_of_the_run() {
     let result = converted(&compose);
     let expected = json!(["<db2>:1", "seed=<db1>", "to <db1>", "10.0.0.11 110.0.0.1"]);
     assert_eq!(result.node("db2")["arguments"], expected);
-    result.assert_says("each node gets one new address");
+    result.assert_contains("each node gets one new address");
     let result = converted(&(compose + client));
     assert_eq!(result.node("c")["arguments"], json!(["<db2>"]));
     assert_eq!(result.node("db1")["aliases"], json!(["first"]));
@@ -104,7 +104,7 @@ fn other_names_of_a_service_become_aliases() {
     );
     assert_eq!(result.node("a")["aliases"], json!(["box", "x", "shop-a-1", "linked"]));
     assert_eq!(result.node("leader-node")["aliases"], json!(["leader"]));
-    result.assert_says("x stands for each of a, leader-node");
+    result.assert_contains("x stands for each of a, leader-node");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn scaled_service_becomes_numbered_nodes() {
     assert_eq!(result.roles()["db"][39], "db-40");
     assert_eq!(result.node("db-2")["aliases"], json!(["db", "shop-db-2"]));
     for words in ["these are 40 nodes", "/v is shared", "left out off"] {
-        result.assert_says(words);
+        result.assert_contains(words);
     }
 }
 
@@ -151,14 +151,14 @@ fn init_containers_become_setup_steps() {
     let schema = json!({ "image": "s", "arguments": ["create"], "shared": { "/w": "db:/v" } });
     assert_eq!(result.file["setup"], json!([{ "run": schema }, { "run": { "image": "j" } }]));
     for words in ["runs this before app", "a guess from its name", "`hostname`"] {
-        result.assert_says(words);
+        result.assert_contains(words);
     }
 }
 
 #[test]
 fn init_container_with_a_health_check_is_a_node_with_a_todo() {
     converted("services: { setup: { image: i, healthcheck: { test: ok } } }")
-        .assert_says("the exit of a node is a violation");
+        .assert_contains("the exit of a node is a violation");
 }
 
 #[test]

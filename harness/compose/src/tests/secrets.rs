@@ -30,7 +30,7 @@ fn secret_variables_and_files_become_references() {
 fn literal_password_stays_with_a_todo() {
     let result = converted(&service("environment: ['DB_PASSWORD=${P:-example}']"));
     assert_eq!(result.node("a")["environment"]["DB_PASSWORD"], "example");
-    result.assert_says("will contain the password in DB_PASSWORD");
+    result.assert_contains("will contain the password in DB_PASSWORD");
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn names_and_paths_are_filled_in_and_reported() {
     let result = attempt(&compose, &[], &[("PWD", "/here"), ("CREDENTIALS", "./c")]).unwrap();
     let expected = json!({ "image": "i", "arguments": ["/here"], "mounts": { "/c": "./c" } });
     assert_eq!(result.node("a"), expected);
-    result.assert_says("(check them for secrets): CREDENTIALS");
+    result.assert_contains("(check them for secrets): CREDENTIALS");
 }
 
 #[test]
@@ -69,11 +69,11 @@ fn variable_with_several_flags_is_split_and_reported() {
     let flags = [("FLAGS", "--password sesame --fast")];
     let result = attempt(&service("command: serve $FLAGS"), &[], &flags).unwrap();
     assert_eq!(result.node("a")["arguments"], json!(["serve", "--password", "sesame", "--fast"]));
-    result.assert_says("(check them for secrets): FLAGS");
+    result.assert_contains("(check them for secrets): FLAGS");
 }
 
 #[test]
 fn secret_of_an_env_file_has_a_todo_because_the_shell_overrides_it() {
     let result = attempt(&service("env_file: db.env"), &[("db.env", "PASSWORD=sesame")], &[]);
-    result.unwrap().assert_says("shell variables override the secrets of `env_file`");
+    result.unwrap().assert_contains("shell variables override the secrets of `env_file`");
 }

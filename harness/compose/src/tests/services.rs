@@ -18,7 +18,7 @@ fn local_images_come_from_the_daemon() {
     }
     let named = converted("name: my-app\nservices: { a: { build: . } }");
     assert_eq!(named.node("a")["image"], "docker-daemon:my-app-a");
-    named.assert_says("docker compose build");
+    named.assert_contains("docker compose build");
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn entrypoint_and_command_become_program_and_arguments() {
     }
     let cut = converted(&service("command: a && b"));
     assert_eq!(cut.node("a")["arguments"], json!(["a"]));
-    cut.assert_says("`command` ends at `&`");
+    cut.assert_contains("`command` ends at `&`");
 }
 
 #[test]
@@ -53,9 +53,9 @@ fn volumes_become_data_or_mounts() {
     let mounts =
         json!({ "/a.conf": "./a.conf", "/etc/db": "./etc", "/other": "./other", "/seed": "./old" });
     assert_eq!(node["mounts"], mounts);
-    result.assert_says("a guess: /var/lib/db is data");
-    result.assert_says("a guess: /other is configuration");
-    result.assert_says("/run/engine.sock is not mounted");
+    result.assert_contains("a guess: /var/lib/db is data");
+    result.assert_contains("a guess: /other is configuration");
+    result.assert_contains("/run/engine.sock is not mounted");
     assert_eq!(node["tmpfs"], json!(["/t"]));
 }
 
@@ -65,7 +65,7 @@ fn neighbouring_mount_stays_relative_and_a_tmpfs_volume_is_a_todo() {
         + "volumes: { mem: { driver_opts: { type: tmpfs } } }";
     let result = converted(&compose);
     assert_eq!(result.node("a")["mounts"], json!({ "/c": "../common/c", "/h": "/etc/hosts" }));
-    result.assert_says("/m is a tmpfs volume");
+    result.assert_contains("/m is a tmpfs volume");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn configs_and_secrets_are_mounted() {
     let mounts = json!({ "/c": "./c.txt", "/etc/t": "/f/1-t", "/run/secrets/s": "/f/2-s" });
     assert_eq!(node["mounts"], mounts);
     for words in ["/run/secrets/e is external", "`configs.mode`"] {
-        result.assert_says(words);
+        result.assert_contains(words);
     }
 }
 
@@ -123,7 +123,7 @@ fn stop_signal_and_grace_period_are_kept() {
     let result = converted(&service("stop_signal: SIGINT, stop_grace_period: 1m30s"));
     assert_eq!(result.node("a")["stop"], json!({ "signal": "INT", "grace": "90s" }));
     assert_eq!(converted(&service("stop_signal: SIGUSR2")).node("a")["stop"]["signal"], "USR2");
-    converted(&service("stop_signal: SIGRTMIN+3")).assert_says("cannot be SIGRTMIN+3");
+    converted(&service("stop_signal: SIGRTMIN+3")).assert_contains("cannot be SIGRTMIN+3");
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn each_key_that_is_not_converted_is_named() {
     let of_service = ["read_only", "enviroment", "deploy.resources", "networks.n.priority"];
     let others = ["extra_hosts: far", "network_mode: host", "networks", "volumes.v.driver"];
     for key in of_service.iter().chain(&others) {
-        result.assert_says(&format!("`{key}`"));
+        result.assert_contains(&format!("`{key}`"));
     }
     assert_eq!(result.node("a"), json!({ "image": "i" }));
     assert_eq!(result.conversion.text.matches("# TODO: ").count(), result.conversion.todos);
@@ -154,9 +154,9 @@ fn key_that_may_change_behaviour_is_a_todo_with_its_consequence() {
         ("unheard_of: 1", "as if it were not set"),
     ] {
         assert_eq!(todos(keys), todos("") + 1, "{keys}");
-        converted(&service(keys)).assert_says(consequence);
+        converted(&service(keys)).assert_contains(consequence);
     }
-    converted(&service("")).assert_says("Set `user`");
+    converted(&service("")).assert_contains("Set `user`");
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn images_are_fetched_only_if_templates_are_expected() {
     let config = ("Dockerfile.config", "FROM scratch\nCOPY docker-compose.yaml /");
     assert!(convert(&[SUITE]).conversion.workload.is_none());
     assert!(convert(&[SUITE, config]).conversion.workload.is_some());
-    convert(&[config]).assert_says("build or pull it and convert again");
+    convert(&[config]).assert_contains("build or pull it and convert again");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use faultline_spec::workload::MessageKind;
 
 use super::http::{Messages, Part};
 use super::protobuf::{Value, fields, put_bytes, put_number};
-use super::{Decoder, End, Entry, Message, Order, Piece, Says, Unreadable};
+use super::{Decoder, End, Entry, Message, Order, Piece, Content, Unreadable};
 
 /// The longest message, and the most bytes that wait for the rest of one.
 const MESSAGE_BYTES_MAX: u64 = 16 << 20;
@@ -380,17 +380,17 @@ impl From<RaftMessage> for Message {
     fn from(message: RaftMessage) -> Self {
         let kind = message.message_kind();
         let RaftMessage { kind: number, term, index, entries, commit, rejects, .. } = message;
-        let (term, says) = match number {
-            17 | 18 => (0, Says::Nothing),        // Pre-votes name a term to come.
-            _ if term == 0 => (0, Says::Nothing), // It is forwarded.
-            APPEND | 7 | 8 => (term, Says::Leads { entries, commit }),
-            4 if !rejects => (term, Says::Has(index)),
-            5 => (term, Says::Stands),
-            6 if !rejects => (term, Says::Votes),
-            _ => (term, Says::Nothing),
+        let (term, content) = match number {
+            17 | 18 => (0, Content::Nothing),        // Pre-votes name a term to come.
+            _ if term == 0 => (0, Content::Nothing), // It is forwarded.
+            APPEND | 7 | 8 => (term, Content::Leads { entries, commit }),
+            4 if !rejects => (term, Content::Has(index)),
+            5 => (term, Content::Stands),
+            6 if !rejects => (term, Content::Votes),
+            _ => (term, Content::Nothing),
         };
         let order = if matches!(number, 4 | 6) { Order::Deferred } else { Order::Immediate };
-        Self { kind, term, says, order, in_turn: false }
+        Self { kind, term, content, order, in_turn: false }
     }
 }
 

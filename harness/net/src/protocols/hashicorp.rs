@@ -10,7 +10,7 @@ use rmpv::ValueRef;
 use rmpv::decode::read_value_ref;
 
 use super::message_pack::Pairs;
-use super::{Decoder, End, Entry, Message, Order, Piece, Says, Unreadable};
+use super::{Decoder, End, Entry, Message, Order, Piece, Content, Unreadable};
 
 /// The most bytes that wait for the rest of a request or a response.
 const WAITING_MAX: usize = 16 << 20;
@@ -134,7 +134,7 @@ impl Hashicorp {
         let (kind, mut rest) = bytes.split_first().ok_or(Unreadable)?;
         let request = value(&mut rest)?;
         let term = number(&request, "Term");
-        let (kind, asked, says) = match *kind {
+        let (kind, asked, content) = match *kind {
             APPEND_ENTRIES => {
                 let entries = entries(&request);
                 let before = number(&request, "PrevLogEntry");
@@ -145,44 +145,44 @@ impl Hashicorp {
                     true => MessageKind::HEARTBEAT,
                     false => MessageKind::APPEND_ENTRIES,
                 };
-                (kind, Asked::Append { term, last }, Says::Leads { entries, commit })
+                (kind, Asked::Append { term, last }, Content::Leads { entries, commit })
             }
-            REQUEST_VOTE => (MessageKind::REQUEST_VOTE, Asked::Vote { term }, Says::Stands),
+            REQUEST_VOTE => (MessageKind::REQUEST_VOTE, Asked::Vote { term }, Content::Stands),
             INSTALL_SNAPSHOT => {
                 self.snapshot = number(&request, "Size");
-                let says = Says::Leads { entries: vec![], commit: 0 };
-                (MessageKind::INSTALL_SNAPSHOT, Asked::Snapshot, says)
+                let content = Content::Leads { entries: vec![], commit: 0 };
+                (MessageKind::INSTALL_SNAPSHOT, Asked::Snapshot, content)
             }
-            TIMEOUT_NOW => (MessageKind::TIMEOUT_NOW, Asked::TimeoutNow, Says::Nothing),
-            REQUEST_PRE_VOTE => (MessageKind::PRE_VOTE, Asked::PreVote, Says::Nothing),
+            TIMEOUT_NOW => (MessageKind::TIMEOUT_NOW, Asked::TimeoutNow, Content::Nothing),
+            REQUEST_PRE_VOTE => (MessageKind::PRE_VOTE, Asked::PreVote, Content::Nothing),
             _ => return Err(Unreadable),
         };
         // A pre-vote names a term to come.
-        let term = if says == Says::Nothing { 0 } else { term };
+        let term = if content == Content::Nothing { 0 } else { term };
         self.asked.push_back(asked);
-        Ok(Message { kind: Some(kind), term, says, order: Order::Request, in_turn: true })
+        Ok(Message { kind: Some(kind), term, content, order: Order::Request, in_turn: true })
     }
 
     fn response(&mut self, mut bytes: &[u8]) -> Result<Message, Unreadable> {
         let (_error, response) = (value(&mut bytes)?, value(&mut bytes)?);
         let agrees = |name| field(&response, name) == Some(&ValueRef::Boolean(true));
         let asked = self.asked.pop_front().ok_or(Unreadable)?;
-        let (kind, term, says) = match asked {
+        let (kind, term, content) = match asked {
             Asked::Append { term, last } if agrees("Success") => {
-                (Some(MessageKind::APPEND_REPLY), term, Says::Has(last))
+                (Some(MessageKind::APPEND_REPLY), term, Content::Has(last))
             }
-            Asked::Append { .. } => (Some(MessageKind::APPEND_REPLY), 0, Says::Nothing),
+            Asked::Append { .. } => (Some(MessageKind::APPEND_REPLY), 0, Content::Nothing),
             Asked::Vote { term } if agrees("Granted") => {
-                (Some(MessageKind::REQUEST_VOTE_REPLY), term, Says::Votes)
+                (Some(MessageKind::REQUEST_VOTE_REPLY), term, Content::Votes)
             }
-            Asked::Vote { .. } => (Some(MessageKind::REQUEST_VOTE_REPLY), 0, Says::Nothing),
-            Asked::PreVote => (Some(MessageKind::PRE_VOTE_REPLY), 0, Says::Nothing),
-            Asked::Snapshot => (Some(MessageKind::SNAPSHOT_REPLY), 0, Says::Nothing),
-            Asked::TimeoutNow => (None, 0, Says::Nothing),
+            Asked::Vote { .. } => (Some(MessageKind::REQUEST_VOTE_REPLY), 0, Content::Nothing),
+            Asked::PreVote => (Some(MessageKind::PRE_VOTE_REPLY), 0, Content::Nothing),
+            Asked::Snapshot => (Some(MessageKind::SNAPSHOT_REPLY), 0, Content::Nothing),
+            Asked::TimeoutNow => (None, 0, Content::Nothing),
         };
         // The reply to a pre-vote repeats the term to come.
         let current = if asked == Asked::PreVote { 0 } else { number(&response, "Term") };
-        Ok(Message { kind, term, says, order: Order::Reply { term: current }, in_turn: true })
+        Ok(Message { kind, term, content, order: Order::Reply { term: current }, in_turn: true })
     }
 }
 
@@ -303,19 +303,19 @@ mod tests {
         let mut decoder = Hashicorp::default();
         let asked = read(&mut decoder, End::Dialer, &sent.concat());
         let [vote, snapshot, append, pre_vote] = asked.as_slice() else { panic!("{asked:?}") };
-        assert_eq!((vote.term, &vote.says), (4, &Says::Stands));
-        assert_eq!(snapshot.says, Says::Leads { entries: vec![], commit: 0 });
-        let Says::Leads { entries, commit: 5 } = &append.says else { panic!("{append:?}") };
+        assert_eq!((vote.term, &vote.content), (4, &Content::Stands));
+        assert_eq!(snapshot.content, Content::Leads { entries: vec![], commit: 0 });
+        let Content::Leads { entries, commit: 5 } = &append.content else { panic!("{append:?}") };
         assert_eq!((entries[0].index, entries[0].term), (7, 3));
-        assert_eq!((pre_vote.term, &pre_vote.says), (0, &Says::Nothing));
+        assert_eq!((pre_vote.term, &pre_vote.content), (0, &Content::Nothing));
 
         let response = |name, agrees: bool| bytes(&["".into(), map(&[(name, agrees.into())])]);
         let responses =
             ["Granted", "Success", "Success", "Granted"].map(|name| response(name, true)).concat();
-        let said = read(&mut decoder, End::Listener, &responses);
-        let said: Vec<_> = said.into_iter().map(|message| (message.term, message.says)).collect();
-        let nothing = || (0, Says::Nothing);
-        assert_eq!(said, [(4, Says::Votes), nothing(), (4, Says::Has(7)), nothing()]);
+        let observed = read(&mut decoder, End::Listener, &responses);
+        let observed: Vec<_> = observed.into_iter().map(|message| (message.term, message.content)).collect();
+        let nothing = || (0, Content::Nothing);
+        assert_eq!(observed, [(4, Content::Votes), nothing(), (4, Content::Has(7)), nothing()]);
     }
 
     #[test]

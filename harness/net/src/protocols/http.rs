@@ -246,12 +246,12 @@ mod tests {
 
     #[test]
     fn parts_are_sent_as_they_came() {
-        let said = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
+        let observed = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
                     3\r\nabc\r\na\r\n0123456789\r\n0\r\n\r\n\
                     HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nxyz";
         let tail = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n";
         for unknown in ["?no chunk", "0\r\nTrailer: x\r\n\r\n"] {
-            let all = [said, tail, unknown].concat();
+            let all = [observed, tail, unknown].concat();
             let mut messages = Messages::new(true);
             let (mut sent, mut failures) = (Vec::new(), 0);
             messages.push(all.as_bytes());

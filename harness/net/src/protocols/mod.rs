@@ -14,7 +14,7 @@ mod message_pack;
 mod protobuf;
 mod reader;
 mod relay;
-mod said;
+mod wire_trace;
 mod tcp;
 mod terms;
 #[cfg(test)]
@@ -79,7 +79,7 @@ struct Message {
     kind: Option<MessageKind>,
     /// 0 if it names no term that anybody is in.
     term: u64,
-    says: Says,
+    content: Content,
     order: Order,
     /// Whether it is a request or the response to one, so that the connection waits for it. Nodes
     /// make several requests at once, and their order means nothing.
@@ -91,13 +91,13 @@ impl Message {
     /// alive.
     fn described(&self) -> Option<messages::Message> {
         let kind = self.kind?;
-        let details: Vec<(_, Value)> = match &self.says {
-            Says::Leads { entries, commit } if kind != MessageKind::INSTALL_SNAPSHOT => {
+        let details: Vec<(_, Value)> = match &self.content {
+            Content::Leads { entries, commit } if kind != MessageKind::INSTALL_SNAPSHOT => {
                 vec![("entries", entries.len().into()), ("commit", (*commit).into())]
             }
-            Says::Votes => vec![("granted", true.into())],
-            Says::Has(index) => vec![("accepted", true.into()), ("match_index", (*index).into())],
-            Says::Leads { .. } | Says::Stands | Says::Nothing => Vec::new(),
+            Content::Votes => vec![("granted", true.into())],
+            Content::Has(index) => vec![("accepted", true.into()), ("match_index", (*index).into())],
+            Content::Leads { .. } | Content::Stands | Content::Nothing => Vec::new(),
         };
         let term = (self.term > 0).then_some(self.term);
         let single = self.in_turn || Protocol::EtcdRaft.is_request(kind);
@@ -126,7 +126,7 @@ enum Order {
 
 /// What a message says, as far as a rule of Raft can be checked by it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Says {
+enum Content {
     /// A leader sends entries of its log, reports how far it is committed, or both.
     Leads {
         entries: Vec<Entry>,

@@ -6,7 +6,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
-use super::{End, Message, Order, Says};
+use super::{End, Message, Order, Content};
 use crate::LinkName;
 
 /// A term that a node has been in.
@@ -91,13 +91,13 @@ impl Terms {
     /// when it had been in a higher one. This holds only if no earlier request was missed.
     pub(super) fn take_election(&mut self, from: &str, message: &Message) -> Option<Regression> {
         let election = || (from.to_string(), message.term);
-        match message.says {
-            Says::Stands => {
+        match message.content {
+            Content::Stands => {
                 let highest = self.of(from).any;
                 self.candidates.entry(election()).or_insert(highest);
                 None
             }
-            Says::Leads { .. } => regression(*self.candidates.get(&election())?, message.term),
+            Content::Leads { .. } => regression(*self.candidates.get(&election())?, message.term),
             _ => None,
         }
     }

@@ -117,18 +117,18 @@ pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     (reading, Arc::new(messages))
 }
 
-fn checked_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
-    checked(Protocol::EtcdRaft, said)
+fn checked_bytes(observed: Vec<Sent>) -> Vec<CheckReport> {
+    checked(Protocol::EtcdRaft, observed)
 }
 
 /// Lets nodes send bytes. Returns the checks that decide something.
-fn checked(protocol: Protocol, said: Vec<Sent>) -> Vec<CheckReport> {
+fn checked(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
     let place = tempfile::tempdir().unwrap();
     let (reading, messages) = reading(place.path());
     let (directory, reading) = (reading.directory.clone(), Reading { protocol, ..reading });
-    let (segments, received) = sync_channel(said.len() * 2 + 1);
+    let (segments, received) = sync_channel(observed.len() * 2 + 1);
     let mut sent: HashMap<(u16, bool), u32> = HashMap::new();
-    for Sent { connection, dialer, listener, responses, data } in said {
+    for Sent { connection, dialer, listener, responses, data } in observed {
         let dialer = SocketAddrV4::new(address(dialer), 40_000 + connection);
         let listener = SocketAddrV4::new(address(listener), 2380);
         let (from, to) = if responses { (listener, dialer) } else { (dialer, listener) };
@@ -146,9 +146,9 @@ fn checked(protocol: Protocol, said: Vec<Sent>) -> Vec<CheckReport> {
     }
     segments.send(None).unwrap();
     Connections::new(reading, messages).read(&received, &AtomicBool::new(false));
-    let said = checker::trace::read_dir(&directory).unwrap();
+    let observed = checker::trace::read_dir(&directory).unwrap();
     let history = History::read(&place.path().join("history.jsonl")).unwrap();
-    let reports = raft::check_said(&said).chain(wire_leaders::check(&history, &[]));
+    let reports = raft::check_said(&observed).chain(wire_leaders::check(&history, &[]));
     reports.filter(|report| report.verdict != Verdict::Unknown).collect()
 }
 
@@ -264,10 +264,10 @@ fn term_that_goes_back_on_a_stream_is_found() {
 
 /// Reads what the ends of a connection sent, a few bytes at a time. Returns the messages, and what
 /// the relay sends on for all of it.
-fn relayed(said: &[(End, Vec<u8>)]) -> (Vec<Message>, Vec<(End, Vec<u8>)>) {
+fn relayed(observed: &[(End, Vec<u8>)]) -> (Vec<Message>, Vec<(End, Vec<u8>)>) {
     let mut decoder = super::decoder(Protocol::EtcdRaft);
     let (mut messages, mut sent) = (Vec::new(), Vec::new());
-    let parts = said.iter().flat_map(|(end, data)| data.chunks(7).map(move |part| (*end, part)));
+    let parts = observed.iter().flat_map(|(end, data)| data.chunks(7).map(move |part| (*end, part)));
     for (end, piece) in parts.flat_map(|(end, part)| {
         decoder.read(end, part).into_iter().map(move |piece| (end, piece)).collect::<Vec<_>>()
     }) {
@@ -290,12 +290,12 @@ fn relay_says_the_same_as_the_members() {
     for connection in 6..=17 {
         let of_connection = recorded.iter().filter(|sent| sent.connection == connection);
         let end = |responses| if responses { End::Listener } else { End::Dialer };
-        let said: Vec<_> =
+        let observed: Vec<_> =
             of_connection.map(|sent| (end(sent.answers), sent.data.clone())).collect();
-        let (messages, sent) = relayed(&said);
+        let (messages, sent) = relayed(&observed);
         let (again, twice) = relayed(&sent);
         assert_eq!(again, messages);
-        let all = |said: Vec<(End, Vec<u8>)>| said.into_iter().map(|(_, data)| data);
+        let all = |observed: Vec<(End, Vec<u8>)>| observed.into_iter().map(|(_, data)| data);
         assert!(all(sent).collect::<Vec<_>>().concat() == all(twice).collect::<Vec<_>>().concat());
         count += messages.len();
     }
@@ -307,8 +307,8 @@ fn snapshot_follows_its_message() {
     let message = message(SNAPSHOT, 2, 0, 0, None);
     let body = [&(message.len() as u64).to_be_bytes()[..], &message, b"everything"].concat();
     let head = b"POST /raft/snapshot HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
-    let said = [&head[..], &chunk(&body), b"0\r\n\r\n"].concat();
-    let (messages, sent) = relayed(&[(End::Dialer, said)]);
+    let observed = [&head[..], &chunk(&body), b"0\r\n\r\n"].concat();
+    let (messages, sent) = relayed(&[(End::Dialer, observed)]);
     let kinds: Vec<_> = messages.iter().map(|message| (message.kind, message.in_turn)).collect();
     assert_eq!(kinds, [(Some(MessageKind::INSTALL_SNAPSHOT), true)]);
     // What follows the message comes at once, and not only when the snapshot is complete.
@@ -325,14 +325,14 @@ fn command_of_a_client_never_comes_twice() {
     let asked = b"GET /raft/stream/message/1 HTTP/1.1\r\n\r\n".to_vec();
     let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     let stream = [&response[..], &command, &heartbeat].concat();
-    let (said, _) = relayed(&[(End::Dialer, asked), (End::Listener, stream)]);
+    let (observed, _) = relayed(&[(End::Dialer, asked), (End::Listener, stream)]);
 
     let place = tempfile::tempdir().unwrap();
     let (_, links) = reading(place.path());
     let link = ("n2".to_string(), "n1".to_string());
     let all = workload::Messages { duplicate: 1.0, ..Default::default() };
     links.begin("doubled", std::slice::from_ref(&link), &all);
-    assert!(said.iter().all(|message| links.offer(&link, &message.described().unwrap(), b"")));
+    assert!(observed.iter().all(|message| links.offer(&link, &message.described().unwrap(), b"")));
     let ended = &links.end("doubled")[&link];
     assert_eq!(ended.counters.seen, 2);
     assert_eq!(ended.touched, BTreeMap::from([("heartbeat", 1)]));
@@ -347,8 +347,8 @@ fn any_number_can_be_read_on_a_stream() {
     // So many entries follow the last one, of which the first is empty.
     let more = |count: u64| [&[1][..], &count.to_be_bytes(), &[0; 16]].concat();
     let stream = [&response[..], &chunk(&last), &chunk(&more(1))].concat();
-    let said = [(End::Dialer, asked.clone()), (End::Listener, stream)];
-    assert_eq!(relayed(&said).0.len(), 2);
+    let observed = [(End::Dialer, asked.clone()), (End::Listener, stream)];
+    assert_eq!(relayed(&observed).0.len(), 2);
 
     let mut decoder = super::decoder(Protocol::EtcdRaft);
     decoder.read(End::Dialer, &asked);
@@ -361,14 +361,14 @@ fn beginning_of_a_message_is_handed_out() {
     let asked = b"GET /raft/stream/msgapp/1 HTTP/1.1\r\n\r\n";
     let response = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     let half = chunk(&append(2)[..12]);
-    for (protocol, said, torn) in [
+    for (protocol, observed, torn) in [
         (Protocol::EtcdRaft, vec![], b"GET /raft/str".to_vec()),
         (Protocol::EtcdRaft, vec![(End::Dialer, &asked[..]), (End::Listener, response)], half),
         (Protocol::HashicorpRaft, vec![], vec![0, 0x81]),
     ] {
-        let end = said.last().map_or(End::Dialer, |(end, _)| *end);
+        let end = observed.last().map_or(End::Dialer, |(end, _)| *end);
         let mut decoder = super::decoder(protocol);
-        for (end, bytes) in said {
+        for (end, bytes) in observed {
             decoder.read(end, bytes);
         }
         assert_eq!(decoder.read(end, &torn), []);

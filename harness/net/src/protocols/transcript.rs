@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use faultline_base::recorder::Recorder;
 
-use super::said::Said;
+use super::wire_trace::WireTrace;
 use super::terms::{Bounds, Regression, Terms};
 use super::{Decoder, End, Message, Piece, Protocol};
 use crate::LinkName;
@@ -38,7 +38,7 @@ impl Reading {
 #[derive(Debug)]
 pub(super) struct Transcript {
     pub(super) reading: Reading,
-    said: Said,
+    wire_trace: WireTrace,
     terms: Terms,
     /// Leaders that had been in a higher term before their election, and when they first led.
     late_leaders: BTreeMap<(String, Regression), Duration>,
@@ -48,9 +48,9 @@ pub(super) struct Transcript {
 
 impl Transcript {
     pub(super) fn new(reading: Reading) -> Self {
-        let said = Said::new(reading.protocol, reading.nodes.values().cloned());
+        let wire_trace = WireTrace::new(reading.protocol, reading.nodes.values().cloned());
         let (terms, late_leaders) = (Terms::default(), BTreeMap::new());
-        Self { reading, said, terms, late_leaders, is_complete: true }
+        Self { reading, wire_trace, terms, late_leaders, is_complete: true }
     }
 
     /// Takes down that some messages could not be read.
@@ -62,26 +62,26 @@ impl Transcript {
     pub(super) fn write(mut self) {
         if self.is_complete {
             for ((node, regression), time) in self.late_leaders {
-                self.said.regressed(&node, time, regression);
+                self.wire_trace.regressed(&node, time, regression);
             }
         }
         // An operator may have changed the members in a way that no entry shows.
-        let knows_changes = self.reading.has_fixed_members || self.said.has_member_changes();
-        let _ = self.said.write(&self.reading.directory, self.is_complete && knows_changes);
+        let knows_changes = self.reading.has_fixed_members || self.wire_trace.has_member_changes();
+        let _ = self.wire_trace.write(&self.reading.directory, self.is_complete && knows_changes);
     }
 
     /// Takes down a message from one end of a connection.
     fn take(&mut self, link: &LinkName, message: &Message, bounds: &mut Bounds, end: End) {
         let time = self.reading.recorder.now();
         if let Some(regression) = self.terms.take(link, message, bounds, end)
-            && !self.said.is_withdrawal(&link.0, regression)
+            && !self.wire_trace.is_withdrawal(&link.0, regression)
         {
-            self.said.regressed(&link.0, time, regression);
+            self.wire_trace.regressed(&link.0, time, regression);
         }
         if let Some(regression) = self.terms.take_election(&link.0, message) {
             self.late_leaders.entry((link.0.clone(), regression)).or_insert(time);
         }
-        self.said.take(link, time, message);
+        self.wire_trace.take(link, time, message);
     }
 }
 

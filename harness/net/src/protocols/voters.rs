@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_spec::workload::MessageKind;
 
-use super::{Message, Protocol, Says};
+use super::{Message, Protocol, Content};
 use crate::LinkName;
 
 /// What the messages show of the members.
@@ -34,7 +34,7 @@ impl Voters {
         if is(MessageKind::INSTALL_SNAPSHOT) {
             self.restored.insert(to.clone());
         }
-        if let Says::Leads { entries, .. } = &message.says {
+        if let Content::Leads { entries, .. } = &message.content {
             let changes = entries.iter().filter(|entry| entry.changes_members);
             self.changed_in = changes.map(|entry| entry.term).chain(self.changed_in).min();
         }

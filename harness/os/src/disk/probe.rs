@@ -87,8 +87,8 @@ fn create(calls: &Arc<FileCalls>, path: &Path) -> Result<bool, String> {
     command.args(calls.arguments(Path::new("/bin/sh"), &script, false));
     command.stdin(calls.supervise(None).map_err(|error| error.to_string())?);
     let output = command.output().map_err(|error| error.to_string())?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    match said.lines().find(|line| line.starts_with("faultline intercept:")) {
+    let printed = String::from_utf8_lossy(&output.stderr);
+    match printed.lines().find(|line| line.starts_with("faultline intercept:")) {
         Some(line) => Err(line.to_string()),
         None => Ok(output.status.success() && path.exists()),
     }

@@ -75,9 +75,9 @@ impl FreeCommand {
         let took = clock.elapsed();
         let length = output.seek(SeekFrom::End(0))?;
         output.seek(SeekFrom::Start(length.saturating_sub(OUTPUT_BYTES_MAX)))?;
-        let mut said = Vec::new();
-        output.take(OUTPUT_BYTES_MAX).read_to_end(&mut said)?;
-        let output = sanitize::shortened(String::from_utf8_lossy(&said).trim(), 400);
+        let mut printed = Vec::new();
+        output.take(OUTPUT_BYTES_MAX).read_to_end(&mut printed)?;
+        let output = sanitize::shortened(String::from_utf8_lossy(&printed).trim(), 400);
         Ok(Ran { status, took, output })
     }
 }

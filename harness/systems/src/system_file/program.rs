@@ -158,9 +158,9 @@ impl Running {
             Ok(status) => status.map_or_else(|| "no status".into(), |status| status.to_string()),
             Err(_) => format!("it took longer than {} s", limit.as_secs()),
         };
-        let said = if errors.is_empty() { output } else { errors };
-        let said = String::from_utf8_lossy(&said);
-        Err(format!("{failure}: {}", sanitize::shortened_within(said.trim(), 400)))
+        let printed = if errors.is_empty() { output } else { errors };
+        let printed = String::from_utf8_lossy(&printed);
+        Err(format!("{failure}: {}", sanitize::shortened_within(printed.trim(), 400)))
     }
 
     /// Whether the program has ended.

@@ -51,8 +51,8 @@ impl SystemFile {
         let program = program_of(self, system, node, false)?;
         let asked = arguments(asked, &self.scope(system, node)).ok()?;
         let place = tempfile::tempdir().ok()?;
-        let said = place.path().join("version");
-        let output = std::fs::File::create(&said).ok()?;
+        let printed = place.path().join("version");
+        let output = std::fs::File::create(&printed).ok()?;
         let mut command = Command::new(program);
         command.args(asked).current_dir(place.path()).stdin(Stdio::null());
         command.stderr(output.try_clone().ok()?).stdout(output);
@@ -67,10 +67,10 @@ impl SystemFile {
             }
             std::thread::sleep(Duration::from_millis(10));
         }
-        let said = std::fs::read(said).ok()?;
-        let said: String = String::from_utf8_lossy(&said).chars().take(VERSION_CHARS_MAX).collect();
-        let said: Vec<_> = said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-        Some(said.join("; ")).filter(|said| !said.is_empty())
+        let printed = std::fs::read(printed).ok()?;
+        let printed: String = String::from_utf8_lossy(&printed).chars().take(VERSION_CHARS_MAX).collect();
+        let printed: Vec<_> = printed.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        Some(printed.join("; ")).filter(|printed| !printed.is_empty())
     }
 
     /// Returns what the system guarantees for a check, with the place in its documentation.

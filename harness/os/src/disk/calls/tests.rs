@@ -133,7 +133,7 @@ fn operations_of_a_static_program_are_disturbed_as_the_fault_says() {
     let place = Place::new();
     let program = place.program();
     let good = "open ok, write 10, pwrite 10, fsync ok, rename ok";
-    for (fault, said) in [
+    for (fault, printed) in [
         (r#""on":"fsync","error":"EIO""#, good.replace("fsync ok", "fsync Input/output error")),
         (r#""on":"open","error":"EDQUOT""#, "open Disk quota exceeded".into()),
         (r#""on":"write","error":"ENOSPC""#, good.replace("write 10", "write -1")),
@@ -142,7 +142,7 @@ fn operations_of_a_static_program_are_disturbed_as_the_fault_says() {
         (r#""files":"other","on":"write","error":"ENOSPC""#, good.into()),
     ] {
         let fault = format!(r#"{{"node":"n1",{fault}}}"#);
-        assert_eq!(place.say(&program, &fault), said, "{fault}");
+        assert_eq!(place.say(&program, &fault), printed, "{fault}");
     }
     let short = r#"{"node":"n1","on":"write","short":true}"#;
     place.say(&program, short);
@@ -157,11 +157,11 @@ fn every_call_that_makes_data_durable_is_an_fsync() {
     let place = Place::new();
     let program = place.compile(SYNCING);
     let disturb = |fault: &str| place.disturb(&program, &format!(r#"{{"node":"n1",{fault}}}"#));
-    let (said, counts) = disturb(r#""files":"old","on":"fsync","error":"EIO""#);
-    assert_eq!(said, "async ok, msync Input/output error, syncfs Input/output error");
+    let (printed, counts) = disturb(r#""files":"old","on":"fsync","error":"EIO""#);
+    assert_eq!(printed, "async ok, msync Input/output error, syncfs Input/output error");
     assert_eq!(counts.disturbed, 2, "sync cannot fail: {counts:?}");
-    let (said, counts) = disturb(r#""files":"old","on":"fsync","delay":"1ms""#);
-    assert_eq!(said, "async ok, msync ok, syncfs ok");
+    let (printed, counts) = disturb(r#""files":"old","on":"fsync","delay":"1ms""#);
+    assert_eq!(printed, "async ok, msync ok, syncfs ok");
     assert_eq!((counts.disturbed, counts.files["old"], counts.files["**"]), (3, 1, 2));
     let (_, counts) = disturb(r#""files":"new","on":"fsync","delay":"1ms""#);
     assert_eq!(counts.disturbed, 2, "a sync of all files concerns each of them: {counts:?}");

@@ -63,11 +63,11 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let (culprit, words) = (history.view(accused as usize), evidence.words(accused));
     let (process, end) = (describe_process(culprit), culprit.completed_time());
     let end = end.unwrap_or_else(|| culprit.invoked_time());
-    let said = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
+    let outcome = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
     let (at, object) = (seconds(end), object_name(culprit, &object));
     Violation {
         fingerprint: Fingerprint::of_object("impossible result", culprit.key().is_some(), &object),
-        summary: format!("{object}: impossible result at {at}: {process} {said} {words}"),
+        summary: format!("{object}: impossible result at {at}: {process} {outcome} {words}"),
         time: Some(end),
         key: culprit.key().map(|key| key.into_owned()),
         explanation,

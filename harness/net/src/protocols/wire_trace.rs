@@ -13,7 +13,7 @@ use checker::trace::{Event, Hash, Line, Position, TraceLine};
 
 use super::terms::Regression;
 use super::voters::Voters;
-use super::{Entry, Message, Protocol, Says};
+use super::{Entry, Message, Protocol, Content};
 use crate::LinkName;
 
 /// The most lines for each node. What it says afterwards is not taken down.
@@ -21,7 +21,7 @@ const LINES_MAX: usize = 1_000_000;
 
 /// The wire traces of all nodes.
 #[derive(Debug)]
-pub(super) struct Said {
+pub(super) struct WireTrace {
     protocol: Protocol,
     nodes: BTreeMap<String, Node>,
     voters: Voters,
@@ -49,18 +49,18 @@ struct Node {
     latest_leader: u64,
 }
 
-impl Said {
+impl WireTrace {
     pub(super) fn new(protocol: Protocol, nodes: impl Iterator<Item = String>) -> Self {
         let nodes = nodes.map(|name| (name, Node::default())).collect();
         Self { protocol, nodes, voters: Voters::default(), is_truncated: false }
     }
 
     /// Takes down a message.
-    pub(super) fn take(&mut self, link: &LinkName, time: Duration, said: &Message) {
-        self.voters.take(link, said);
-        let Message { term, says, .. } = said;
+    pub(super) fn take(&mut self, link: &LinkName, time: Duration, observed: &Message) {
+        self.voters.take(link, observed);
+        let Message { term, content, .. } = observed;
         let (term, from, to) = (*term, link.0.as_str(), link.1.as_str());
-        for name in [from, to].into_iter().filter(|_| matches!(says, Says::Leads { .. })) {
+        for name in [from, to].into_iter().filter(|_| matches!(content, Content::Leads { .. })) {
             if let Some(node) = self.nodes.get_mut(name) {
                 node.latest_leader = node.latest_leader.max(term);
             }
@@ -71,21 +71,21 @@ impl Said {
             return;
         }
         let mut note = |event| node.lines.push(line(time, term, event));
-        match says {
-            Says::Stands if node.votes.insert((term, from.into())) => {
+        match content {
+            Content::Stands if node.votes.insert((term, from.into())) => {
                 note(Event::VoteGranted { candidate: from.into() });
             }
-            Says::Votes if node.votes.insert((term, to.into())) => {
+            Content::Votes if node.votes.insert((term, to.into())) => {
                 note(Event::VoteGranted { candidate: to.into() });
             }
-            Says::Has(index) => {
+            Content::Has(index) => {
                 let known = node.has.entry((term, to.into())).or_default();
                 if index > known {
                     *known = *index;
                     note(Event::Acked { leader: to.into(), match_index: *index });
                 }
             }
-            Says::Leads { entries, commit } => {
+            Content::Leads { entries, commit } => {
                 if node.leads.insert(term) {
                     note(Event::BecameLeader { last_index: 0, last_term: 0 });
                 }
@@ -96,7 +96,7 @@ impl Said {
                     node.commits(term, time, *commit);
                 }
             }
-            Says::Stands | Says::Votes | Says::Nothing => {}
+            Content::Stands | Content::Votes | Content::Nothing => {}
         }
     }
 

@@ -116,7 +116,7 @@ impl Checker {
     fn take_or_keep(&mut self, event: &Event) -> Result<Option<Report>, Malformed> {
         let Some(waiting) = &mut self.undetermined else { return self.take(event) };
         waiting.push(event.clone());
-        if waiting.len() < UNDETERMINED_EVENTS_MAX && !tells(event) {
+        if waiting.len() < UNDETERMINED_EVENTS_MAX && !reports_change(event) {
             return Ok(None);
         }
         self.decide();
@@ -170,8 +170,8 @@ impl Checker {
         let waiting = self.undetermined.iter().flatten();
         let prefix = Some(Prefix::new(vec![], &self.settings));
         let begin_empty = self.settings.options.initial.is_empty();
-        let tells = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
-        match begin_empty && waiting.into_iter().any(tells) {
+        let reports_change = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
+        match begin_empty && waiting.into_iter().any(reports_change) {
             true => (self.registers, self.fallback) = (Some(Registers::new()), prefix),
             false => self.prefix = prefix,
         }
@@ -197,7 +197,7 @@ impl Checker {
 }
 
 /// Whether an event identifies the model. A read does not, because other objects are read too.
-fn tells(event: &Event) -> bool {
+fn reports_change(event: &Event) -> bool {
     let is_invocation = event.event_type == EventType::Invoke;
     matches!(event.process, Process::Client(_)) && is_invocation && event.f != "read"
 }

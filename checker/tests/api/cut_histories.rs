@@ -114,9 +114,9 @@ fn cut_list_and_cut_packed_file_are_refused() {
         for end in 1..file.len() {
             // All events are there if only the last skipped frame is missing.
             let has_all = file[end..] == skipped[..12];
-            let told =
+            let description =
                 read(&file[..end]).is_none_or(|(all, is_cut_off)| is_cut_off || all.is_empty());
-            assert!(has_all || told, "{end} of {}", file.len());
+            assert!(has_all || description, "{end} of {}", file.len());
         }
     }
 }

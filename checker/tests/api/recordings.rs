@@ -346,8 +346,8 @@ fn change_that_returns_false_may_have_happened_or_not() {
     let queue = "a,enqueue,1,true,1,2\na,enqueue,2,false,3,4\nb,dequeue,,1,5,6\nb,dequeue,,,7,8\n";
     assert_eq!(verdict(&format!("{head}{queue}"), Queue), Valid);
     // An outcome says more than a response.
-    let told = "op,value,output,outcome,start,end\nwrite,1,false,ok,1,2\n";
-    check(told, &["0 write - 1 ok 1 2"]);
+    let description = "op,value,output,outcome,start,end\nwrite,1,false,ok,1,2\n";
+    check(description, &["0 write - 1 ok 1 2"]);
     let objects = r#"{"op":"write","value":1,"output":{"ok":false},"start":1,"end":2}
 {"op":"cas","value":[1,2],"output":{"ok":false,"value":0},"start":3,"end":4}
 {"op":"release","output":false,"start":5,"end":6}

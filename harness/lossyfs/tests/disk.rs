@@ -42,9 +42,9 @@ fn isolated(test: &str, body: fn()) {
         command.args(&user[1..]).args(["/proc/self/fd/0", test, "--exact", "--nocapture"]);
         command.stdin(File::open(std::env::current_exe().unwrap()).unwrap()).env(MARK, "1");
         let output = command.output().unwrap();
-        let told =
+        let description =
             String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && told.contains("1 passed"), "{user:?}: {told}");
+        assert!(output.status.success() && description.contains("1 passed"), "{user:?}: {description}");
     }
 }
 

@@ -138,10 +138,10 @@ impl Check {
     }
 
     /// Returns the default checks of nodes that write no traces, by what their system file exposes.
-    pub fn of_system_file(tells_terms: bool, tells_digests: bool) -> Vec<Self> {
+    pub fn of_system_file(reports_terms: bool, has_digest_probe: bool) -> Vec<Self> {
         Self::with(|check| match check.subject() {
-            Subject::Terms => tells_terms,
-            Subject::Digests => tells_digests,
+            Subject::Terms => reports_terms,
+            Subject::Digests => has_digest_probe,
             _ => false,
         })
     }

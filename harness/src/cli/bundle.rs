@@ -72,7 +72,7 @@ pub(super) struct BundleArguments {
 
 pub(super) fn bundle(arguments: &BundleArguments) -> Exit {
     let request = Request::read(arguments).map_err(usage)?;
-    request.write(|bundle, file, evidence| request.tell(bundle, file, evidence)).map_err(run_failed)
+    request.write(|bundle, file, evidence| request.print(bundle, file, evidence)).map_err(run_failed)
 }
 
 /// Writes the bundle of a run that a search has already shrunk and repeated. Starts nothing.
@@ -295,7 +295,7 @@ impl<'a> Request<'a> {
         Ok((Some(found.as_ref().map_or(none, |found| found.rate)), found))
     }
 
-    fn tell(&self, bundle: &Bundle, file: &Path, evidence: &Evidence) {
+    fn print(&self, bundle: &Bundle, file: &Path, evidence: &Evidence) {
         let bytes = file.metadata().map_or(0, |file| file.len());
         let (replaced, left_out) = (bundle.replaced(), bundle.left_out());
         let result = json!({

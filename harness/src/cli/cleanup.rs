@@ -34,7 +34,7 @@ pub(super) fn cleanup(arguments: &CleanupArguments) -> Exit {
     if report.undone.is_empty() && report.repairs.is_empty() && !failed {
         out!("faultline: nothing is left to undo in {}", arguments.out.display());
     }
-    tell(&report);
+    print(&report);
     for run in &report.running {
         out!("faultline: {}: still running; skipped", sanitize::line(&run.display()));
     }
@@ -48,7 +48,7 @@ pub(super) fn clean_before_run(out: &Path) {
     }
     match undo(out) {
         Ok(report) => {
-            tell(&report);
+            print(&report);
             if !report.repairs.is_empty() {
                 let out = out.display();
                 err!(
@@ -61,7 +61,7 @@ pub(super) fn clean_before_run(out: &Path) {
     }
 }
 
-fn tell(report: &CleanupReport) {
+fn print(report: &CleanupReport) {
     for undone in &report.undone {
         out!("faultline: left behind by {}", sanitize::line(undone));
     }

@@ -114,7 +114,7 @@ async fn replay_all(
             same += u64::from(came_back(run_verdict, now));
             others += u64::from(is_other);
             if arguments.output.is_verbose() {
-                tell_unmatched(directory);
+                print_unmatched(directory);
             }
         }
     }
@@ -189,7 +189,7 @@ fn named(run_verdict: &RunVerdict) -> String {
 
 /// Reports faults that began or ended by time alone, because the replay did not get as far as the
 /// original run.
-fn tell_unmatched(dir: &Path) {
+fn print_unmatched(dir: &Path) {
     let Ok(history) = History::read(&dir.join("history.jsonl")) else { return };
     for event in history.nemesis() {
         let Some(why) = FaultLine::of(event).unmatched() else { continue };

@@ -74,7 +74,7 @@ pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
     let limits = arguments.limits(&history);
     Ok(match certificate.verify_in_detail(&history, &file, object.as_ref(), limits) {
         Ok(accepted) => {
-            tell(&certificate, &accepted, history.operations().len());
+            print(&certificate, &accepted, history.operations().len());
             ExitCode::Valid
         }
         Err(failure) => report_failure(failure),
@@ -99,7 +99,7 @@ fn report_failure(failure: Failure) -> ExitCode {
 }
 
 /// Says what the certificate proves, and under which conditions.
-fn tell(certificate: &Certificate, accepted: &Accepted, operations: usize) {
+fn print(certificate: &Certificate, accepted: &Accepted, operations: usize) {
     let Certificate { model, consistency, .. } = certificate;
     let verdict = match certificate.verdict {
         Verdict::Invalid => format!("invalid, shown on {} of", accepted.invalid),

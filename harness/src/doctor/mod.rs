@@ -142,10 +142,10 @@ pub(crate) fn refusal(
     needed.dedup();
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(capability)).collect();
     let problem = |who: &str, needs: &[Capability]| {
-        let told = |finding: &ProbeResult| {
+        let description = |finding: &ProbeResult| {
             format!("{who} needs {} ({})", finding.reason(), finding.remedy())
         };
-        let reasons: Vec<_> = missing(needs, &findings).into_iter().map(told).collect();
+        let reasons: Vec<_> = missing(needs, &findings).into_iter().map(description).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     };
     let of_system = match workload.needs_switch() {

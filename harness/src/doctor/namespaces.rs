@@ -28,8 +28,8 @@ fn probe(of: &str) -> Result<(), String> {
     if output.status.success() {
         return Ok(());
     }
-    let told = String::from_utf8_lossy(&output.stderr);
-    Err(match told.lines().last() {
+    let description = String::from_utf8_lossy(&output.stderr);
+    Err(match description.lines().last() {
         Some(reason) => sanitize::line(&reason),
         None => format!("the probe ended with {}", output.status),
     })

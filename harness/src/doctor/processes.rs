@@ -55,7 +55,7 @@ impl Sleeper {
         let process = process.map_err(|error| failed(error.to_string()))?;
         let (mut sleeper, mut line) = (Self { process, announced: 0 }, String::new());
         let stdout = sleeper.process.stdout.take().expect("the output is piped");
-        BufReader::new(stdout).read_line(&mut line).map_err(told)?;
+        BufReader::new(stdout).read_line(&mut line).map_err(description)?;
         sleeper.announced = line.trim().parse().map_err(|_| failed("it exited".into()))?;
         Ok(sleeper)
     }
@@ -91,7 +91,7 @@ fn wait_for(mut holds: impl FnMut() -> bool) -> bool {
     })
 }
 
-fn told(error: io::Error) -> String {
+fn description(error: io::Error) -> String {
     error.to_string()
 }
 
@@ -131,7 +131,7 @@ pub(super) fn stop() -> Result<String, String> {
 /// Checks that a guarded process ends when its parent is killed.
 pub(super) fn parent_death() -> Result<String, String> {
     let parent = Sleeper::with(&["--with-guarded-child"])?;
-    let child = ProcessIdentity::of(parent.announced).map_err(told)?;
+    let child = ProcessIdentity::of(parent.announced).map_err(description)?;
     drop(parent);
     if wait_for(|| !child.is_alive()) {
         return Ok("a process ended with its parent".into());
@@ -190,7 +190,7 @@ pub(super) fn clocks() -> Result<String, String> {
         }
         io::Result::Ok(seen)
     };
-    let seen = attempt().map_err(told)?;
+    let seen = attempt().map_err(description)?;
     let shown =
         |measured: &Measured, wanted: i64| (measured.offset_ns - wanted).abs() <= measured.error_ns;
     let obeys = |pair: &[Measured]| shown(&pair[0], CLOCK_JUMP_NS) && shown(&pair[1], 0);

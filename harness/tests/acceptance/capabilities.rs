@@ -60,11 +60,11 @@ fn the_doctor_says_of_each_fault_whether_it_works_here() {
     let without = place.output(&["doctor", "--pretend-missing", "stop"]);
     assert_eq!(without.status.code(), Some(3), "{}", text(&without));
     for (word, fault) in [("DOES NOT", "pause"), ("works", "kill")] {
-        let told = text(&without);
-        let line = told.lines().find(|line| {
+        let description = text(&without);
+        let line = description.lines().find(|line| {
             line.contains(&format!(" {fault} ")) || line.ends_with(&format!(" {fault}"))
         });
-        assert!(line.is_some_and(|line| line.contains(word)), "{fault}: {told}");
+        assert!(line.is_some_and(|line| line.contains(word)), "{fault}: {description}");
     }
 }
 

@@ -119,8 +119,8 @@ impl Raft {
             true => self.log.slice(progress.next_index, limits.message_bytes_max).to_vec(),
             false => Vec::new(),
         };
-        let told = progress.sent_commit >= self.commit.min(prev_index);
-        if entries.is_empty() && told && !even_empty {
+        let knows_commit = progress.sent_commit >= self.commit.min(prev_index);
+        if entries.is_empty() && knows_commit && !even_empty {
             return false;
         }
         if let Some(last) = entries.last() {

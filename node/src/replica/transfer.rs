@@ -100,8 +100,8 @@ mod tests {
     fn transfer_is_refused_only_if_it_can_no_longer_succeed() {
         check(5, Some(1), Some(TransferState::InProgress), 0, "waits");
         check(5, Some(1), Some(TransferState::None), 0, "refused: n2 did not catch up in time");
-        let told = "unknown: n2 received TimeoutNow, and has not taken over yet";
-        check(5, Some(1), Some(TransferState::TimeoutNowSent), 0, told);
+        let description = "unknown: n2 received TimeoutNow, and has not taken over yet";
+        check(5, Some(1), Some(TransferState::TimeoutNowSent), 0, description);
         check(6, None, None, 1, "waits");
         check(6, None, None, 2, "unknown: no leader is known");
         check(6, Some(2), None, 0, "done in 6");

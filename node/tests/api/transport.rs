@@ -35,11 +35,11 @@ async fn refusal(dir: &Path, words: &str) {
     loop {
         let trace = std::fs::read_to_string(dir.join("trace.jsonl")).unwrap();
         let mut lines = trace.lines().map(|line| serde_json::from_str(line).unwrap_or_default());
-        let tells = |line: serde_json::Value| {
+        let is_relevant = |line: serde_json::Value| {
             let reason = line["reason"].as_str().is_some_and(|reason| reason.contains(words));
             line["event"] == "connection_refused" && reason && line["dialled"].is_null()
         };
-        if lines.any(tells) {
+        if lines.any(is_relevant) {
             return;
         }
         assert!(begin.elapsed() < Duration::from_secs(60), "nothing of {words}: {trace}");

@@ -116,9 +116,9 @@ mod tests {
         ])
         .unwrap();
         let failures = history.failures();
-        let told: Vec<_> =
+        let description: Vec<_> =
             failures.iter().map(|f| (f.reason.as_str(), f.outcome.as_str(), f.count())).collect();
-        assert_eq!(told, [("n… leads", "fail", 2), ("", "open", 1)]);
+        assert_eq!(description, [("n… leads", "fail", 2), ("", "open", 1)]);
         assert_eq!(failures[0].operations["write"], 1);
     }
 

@@ -17,7 +17,7 @@ fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
     let (x, y) = (1 + draw.below(2), 1 + draw.below(2));
     let seen = draw.of(&[json!(null), json!(1), json!(2)]);
     let list = draw.of(&[json!([]), json!([x]), json!([x, 3 - x]), json!([1, 2])]);
-    let told = draw.of(&[json!(x), json!([x, true]), json!([x, false])]);
+    let reported = draw.of(&[json!(x), json!([x, true]), json!([x, false])]);
     match (model, draw.below(3)) {
         (Model::Register | Model::CasRegister, 0) => ("read", seen),
         (Model::CasRegister, 1) => ("cas", json!([seen, x])),
@@ -27,8 +27,8 @@ fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
         (Model::Kv, _) => ("get", json!(draw.of(&["", "a", "ab", "b"]))),
         (Model::Counter, 0) => ("read", json!(x)),
         (Model::Counter, _) => ("add", json!(draw.below(3))),
-        (Model::Set, 0) => ("add", told),
-        (Model::Set, 1) => ("remove", told),
+        (Model::Set, 0) => ("add", reported),
+        (Model::Set, 1) => ("remove", reported),
         (Model::Set, _) if draw.below(2) == 0 => ("contains", json!([x, y == 1])),
         (Model::Set | Model::List, 2) => ("read", list),
         (Model::List, _) => ("append", json!(x)),

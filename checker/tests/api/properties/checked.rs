@@ -85,7 +85,7 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
     let plan = format!(r#"{{"judge":{{"model":"list-append","checks":{checks}}}}}"#);
     std::fs::write(dir.path().join("run.json"), plan).unwrap();
     let result = judge(dir.path(), &AnalysisOptions::default()).unwrap().judgement;
-    let told: Vec<_> =
+    let description: Vec<_> =
         result.checks[..3].iter().map(|check| (check.name.as_str(), check.verdict)).collect();
     // The second transaction began when the first was over, and did not see it. A history without a
     // declared level must be strictly serializable.
@@ -94,7 +94,7 @@ fn a_run_of_transactions_names_how_consistent_they_must_be() {
         ("serializable", Verdict::Valid),
         ("strict-serializable", Verdict::Invalid),
     ];
-    assert_eq!(told, expected);
+    assert_eq!(description, expected);
 }
 
 #[test]

@@ -64,13 +64,13 @@ fn eventually_every_node_has_every_element() {
         |text: &str, options: Options| properties::check(&history(text), Model::SetFull, &options);
     let eventual = || Options { eventual: true, ..Options::default() };
     // Node 3 had it, lacks it in the end, and node 2 has it: without the option that is stale.
-    let told = add(1, 7) + &add(1, 8) + &read(3, "[7,8]") + &read(3, "[8]");
-    let text = told.clone() + "later;" + &read(3, "[8]") + &read(2, "[7,8]");
+    let description = add(1, 7) + &add(1, 8) + &read(3, "[7,8]") + &read(3, "[8]");
+    let text = description.clone() + "later;" + &read(3, "[8]") + &read(2, "[7,8]");
     let culprits = ["1 add 7 ok", "3 read -> [8] ok", "2 read -> [7,8] ok"];
     is_invalid(&check(&text, eventual()), "element 7 is lost on n3", &culprits);
     check_valid(Model::SetFull, &text);
     // It may have learned the rest a moment later, or was just learning.
-    for early in [told.clone(), told + "later;" + &read(3, "[]")] {
+    for early in [description.clone(), description + "later;" + &read(3, "[]")] {
         let report = check(&early, eventual());
         assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
         assert!(report.detail.contains("may have caught up later"), "{report:#?}");

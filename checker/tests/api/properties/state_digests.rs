@@ -89,8 +89,8 @@ fn digests_of_traces_and_of_the_history_are_compared() {
     assert_eq!(unlike.verdict, Verdict::Invalid);
     let summary = "n1 and n2 have different states after applying 128";
     assert_eq!(unlike.violations[0].summary, summary);
-    let told = history(&digest("n2", "64", "00000000000000ab"));
-    assert_eq!(evaluate(&told, std::slice::from_ref(&n1)).verdict, Verdict::Invalid);
+    let reported = history(&digest("n2", "64", "00000000000000ab"));
+    assert_eq!(evaluate(&reported, std::slice::from_ref(&n1)).verdict, Verdict::Invalid);
     assert_eq!(evaluate(&none, &[n1]).verdict, Verdict::Unknown);
 }
 

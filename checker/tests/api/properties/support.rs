@@ -86,7 +86,7 @@ pub(super) fn check_invalid(model: Model, text: &str, words: &str, culprits: &[&
 pub(super) fn is_invalid(report: &CheckReport, words: &str, culprits: &[&str]) {
     assert_eq!(report.verdict, Verdict::Invalid, "{report:#?}");
     let [violation] = report.violations.as_slice() else { panic!("{report:#?}") };
-    assert!(told(violation).contains(words), "{words}: {violation:#?}");
+    assert!(description(violation).contains(words), "{words}: {violation:#?}");
     let operations = violation.operations.iter().map(|operation| {
         format!("{} {} {}", operation.process, operation.operation, operation.outcome)
     });
@@ -96,7 +96,7 @@ pub(super) fn is_invalid(report: &CheckReport, words: &str, culprits: &[&str]) {
     assert!(violation.time <= ends || violation.operations.is_empty(), "{violation:#?}");
 }
 
-fn told(violation: &Violation) -> String {
+fn description(violation: &Violation) -> String {
     format!("{} {}", violation.summary, violation.explanation.join(" "))
 }
 

@@ -37,7 +37,7 @@ struct LinkState {
 }
 
 impl LinkState {
-    fn tell_watchers(&mut self, name: &LinkName, message: &Message) {
+    fn notify_watchers(&mut self, name: &LinkName, message: &Message) {
         for watch in self.link.watched(message.kind) {
             if let Some(watcher) = self.watchers.get(&watch) {
                 let _ = watcher.send(name.clone());
@@ -90,7 +90,7 @@ impl MessageLinks {
         frame: &[u8],
     ) -> Result<(), Gone> {
         let mut state = self.links[name].lock();
-        state.tell_watchers(name, message);
+        state.notify_watchers(name, message);
         let now = self.journal.now();
         let (passes, fate) = state.link.arrive(message, frame, now);
         self.journal.note(now, sent, name, message, fate);
@@ -102,7 +102,7 @@ impl MessageLinks {
 
     /// Records a message that is carried elsewhere, so that no fault can affect it.
     pub(crate) fn observe(&self, name: &LinkName, message: &Message) {
-        self.links[name].lock().tell_watchers(name, message);
+        self.links[name].lock().notify_watchers(name, message);
         self.journal.note(self.journal.now(), None, name, message, None);
     }
 

@@ -50,9 +50,9 @@ fn isolated(test: &str, body: fn()) {
         if rustix::process::geteuid().is_root() { vec![vec![], as_user] } else { vec![as_user] };
     for user in users {
         let output = process_of(test, &user).output().unwrap();
-        let told =
+        let description =
             String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && told.contains("1 passed"), "{user:?}: {told}");
+        assert!(output.status.success() && description.contains("1 passed"), "{user:?}: {description}");
     }
 }
 

@@ -33,15 +33,15 @@ impl About {
             let name = name.unwrap_or_else(|| "faultline node".to_string());
             return Self { name, versions: versions(info), ..Self::default() };
         };
-        let told = if may_run { file.ask_version(system, &system.first_voter()) } else { None };
-        let told = told.map(|version| (file.name.clone(), version));
+        let reported = if may_run { file.ask_version(system, &system.first_voter()) } else { None };
+        let reported = reported.map(|version| (file.name.clone(), version));
         Self {
             name: file.name.clone(),
             promise: file.promise(system, check),
             settings: file.settings(system),
             requests: file.requests(system, kind),
             has_adapter: file.has_adapter(kind),
-            versions: told.into_iter().chain(versions(info)).collect(),
+            versions: reported.into_iter().chain(versions(info)).collect(),
         }
     }
 }

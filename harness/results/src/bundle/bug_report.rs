@@ -259,7 +259,7 @@ fn how_to_repeat(info: &RunInfo, repetition: &Repetition) -> String {
          the machine permits to your user.\n\n{}\n\n\
          `recording/report.html` shows everything that clients saw{logs}.\n\n",
         programs.collect::<String>(),
-        repetition.told()
+        repetition.description()
     )
 }
 

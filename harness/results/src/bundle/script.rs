@@ -75,7 +75,7 @@ impl Repetition {
     }
 
     /// Says how often the violation reproduced.
-    pub(super) fn told(&self) -> String {
+    pub(super) fn description(&self) -> String {
         match self.rate {
             Some(rate) => format!("On the original machine, it reproduced in {rate}."),
             None => {
@@ -105,7 +105,7 @@ impl Repetition {
             ("files", files(true)),
             ("large_files", files(false)),
             ("install", self.install.clone()),
-            ("before", self.told()),
+            ("before", self.description()),
         ];
         let variables = variables.map(|(name, value)| format!("{name}={}\n", quoted(&value)));
         format!(
@@ -117,7 +117,7 @@ impl Repetition {
              #   ./reproduce.sh SEED...  tries others\n\
              #\n\
              # Exit codes: 1 it reproduced, 3 it did not, 4 something is missing.\n{}{BODY}",
-            self.told(),
+            self.description(),
             variables.concat()
         )
     }

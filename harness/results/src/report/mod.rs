@@ -426,10 +426,10 @@ mod tests {
         let mut failure = run_verdict(Verdict::Invalid);
         failure.checks[0].groups = checker::analysis::violation_groups(&failure.checks[0], &[]);
         failure.checks[0].groups[0].count = 148;
-        let told =
+        let description =
             |nodes: &[String]| crate::story::Story::of(&failure, nodes).entries[0].to_string();
-        assert_eq!(told(&["n1".into()]), "148 stale reads, 1 of them at 2.0 s");
-        assert!(told(&["n1".into(), "n2".into()]).contains("1 of them on n1"));
+        assert_eq!(description(&["n1".into()]), "148 stale reads, 1 of them at 2.0 s");
+        assert!(description(&["n1".into(), "n2".into()]).contains("1 of them on n1"));
     }
 
     #[test]
@@ -466,21 +466,21 @@ mod tests {
 
     #[test]
     fn cause_distinguishes_wrong_responses_unavailability_and_slow_hosts() {
-        let told = |verdict, names: &[&str]| {
+        let description = |verdict, names: &[&str]| {
             let mut checked = run_verdict(Verdict::Valid);
             checked.verdict = verdict;
             checked.checks.extend(names.iter().map(|name| check(name, verdict, "")));
             cause(&checked)
         };
-        assert_eq!(told(Verdict::Valid, &[]), "pass");
-        assert_eq!(told(Verdict::Invalid, &["recovery"]), "fail: the system was unavailable");
-        assert_eq!(told(Verdict::Invalid, &["recovery", "bank"]), "fail");
-        let died = told(Verdict::Invalid, &["nodes-alive", "recovery"]);
+        assert_eq!(description(Verdict::Valid, &[]), "pass");
+        assert_eq!(description(Verdict::Invalid, &["recovery"]), "fail: the system was unavailable");
+        assert_eq!(description(Verdict::Invalid, &["recovery", "bank"]), "fail");
+        let died = description(Verdict::Invalid, &["nodes-alive", "recovery"]);
         assert_eq!(died, "fail: the system was unavailable (a node exited or did not restart)");
-        let slow = told(Verdict::Unknown, &["operations", "host"]);
+        let slow = description(Verdict::Unknown, &["operations", "host"]);
         assert_eq!(slow, "unknown: the host was too slow");
-        assert_eq!(told(Verdict::Unknown, &["operations"]), "unknown");
-        assert_eq!(told(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
+        assert_eq!(description(Verdict::Unknown, &["operations"]), "unknown");
+        assert_eq!(description(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
     }
 
     #[test]
@@ -506,8 +506,8 @@ mod tests {
         assert_eq!(reason(&unknown), "linearizable: no operation completed");
         unknown.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
         unknown.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
-        let told = "run-complete: the run was interrupted; 2 more checks are unknown";
-        assert_eq!(reason(&unknown), told);
+        let description = "run-complete: the run was interrupted; 2 more checks are unknown";
+        assert_eq!(reason(&unknown), description);
         let mut violated = run_verdict(Verdict::Invalid);
         violated.checks[0].detail = "1 key".into();
         violated.checks.push(check("bank", Verdict::Invalid, "a total is wrong"));

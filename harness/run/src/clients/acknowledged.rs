@@ -157,7 +157,7 @@ mod tests {
             let outcome = Outcome { event_type, ..Outcome::ok(Value::Null) };
             acknowledged.note(&operation, &outcome);
         };
-        let insert = |element| Action::Insert { element, tells: false };
+        let insert = |element| Action::Insert { element, reports_change: false };
         note("set", insert(1), EventType::Ok);
         note("set", insert(2), EventType::Info);
         note("seen", insert(1), EventType::Ok);

@@ -52,14 +52,14 @@ pub fn check_run(
 }
 
 /// How long something may take before its user is told.
-const TOLD_AFTER: Duration = Duration::from_secs(2);
+const STATUS_AFTER: Duration = Duration::from_secs(2);
 
 /// Does something, and says so if it takes long.
 fn with_status<T>(what: &str, work: impl FnOnce() -> T) -> T {
     let (done, ended) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            if ended.recv_timeout(TOLD_AFTER) == Err(RecvTimeoutError::Timeout) {
+            if ended.recv_timeout(STATUS_AFTER) == Err(RecvTimeoutError::Timeout) {
                 err!("faultline: {what}");
             }
         });

@@ -213,7 +213,7 @@ pub(super) fn is_routed(workload: &Workload) -> bool {
     let Some(file) = SystemFile::of(&workload.system) else { return false };
     matches!(workload.routing(), Routing::Leader | Routing::Near)
         && workload.workload.suite().is_none()
-        && file.tells_leader()
+        && file.reports_leader()
         && !clients_choose_nodes(workload)
         && workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }

@@ -26,7 +26,7 @@ type Digests = Vec<(String, Result<StateDigest, String>)>;
 impl TestBed {
     /// Returns the digest of a node before clients begin, if their writes must change it.
     pub(super) async fn first_digest(&self, workload: &Workload) -> Option<StateDigest> {
-        let file = SystemFile::of(&workload.system).filter(|file| file.tells_digests())?;
+        let file = SystemFile::of(&workload.system).filter(|file| file.has_digest_probe())?;
         let node = self.names.iter().find(|node| file.has_digest(node))?;
         match workload.workload.kind.profile().keeps_writes {
             true => self.system.monitor(node).digest(LIMIT).await.ok(),

@@ -31,7 +31,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + SystemFile::of(&workload.system).map_or(Duration::ZERO, |file| {
             let faults = workload.faults.len() as u32 + 1;
             let digests =
-                if file.tells_digests() { catch_up_limit(workload) } else { Duration::ZERO };
+                if file.has_digest_probe() { catch_up_limit(workload) } else { Duration::ZERO };
             // At the end, four waits may each take as long as a start.
             let start = file.start_limit(workload.system.nodes);
             // An operator may be at work when the faults end, and again after the heal.

@@ -33,7 +33,7 @@ pub(super) async fn record_log_positions(
         }
         let waited = recorder.now() - began;
         if logs.are_whole(untouched) || waited >= limit {
-            if logs.are_told() {
+            if logs.are_reported() {
                 let mut value = logs.value(waited);
                 if !is_checked {
                     value["judged"] = false.into();
@@ -57,7 +57,7 @@ impl Logs {
         self.nodes.insert(node.to_string(), status);
     }
 
-    fn are_told(&self) -> bool {
+    fn are_reported(&self) -> bool {
         self.nodes.values().flatten().any(|status| status.log.is_some())
     }
 
@@ -126,8 +126,8 @@ mod tests {
     fn without_a_leader_no_log_is_whole() {
         let mut logs = Logs::default();
         logs.add("n1", status(false, 9, 9));
-        assert!(!logs.are_whole(&[]) && logs.are_told());
+        assert!(!logs.are_whole(&[]) && logs.are_reported());
         logs.add("n1", None);
-        assert!(!logs.are_told());
+        assert!(!logs.are_reported());
     }
 }

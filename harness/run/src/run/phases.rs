@@ -346,7 +346,7 @@ impl TestBed {
 
         // Replicas may differ in ways that no read shows.
         match SystemFile::of(&workload.system) {
-            Some(system) if system.tells_digests() => {
+            Some(system) if system.has_digest_probe() => {
                 self.record_digests(workload, system, first_digest, stop).await;
             }
             Some(_) => {}

@@ -25,10 +25,10 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
             "no template names `peers` or `nodes`, so one node was tested: for a cluster, set `search: { nodes: [3] }`",
         ),
         (
-            is_replicated && !file.tells_leader() && !file.has_no_leaders(),
+            is_replicated && !file.reports_leader() && !file.has_no_leaders(),
             "no `leader`: faults cannot aim at the leader, and the swarm cannot run",
         ),
-        (is_replicated && !file.tells_digests(), "no `digest`: diverging replicas are invisible"),
+        (is_replicated && !file.has_digest_probe(), "no `digest`: diverging replicas are invisible"),
         (
             !detects_lost_updates,
             "no `cas`, `counter`, `list-append` or `bank` client: lost updates are invisible",
@@ -43,7 +43,7 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
             "no `search: { damage: GLOB }`: no file is corrupted",
         ),
         (
-            has_majority && file.tells_leader() && file.links.read.is_none(),
+            has_majority && file.reports_leader() && file.links.read.is_none(),
             "no `links`, which etcd's and HashiCorp's Raft can have: no single message is delayed",
         ),
         (

@@ -157,7 +157,7 @@ impl Subject {
     }
 
     pub(super) fn has_leader(&self) -> bool {
-        self.file.as_ref().is_none_or(SystemFile::tells_leader)
+        self.file.as_ref().is_none_or(SystemFile::reports_leader)
     }
 
     /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.

@@ -49,13 +49,13 @@ mod tests {
     #[test]
     fn each_difference_is_named_with_its_key() {
         let before = json!({ "clients": { "count": 6, "routing": "any" }, "faults": [1, 2, 3, 4] });
-        let told = |after| change(&before, &after);
+        let description = |after| change(&before, &after);
         let after = json!({ "clients": { "count": 3 }, "faults": [1, 2] });
         assert_eq!(
-            told(after),
+            description(after),
             "`clients.count` 3 instead of 6, without `clients.routing`, 2 of 4 `faults`"
         );
         let after = json!({ "clients": { "count": 6, "routing": "any" }, "faults": "none" });
-        assert_eq!(told(after), "no `faults`");
+        assert_eq!(description(after), "no `faults`");
     }
 }

@@ -48,7 +48,7 @@ impl Journal {
     }
 
     /// Says something that stays on the screen.
-    pub(super) fn tell(&self, text: &str) {
+    pub(super) fn print(&self, text: &str) {
         let progress = &self.0.borrow().progress;
         if progress.is_shown {
             progress.above(|| out!("faultline: {text}"));

@@ -31,7 +31,7 @@ pub enum Action {
     /// Adds to a counter.
     Add(i64),
     /// Adds an element to a set. `tells` if the history records whether it was new.
-    Insert { element: i64, tells: bool },
+    Insert { element: i64, reports_change: bool },
     /// Removes an element from a set.
     Remove(i64),
     /// Checks whether a set contains an element.
@@ -134,7 +134,7 @@ impl Operation {
     pub fn written_mut(&mut self) -> Option<(&str, &mut i64)> {
         match &mut self.action {
             Action::Write(value)
-            | Action::Insert { element: value, tells: false }
+            | Action::Insert { element: value, reports_change: false }
             | Action::Enqueue(value)
             | Action::Send(value)
             | Action::Publish(value) => Some((self.key.as_deref()?, value)),

@@ -30,7 +30,7 @@ impl Kind for Set {
         let element = generator.random.below(elements(&generator.work).into()) as i64;
         match f {
             "read" => read(&key),
-            "add" => Operation::on(key, Action::Insert { element, tells: true }),
+            "add" => Operation::on(key, Action::Insert { element, reports_change: true }),
             "remove" => Operation::on(key, Action::Remove(element)),
             _ => Operation::on(key, Action::Contains(element)),
         }
@@ -44,7 +44,7 @@ impl Kind for Set {
 
     fn examples(&self, key: &str) -> Vec<Operation> {
         let (read, add) =
-            (Action::Read { missing: Value::Null }, Action::Insert { element: 1, tells: true });
+            (Action::Read { missing: Value::Null }, Action::Insert { element: 1, reports_change: true });
         on(key, [read, add, Action::Remove(1), Action::Contains(1)])
     }
 

@@ -51,5 +51,5 @@ pub(super) fn read(key: &str) -> Operation {
 }
 
 pub(super) fn add(key: &str, element: i64) -> Operation {
-    Operation::on(key, Action::Insert { element, tells: false })
+    Operation::on(key, Action::Insert { element, reports_change: false })
 }

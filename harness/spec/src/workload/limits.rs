@@ -39,8 +39,8 @@ impl NodeLimits {
             ("append_entries", self.append_entries, chunk),
             ("in_flight", self.in_flight, (1..=64, "from 1 to 64 messages")),
         ];
-        all.into_iter().filter_map(|(key, value, (range, told))| {
-            value.is_some_and(|value| !range.contains(&value)).then_some((key, told))
+        all.into_iter().filter_map(|(key, value, (range, description))| {
+            value.is_some_and(|value| !range.contains(&value)).then_some((key, description))
         })
     }
 }

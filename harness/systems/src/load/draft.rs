@@ -43,7 +43,7 @@ impl Draft {
     /// Avoids what a system does not offer: a leader as a target, and `cas`.
     pub fn fit_to(&mut self, file: &SystemFile) {
         self.has_commands = file.has_commands();
-        if !file.tells_leader() {
+        if !file.reports_leader() {
             let any = |text: &str| text.replace(": leader", ": any").replace(": follower", ": any");
             self.faults = self.faults.iter().map(|fault| any(fault)).collect();
         }

@@ -58,8 +58,8 @@ faults:
         let problems = |whole: Option<&str>, kind: &str| -> Vec<String> {
             let against = |fault: &Fault| (fault.kind() == kind).then(|| "no".to_string());
             let diagnostics = object(&path, &workload, whole.map(str::to_string), against);
-            let told = diagnostics.map(|diagnostics| diagnostics.to_string()).unwrap_or_default();
-            let places = told.lines().filter_map(|line| line.split_once("w.yaml:"));
+            let description = diagnostics.map(|diagnostics| diagnostics.to_string()).unwrap_or_default();
+            let places = description.lines().filter_map(|line| line.split_once("w.yaml:"));
             places.map(|(_, place)| place.to_string()).collect()
         };
         assert_eq!(problems(None, "pause"), ["6:53: no", "10:29: no"]);

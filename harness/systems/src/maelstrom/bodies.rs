@@ -308,7 +308,7 @@ mod tests {
             let outcome = of(ObjectKind::Stream).outcome(&poll, response);
             assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, json!([])));
         }
-        let insert = || Action::Insert { element: 9, tells: false };
+        let insert = || Action::Insert { element: 9, reports_change: false };
         check(
             of(ObjectKind::SetFull),
             insert(),

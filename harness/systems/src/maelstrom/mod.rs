@@ -100,7 +100,7 @@ impl Maelstrom {
     }
 
     /// Sends a node its neighbours, if the workload has any.
-    async fn tell_neighbours(&self, node: &str) -> Result<(), String> {
+    async fn send_topology(&self, node: &str) -> Result<(), String> {
         if !self.bodies.broadcasts() {
             return Ok(());
         }
@@ -182,7 +182,7 @@ impl System for Maelstrom {
         }
         // At the first start, all nodes must be there before.
         if incarnation > 1 {
-            self.tell_neighbours(node).await?;
+            self.send_topology(node).await?;
             self.links.is_ready(node);
         }
         Ok(())
@@ -190,7 +190,7 @@ impl System for Maelstrom {
 
     async fn all_ready(&self) -> Result<(), SetupError> {
         for node in &self.nodes {
-            self.tell_neighbours(node).await?;
+            self.send_topology(node).await?;
             self.links.is_ready(node);
         }
         Ok(())
@@ -217,7 +217,7 @@ impl System for Maelstrom {
     }
 
     fn monitor(&self, _node: &str) -> Box<dyn Monitor> {
-        Box::new(NothingToTell)
+        Box::new(NothingToReport)
     }
 
     fn follows_node_contract(&self) -> bool {
@@ -238,10 +238,10 @@ impl System for Maelstrom {
 }
 
 /// The monitor of programs that report no status.
-struct NothingToTell;
+struct NothingToReport;
 
 #[async_trait]
-impl Monitor for NothingToTell {
+impl Monitor for NothingToReport {
     async fn status(&mut self, _limit: Duration) -> Option<Status> {
         Some(Status::default())
     }

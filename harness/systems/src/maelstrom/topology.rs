@@ -37,11 +37,11 @@ mod tests {
     fn check(topology: Topology, count: usize, expected: &[&str]) {
         let nodes: Vec<_> = (1..=count).map(|number| number.to_string()).collect();
         let neighbours = neighbours(topology, &nodes);
-        let told: Vec<String> = nodes
+        let description: Vec<String> = nodes
             .iter()
             .map(|node| neighbours[node].iter().map(|name| name.as_str()).collect())
             .collect();
-        assert_eq!(told, expected, "{topology:?}");
+        assert_eq!(description, expected, "{topology:?}");
     }
 
     #[test]

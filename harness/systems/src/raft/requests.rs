@@ -197,7 +197,7 @@ fn result(operation: &Operation, response: &Answer) -> Option<Value> {
         }
         (Action::Write(_) | Action::Cas { .. } | Action::Enqueue(_), Answer::Done)
         | (Action::Transfer { .. } | Action::Release(_), Answer::Done)
-        | (Action::Insert { tells: false, .. }, Answer::Flag(_))
+        | (Action::Insert { reports_change: false, .. }, Answer::Flag(_))
         | (Action::Add(_), Answer::Integer(_)) => operation.value(),
         (Action::Insert { element, .. } | Action::Remove(element), Answer::Flag(changed)) => {
             json!([element, changed])
@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn responses_of_the_store_become_values_of_completions() {
-        let insert = |tells| Action::Insert { element: 4, tells };
+        let insert = |reports_change| Action::Insert { element: 4, reports_change };
         ok(read(), Answer::Object(Some(Object::Register(3))), json!(3));
         ok(read(), Answer::Object(None), Value::Null);
         ok(Action::Read { missing: json!(0) }, Answer::Object(None), json!(0));

@@ -243,7 +243,7 @@ impl SystemFacts for SystemFile {
     }
 
     fn is_replica(&self, node: &str) -> bool {
-        if self.tells_digests() { self.has_digest(node) } else { self.may_lead(node) }
+        if self.has_digest_probe() { self.has_digest(node) } else { self.may_lead(node) }
     }
 
     fn protocol(&self) -> Option<Protocol> {
@@ -255,7 +255,7 @@ impl SystemFacts for SystemFile {
     }
 
     fn node_checks(&self) -> Vec<Check> {
-        Check::of_system_file(self.tells_terms(), self.tells_digests())
+        Check::of_system_file(self.reports_terms(), self.has_digest_probe())
     }
 }
 
@@ -360,12 +360,12 @@ impl SystemFile {
     }
 
     /// Whether the file says who leads.
-    pub fn tells_leader(&self) -> bool {
+    pub fn reports_leader(&self) -> bool {
         matches!(self.leader, Leadership::Sources(_))
     }
 
     /// Whether it says who leads in which term.
-    pub(crate) fn tells_terms(&self) -> bool {
+    pub(crate) fn reports_terms(&self) -> bool {
         let Leadership::Sources(sources) = &self.leader else { return false };
         sources.iter().any(|source| match &source.request {
             Request::Log(pattern) => pattern.has_group(),
@@ -398,7 +398,7 @@ impl SystemFile {
     }
 
     /// Whether nodes report digests of their states.
-    pub fn tells_digests(&self) -> bool {
+    pub fn has_digest_probe(&self) -> bool {
         self.digest.is_some()
     }
 }

@@ -257,14 +257,14 @@ impl System for SystemFromFile {
     }
 
     fn ready_hint(&self) -> String {
-        let told = self.unready_response(None).unwrap_or_else(|| "none".into());
-        let advice = match told.contains("Connection refused") && !self.file.is_existing_cluster() {
+        let description = self.unready_response(None).unwrap_or_else(|| "none".into());
+        let advice = match description.contains("Connection refused") && !self.file.is_existing_cluster() {
             true => ". Does the node listen on this port, and not only on 127.0.0.1?",
             false => "",
         };
         format!(
             "`ready` in the system file defines when a node is ready (docs/probes.md). The \
-             last response was: {told}{advice}{}",
+             last response was: {description}{advice}{}",
             self.nodes.image_hint()
         )
     }
@@ -322,7 +322,7 @@ impl System for SystemFromFile {
     }
 
     fn has_leaders(&self) -> bool {
-        self.file.tells_leader()
+        self.file.reports_leader()
     }
 
     fn key_leaders(&self) -> Vec<(String, String)> {
@@ -356,7 +356,7 @@ impl System for SystemFromFile {
                 let limit =
                     source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
                 let response = self.requester().ask(&source.request, scope, limit).await;
-                let response = response.map_or_else(|error| error.to_string(), |told| told.response());
+                let response = response.map_or_else(|error| error.to_string(), |description| description.response());
                 words.push(format!("{node} responded: {response}"));
             }
         }

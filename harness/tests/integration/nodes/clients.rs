@@ -118,7 +118,7 @@ fn a_member_without_an_address_is_bad_usage() {
         "--members",
         "n1,n2",
     ]);
-    let told = String::from_utf8(output.stderr).unwrap();
-    assert_eq!(output.status.code(), Some(2), "{told}");
-    assert!(told.contains("n2 has no address in --peers"), "{told}");
+    let description = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(2), "{description}");
+    assert!(description.contains("n2 has no address in --peers"), "{description}");
 }

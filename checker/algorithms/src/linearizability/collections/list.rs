@@ -263,7 +263,7 @@ impl<'a> Whole<'a> {
             reads = vec![first.4];
         }
         reads.extend(second.1.then_some(second.4));
-        let (told_first, told_second) =
+        let (first_description, second_description) =
             (describe_at(self.history, first.4), describe_at(self.history, second.4));
         let (kind, because) = match (first.1, second.1) {
             (false, false) => ("incompatible order", "but was read as the first of the two"),
@@ -271,7 +271,7 @@ impl<'a> Whole<'a> {
             (true, false) => ("stale read", "but its element is missing"),
             (true, true) => ("stale read", "but returned more"),
         };
-        let (earlier, later) = (told_second, told_first);
+        let (earlier, later) = (second_description, first_description);
         // The operation that lacks something comes first in the sentence.
         let later = if first.1 { "this read began".into() } else { later };
         let why = format!("{earlier}, had completed before {later}, {because}.");

@@ -345,12 +345,12 @@ fn evaluate(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
     let history = history(operations);
     let objects = Objects::of(&history);
     let model = kind.name.parse().unwrap();
-    let told = decide(&history, model, &objects.get(0), true);
+    let explained = decide(&history, model, &objects.get(0), true);
     let quick = decide(&history, model, &objects.get(0), false);
-    let is_violated = matches!(told, Some(Decision::Invalid(_)));
+    let is_violated = matches!(explained, Some(Decision::Invalid(_)));
     assert_eq!(is_violated, super::is_violated(&history, model, &objects.get(0)) == Some(true));
     *(if expected { &mut tally.valid } else { &mut tally.invalid }) += 1;
-    match (told, quick) {
+    match (explained, quick) {
         (None, None) => {}
         (Some(Decision::Valid { order: Some(order) }), Some(Decision::Valid { order: None })) => {
             assert!(expected, "{} is not valid: {operations:#?}", kind.name);
@@ -399,10 +399,10 @@ fn agrees(kind: &Kind) {
         all.push(tally);
     }
     let sum = |of: fn(&Tally) -> usize| all.iter().map(of).sum::<usize>();
-    let told = sum(|tally| tally.valid_decided + tally.invalid_decided);
+    let explained = sum(|tally| tally.valid_decided + tally.invalid_decided);
     assert!(
-        20 * sum(|tally| tally.valid_decided) > told
-            && 20 * sum(|tally| tally.invalid_decided) > told
+        20 * sum(|tally| tally.valid_decided) > explained
+            && 20 * sum(|tally| tally.invalid_decided) > explained
     );
 }
 

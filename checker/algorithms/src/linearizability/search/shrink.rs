@@ -106,9 +106,9 @@ impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
             }
             let part = calls.iter().zip(&is_in).filter(|(_, is_in)| **is_in);
             let part: Vec<_> = part.map(|(call, _)| *call).collect();
-            let tells = specification::<S>(&self.whole.kinds, &part);
+            let is_relevant = specification::<S>(&self.whole.kinds, &part);
             let seen: Vec<_> =
-                self.whole.kinds.iter().map(|kind| tells.is_observable(kind)).collect();
+                self.whole.kinds.iter().map(|kind| is_relevant.is_observable(kind)).collect();
             let missing = |place: &u32| {
                 let call = &calls[*place as usize];
                 let kind = call.kind as usize;

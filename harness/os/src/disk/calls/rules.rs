@@ -7,7 +7,7 @@ use faultline_spec::workload::{Disk, Disturbance, FileOperation, FilePattern};
 use serde::Serialize;
 
 /// The most files that are counted one by one.
-const FILES_TOLD_MAX: usize = 20;
+const FILES_LISTED_MAX: usize = 20;
 /// What stands for the file where an operation concerns all.
 const ALL_FILES: &str = "**";
 
@@ -47,7 +47,7 @@ pub struct Counts {
     /// The starts of the node that it disturbed.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub incarnations: BTreeSet<u64>,
-    /// How many it disturbed in each file, for the first [`FILES_TOLD_MAX`].
+    /// How many it disturbed in each file, for the first [`FILES_LISTED_MAX`].
     pub files: BTreeMap<String, u64>,
     /// How often the program asked for asynchronous operations since it first started. The response
     /// was that the kernel has none.
@@ -237,7 +237,7 @@ impl Counts {
         file.clone_into(&mut self.last_file);
         self.disturbed += 1;
         self.disturbed_since_start += 1;
-        if self.files.len() < FILES_TOLD_MAX || self.files.contains_key(file) {
+        if self.files.len() < FILES_LISTED_MAX || self.files.contains_key(file) {
             *self.files.entry(file.to_string()).or_default() += 1;
         }
     }

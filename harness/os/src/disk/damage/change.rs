@@ -179,12 +179,12 @@ mod tests {
                 let (before, after, places) = changed(change, seed);
                 assert!(!places.is_empty(), "{change:?}");
                 assert_eq!(after, changed(change, seed).1, "{change:?}");
-                let told = |at: u64| {
+                let description = |at: u64| {
                     places
                         .iter()
                         .any(|place| (place.offset..place.offset + place.bytes).contains(&at))
                 };
-                for (at, byte) in before.iter().enumerate().filter(|(at, _)| !told(*at as u64)) {
+                for (at, byte) in before.iter().enumerate().filter(|(at, _)| !description(*at as u64)) {
                     assert_eq!(after.get(at), Some(byte), "{change:?} at {at}");
                 }
                 assert!(places.iter().all(|place| place.offset + place.bytes <= 10_000));

@@ -18,7 +18,7 @@ use self::change::Place;
 use self::files::DataFiles;
 
 /// The most places of a file that are reported.
-const PLACES_TOLD_MAX: usize = 20;
+const PLACES_LISTED_MAX: usize = 20;
 
 /// What was done to a file.
 #[derive(Clone, Debug, Serialize)]
@@ -27,7 +27,7 @@ pub struct DamagedFile {
     pub file: String,
     /// How many bytes are no longer what they were.
     pub bytes: u64,
-    /// Where they are: the first [`PLACES_TOLD_MAX`] places.
+    /// Where they are: the first [`PLACES_LISTED_MAX`] places.
     places: Vec<Place>,
 }
 
@@ -57,7 +57,7 @@ pub fn damage(
         let places = change::apply(change, &file, random);
         let mut places = places.with_context(|| format!("cannot damage {path}"))?;
         let bytes = places.iter().map(|place| place.bytes).sum();
-        places.truncate(PLACES_TOLD_MAX);
+        places.truncate(PLACES_LISTED_MAX);
         if bytes > 0 {
             files.push(DamagedFile { file: path, bytes, places });
         }

@@ -255,7 +255,7 @@ fn violations(run_data: &RunData, run_verdict: &RunVerdict, tick: u64) -> Vec<Va
 /// Returns the operations of a violation as places in the history.
 fn places(run_data: &RunData, violation: &Violation) -> Vec<usize> {
     let operations = violation.operations.iter();
-    operations.filter_map(|told| run_data.find(told.process, told.invoked)).collect()
+    operations.filter_map(|reported| run_data.find(reported.process, reported.invoked)).collect()
 }
 
 /// Numbers texts from 1. Number 0 means that there is none.

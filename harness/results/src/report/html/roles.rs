@@ -68,9 +68,9 @@ pub(super) fn traced(traces: &[Trace], history: &History, end: u64) -> Vec<Lane>
 }
 
 /// Reads the leaders that the harness saw when it asked the nodes. Of other roles it knows nothing.
-pub(super) fn told(history: &History, end: u64) -> Vec<Lane> {
-    let told = history.nemesis().iter().filter(|event| event.f == "leader");
-    let leaders: Vec<_> = told.filter_map(|event| Some((event.node.clone()?, event))).collect();
+pub(super) fn reported(history: &History, end: u64) -> Vec<Lane> {
+    let reported = history.nemesis().iter().filter(|event| event.f == "leader");
+    let leaders: Vec<_> = reported.filter_map(|event| Some((event.node.clone()?, event))).collect();
     let deaths = deaths(history);
     let mut lanes: BTreeMap<&str, Vec<Segment>> = BTreeMap::new();
     for (place, (node, event)) in leaders.iter().enumerate() {
@@ -151,7 +151,7 @@ mod tests {
                 { "index": 1, "time": 5, "process": "nemesis", "type": "info", "f": fault,
                   "fault": "f1", "stage": "done", "value": { "nodes": [{ "node": "n1" }] } },
             ]);
-            let lanes = told(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
+            let lanes = reported(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
             assert_eq!(
                 lanes[0].segments,
                 [Segment { from: 1, to: 5, role: Role::Leader, term: 1 }]

@@ -29,11 +29,11 @@ pub(super) fn describe(
     };
     let faults: Vec<_> = run_verdict.faults.iter().filter(lasted).collect();
     let skipped = faults.len().saturating_sub(FAULTS_MAX);
-    sentences.extend(faults[skipped..].iter().map(|fault| told(fault, time)));
+    sentences.extend(faults[skipped..].iter().map(|fault| description(fault, time)));
     sentences
 }
 
-fn told(fault: &FaultReport, time: u64) -> String {
+fn description(fault: &FaultReport, time: u64) -> String {
     let FaultReport { id, action, began, ended, .. } = fault;
     let began = seconds(began.unwrap_or_default());
     match ended.filter(|ended| *ended <= time) {
@@ -121,9 +121,9 @@ mod tests {
         ];
         let others = ["n1", "n3", "n4"].map(String::from).to_vec();
         let impaired = BTreeMap::from([("n2".to_string(), others)]);
-        let told = roles(&lanes, 5, &impaired);
+        let description = roles(&lanes, 5, &impaired);
         assert_eq!(
-            told,
+            description,
             [
                 "n2 was leader of term 4, behind faulty links to n1, n3 and n4.",
                 "n3 was leader of term 5.",

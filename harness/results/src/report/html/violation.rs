@@ -81,8 +81,8 @@ fn section(
     let situation = violation.time.map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
-        let told = situation::describe(run_data, run_verdict, since, time);
-        list(&format!("The cluster at {} s", seconds(time)), &told)
+        let description = situation::describe(run_data, run_verdict, since, time);
+        list(&format!("The cluster at {} s", seconds(time)), &description)
     });
     format!(
         "<article class=\"violation\"><h3>{}</h3>{steps}{}{}{logs}{situation}{lines}\

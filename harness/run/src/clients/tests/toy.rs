@@ -188,7 +188,7 @@ impl Object {
             Action::Write(value) => self.write(quirk, *value),
             Action::Cas { old, new } => self.compare_and_set(quirk, *old, *new)?,
             Action::Add(amount) if quirk == Quirk::IgnoresSign => self.push(quirk, amount.abs()),
-            Action::Insert { element, tells: true } => {
+            Action::Insert { element, reports_change: true } => {
                 let is_new = !self.visible().contains(element);
                 is_new.then(|| self.push(quirk, *element));
                 return Some(json!([element, is_new]));

@@ -199,7 +199,7 @@ fn invalid_partitions_and_packet_faults_are_rejected() {
 
 #[test]
 fn messages_of_other_programs_get_faults_where_their_protocol_can_be_read() {
-    let told = |system: &str, rule: &str| {
+    let description = |system: &str, rule: &str| {
         let text = format!(
             "system: {{ nodes: 3, {system} }}\nclients: {{ count: 3, rate: 10/s }}\n\
              workload: {{ kind: register, keys: 1, mix: {{ read: 1 }} }}\nduration: 9s\nfaults: [{{ {rule} }}]\n"
@@ -223,7 +223,7 @@ fn messages_of_other_programs_get_faults_where_their_protocol_can_be_read() {
         ("kind: redis", strike("drop: 1%"), "cannot decode the messages"),
         ("kind: redis", wait.to_string(), "cannot decode the messages"),
     ] {
-        let message = told(system, &rule);
+        let message = description(system, &rule);
         assert!(
             message.contains(expected) && message.is_empty() == expected.is_empty(),
             "{message}"

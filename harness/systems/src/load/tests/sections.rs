@@ -312,7 +312,7 @@ fn port_above_the_last_one_is_refused_wherever_it_stands() {
 
 #[test]
 fn rules_of_raft_can_be_named_where_messages_show_them() {
-    let told = |system: &str, check: &str| {
+    let description = |system: &str, check: &str| {
         let text = format!(
             "system: {{ nodes: 3, {system} }}\nclients: {{ count: 3, rate: 10/s }}\n\
              workload: {{ kind: register, keys: 1 }}\nduration: 9s\nfaults: none\n\
@@ -320,12 +320,12 @@ fn rules_of_raft_can_be_named_where_messages_show_them() {
         );
         read(&text).map_or_else(|error| error.to_string(), |_| String::new())
     };
-    assert_eq!(told("kind: etcd", "vote-once, log-matching"), "");
-    assert!(told("kind: etcd", "index-order").contains("only the reference node writes"));
-    assert!(told("kind: redis", "vote-once").contains("its system file names no protocol"));
-    assert!(told("kind: etcd, links: proxy", "vote-once").contains("not `links: proxy`"));
+    assert_eq!(description("kind: etcd", "vote-once, log-matching"), "");
+    assert!(description("kind: etcd", "index-order").contains("only the reference node writes"));
+    assert!(description("kind: redis", "vote-once").contains("its system file names no protocol"));
+    assert!(description("kind: etcd, links: proxy", "vote-once").contains("not `links: proxy`"));
     assert!(
-        told("kind: etcd, links: relay", "vote-once").contains("`links: relay` applies only to")
+        description("kind: etcd, links: relay", "vote-once").contains("`links: relay` applies only to")
     );
 }
 

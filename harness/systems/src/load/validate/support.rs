@@ -180,7 +180,7 @@ impl Validation<'_> {
             Trigger::Ready(_) | Trigger::File(_) | Trigger::Log(_) => {
                 format!("{name} is an existing cluster, whose processes Faultline cannot watch")
             }
-            Trigger::Leader(_) if file.tells_leader() => return,
+            Trigger::Leader(_) if file.reports_leader() => return,
             Trigger::Leader(_) => no_leader(file),
             Trigger::Message(_) if self.workload.system.protocol().is_some() => return,
             Trigger::Message(_) => unreadable(file),
@@ -221,7 +221,7 @@ fn unknown_role(needs: NeededRoles, platform: Platform<'_>) -> Option<String> {
         Reference | Simulation => None,
         Maelstrom => (leader || candidate)
             .then(|| "Maelstrom programs do not report a leader: use node names or `any`".into()),
-        Custom(file) | Existing(file) if leader && !file.tells_leader() => Some(no_leader(file)),
+        Custom(file) | Existing(file) if leader && !file.reports_leader() => Some(no_leader(file)),
         Custom(file) | Existing(file) => {
             candidate.then(|| format!("{} does not report candidates", file.name))
         }

@@ -274,12 +274,12 @@ impl Validation<'_> {
             format!("`{name}` cannot be checked: {}", unreadable(file))
         } else if check.needs_traces() {
             format!("`{name}` needs Raft traces, which only the reference node writes")
-        } else if check == Check::ElectionSafety && !file.tells_terms() {
+        } else if check == Check::ElectionSafety && !file.reports_terms() {
             format!(
                 "`{name}` needs terms: report them under `leader` in the system file of {}",
                 file.name
             )
-        } else if check == Check::StateDigests && !file.tells_digests() {
+        } else if check == Check::StateDigests && !file.has_digest_probe() {
             format!("`{name}` needs `digest` in the system file of {}", file.name)
         } else {
             return;

@@ -195,7 +195,7 @@ impl ClientSpec {
         let Self::Requests(requests) = self else { return None };
         let is_silent = |f: &&str| {
             let rules = asked(requests, f).map(|asked| &asked.rules);
-            object.needs_result(f) && rules.is_some_and(|rules| !rules.tells_value())
+            object.needs_result(f) && rules.is_some_and(|rules| !rules.reports_value())
         };
         let f = object.operations().find(is_silent)?;
         Some(format!("`{f}` needs `value`, its result"))

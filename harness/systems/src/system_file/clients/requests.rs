@@ -42,7 +42,7 @@ pub struct Rules {
 
 impl Rules {
     /// Whether the rules say what the operation returned.
-    pub(super) fn tells_value(&self) -> bool {
+    pub(super) fn reports_value(&self) -> bool {
         self.value.is_some()
     }
 
@@ -54,7 +54,7 @@ impl Rules {
             ));
         }
         // The file of a custom object says which of its operations have results.
-        match !kind.is_custom() && returns_value(kind, operation) && !self.tells_value() {
+        match !kind.is_custom() && returns_value(kind, operation) && !self.reports_value() {
             true => Err(format!("`{operation}` needs `value`, its result")),
             false => Ok(()),
         }
@@ -146,9 +146,9 @@ impl Rules {
     }
 
     fn error(&self, scope: &Scope) -> String {
-        let told = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
-        let told = told.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
-        told.unwrap_or_else(|| scope.response())
+        let reported = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
+        let reported = reported.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
+        reported.unwrap_or_else(|| scope.response())
     }
 }
 

@@ -111,7 +111,7 @@ fn completion(operation: &Operation, returned: &Value) -> Option<Value> {
         | Action::Cas { .. }
         | Action::Lease(_)
         | Action::Add(_)
-        | Action::Insert { tells: false, .. }
+        | Action::Insert { reports_change: false, .. }
         | Action::Enqueue(_)
         | Action::Publish(_)
         | Action::Ack(_)
@@ -260,8 +260,8 @@ mod tests {
         check(read(json!(0)), Value::Null, Some(json!(0)));
         check(Action::Write(7), json!("OK"), Some(json!(7)));
         check(Action::Cas { old: None, new: 2 }, Value::Null, Some(json!([null, 2])));
-        check(Action::Insert { element: 3, tells: false }, json!(1), Some(json!(3)));
-        check(Action::Insert { element: 3, tells: true }, json!(false), Some(json!([3, false])));
+        check(Action::Insert { element: 3, reports_change: false }, json!(1), Some(json!(3)));
+        check(Action::Insert { element: 3, reports_change: true }, json!(false), Some(json!([3, false])));
         check(Action::Remove(3), Value::Null, Some(json!(3)));
         check(Action::Contains(3), json!(true), Some(json!([3, true])));
         check(Action::Dequeue, Value::Null, Some(Value::Null));
@@ -309,7 +309,7 @@ mod tests {
         check(Action::Read { missing: Value::Null }, json!(5.5), None);
         check(Action::Read { missing: json!([]) }, json!(["1"]), None);
         check(Action::Contains(3), Value::Null, None);
-        check(Action::Insert { element: 3, tells: true }, json!(1), None);
+        check(Action::Insert { element: 3, reports_change: true }, json!(1), None);
         check(Action::Acquire("c0".into()), Value::Null, None);
         check(Action::Generate, Value::Null, None);
         check(Action::Send(7), json!("OK"), None);

@@ -86,8 +86,8 @@ impl SystemFile {
             if sources.iter().any(|source| matches!(source.request, Request::Log(_))));
         let all = [
             (has_log, "leader", "use a request: a log does not say which leader was replaced"),
-            (self.tells_terms(), "leader", "omit the term: each shard has its own"),
-            (self.tells_digests(), "digest", "omit `digest`: each shard has its own data"),
+            (self.reports_terms(), "leader", "omit the term: each shard has its own"),
+            (self.has_digest_probe(), "digest", "omit `digest`: each shard has its own data"),
             (self.links.read.is_some(), "links", "omit `read`: it decodes only one Raft group"),
         ];
         let found = all.into_iter().filter(|(applies, ..)| self.sharded && *applies);

@@ -96,7 +96,7 @@ impl SystemFile {
 
     /// Whether `digest` applies to a node.
     pub fn has_digest(&self, node: &str) -> bool {
-        self.tells_digests() && self.role_of(node).is_none_or(RoleSpec::has_digest)
+        self.has_digest_probe() && self.role_of(node).is_none_or(RoleSpec::has_digest)
     }
 
     /// Whether the roles leave nothing for `system.nodes` of a workload to decide.

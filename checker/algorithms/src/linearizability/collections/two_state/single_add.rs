@@ -132,19 +132,19 @@ impl<'a> ElementActions<'a> {
         first_seen: Option<&Action>,
         end: Option<&Action>,
     ) -> Conflict {
-        let told = |action: &Action| describe_at(self.history, action.place);
+        let description = |action: &Action| describe_at(self.history, action.place);
         let proof = first_seen.unwrap_or(add);
         let last_seen = self.actions.iter().filter(|action| action.step == Step::Is(true));
         let last_seen = last_seen.max_by_key(|action| action.from);
         let later = last_seen.into_iter().chain(end).max_by_key(|action| action.from);
-        let mut steps = vec![format!("{}.", told(culprit))];
+        let mut steps = vec![format!("{}.", description(culprit))];
         steps.push(match later {
             Some(later) if end.is_some() => {
-                format!("The element was in the set since {}, until {}.", told(proof), told(later))
+                format!("The element was in the set since {}, until {}.", description(proof), description(later))
             }
             _ => format!(
                 "The element was in the set since {}. No operation removed it.",
-                told(proof)
+                description(proof)
             ),
         });
         let shown = [Some(add), first_seen, later]

@@ -88,8 +88,8 @@ impl Operations {
         let are_in_order = self.are_in_order;
         let follows = |last: &Span, next: &Span| {
             // Of two that took no time, only the lines can show which was first.
-            let is_told = are_in_order || last.begin != next.end;
-            is_told && (last.end == UNKNOWN || last.end <= next.begin)
+            let is_reported = are_in_order || last.begin != next.end;
+            is_reported && (last.end == UNKNOWN || last.end <= next.begin)
         };
         let mut sessions = Vec::new();
         let mut spans: Vec<_> = self.all.iter_mut().collect();

@@ -34,7 +34,7 @@ async fn redis_performs_every_operation() {
     let list = |key: &str| Micro::Read { key: key.into() };
     let append = |element| Micro::Append { key: "list".into(), element };
     let elements = || Action::Read { missing: json!([]) };
-    let insert = |tells| Action::Insert { element: 7, tells };
+    let insert = |reports_change| Action::Insert { element: 7, reports_change };
     let owner = |name: &str| name.to_string();
     let lease = |step, name| {
         Action::Lease(Lease { step, owner: owner(name), ttl: Duration::from_secs(60) })

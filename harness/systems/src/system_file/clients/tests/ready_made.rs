@@ -228,7 +228,7 @@ async fn large_sets_of_etcd_are_read_whole() {
     let mut client = lab.client_of(ObjectKind::SetFull);
     let long = "x".repeat(4_000);
     for element in 0..300 {
-        let insert = Action::Insert { element, tells: false };
+        let insert = Action::Insert { element, reports_change: false };
         check(&client.perform_on(&long, insert, LONG).await, Success, "");
     }
     let elements = client.perform_on(&long, Action::Read { missing: json!([]) }, LONG).await;

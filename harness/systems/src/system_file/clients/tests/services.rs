@@ -79,7 +79,7 @@ async fn expect_nothing_without_quorum(cluster: &Cluster, error: &str) {
 }
 
 fn insert(element: i64) -> Action {
-    Action::Insert { element, tells: false }
+    Action::Insert { element, reports_change: false }
 }
 
 fn read_set() -> Action {

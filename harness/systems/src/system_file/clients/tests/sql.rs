@@ -6,7 +6,7 @@ use super::*;
 
 /// Performs every operation on an empty database.
 pub(in super::super) async fn expect_every_operation(client: impl Fn(ObjectKind) -> Bed) {
-    let insert = || Action::Insert { element: 7, tells: true };
+    let insert = || Action::Insert { element: 7, reports_change: true };
     let elements = || Action::Read { missing: json!([]) };
     let steps = |own: fn(i64) -> Micro| {
         let read = || Micro::Read { key: "x".into() };

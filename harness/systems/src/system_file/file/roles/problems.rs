@@ -42,8 +42,8 @@ impl SystemFile {
             ),
             (lacks(|role| role.votes), "at least one role must vote"),
             (lacks(|role| role.serves), "at least one role must serve clients"),
-            (self.tells_leader() && lacks(RoleSpec::may_lead), "`leader` applies to no role"),
-            (self.tells_digests() && lacks(RoleSpec::has_digest), "`digest` applies to no role"),
+            (self.reports_leader() && lacks(RoleSpec::may_lead), "`leader` applies to no role"),
+            (self.has_digest_probe() && lacks(RoleSpec::has_digest), "`digest` applies to no role"),
             (nodes > ROLE_NODES_MAX.into() || voters > VOTERS_MAX.into(), too_many.as_str()),
         ];
         errors.into_iter().filter(|(is_wrong, _)| *is_wrong).map(|(_, why)| why.into()).collect()

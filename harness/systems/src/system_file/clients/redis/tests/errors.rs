@@ -102,7 +102,7 @@ fn reply_of_another_type_is_no_success() {
         (Action::Write(1), Reply::Nil),
         (Action::Write(1), queued()),
         (Action::Cas { old: None, new: 1 }, Reply::Nil),
-        (Action::Insert { element: 1, tells: false }, queued()),
+        (Action::Insert { element: 1, reports_change: false }, queued()),
         (Action::Enqueue(1), Reply::Nil),
         (Action::Publish(1), Reply::Nil),
         (Action::ReadAccounts(2), queued()),

@@ -45,17 +45,17 @@ const MISTAKES: [&str; 5] =
 /// campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
     let power = groups(correct)?.into_iter().map(|(group, runs)| (group, power(&runs)));
-    let mut convicted = BTreeMap::<_, (usize, usize)>::new();
+    let mut detected = BTreeMap::<_, (usize, usize)>::new();
     for directory in bugs {
         for (group, runs) in groups(directory)? {
-            let sum = convicted.entry(group).or_default();
-            sum.0 += runs.iter().filter(|run| run.is_convicted_by_clients()).count();
+            let sum = detected.entry(group).or_default();
+            sum.0 += runs.iter().filter(|run| run.is_detected_by_clients()).count();
             sum.1 += runs.len();
         }
     }
     let points = power.filter_map(|(group, power)| {
-        let (convicted, all) = convicted.get(&group)?;
-        Some((power, 100.0 * *convicted as f64 / *all as f64))
+        let (detected, all) = detected.get(&group)?;
+        Some((power, 100.0 * *detected as f64 / *all as f64))
     });
     let points: Vec<_> = points.collect();
     if points.len() < 3 {
@@ -65,7 +65,7 @@ pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
 }
 
 impl Run {
-    fn is_convicted_by_clients(&self) -> bool {
+    fn is_detected_by_clients(&self) -> bool {
         self.violations.iter().any(|violation| violation.starts_with("linearizable"))
     }
 }

@@ -123,7 +123,7 @@ mod tests {
     }
 
     /// Returns the check that found a violation, and after how many events.
-    fn convicted(model: Option<Model>, lines: &str) -> Option<(usize, String)> {
+    fn detected(model: Option<Model>, lines: &str) -> Option<(usize, String)> {
         let mut growing = HistoryBuilder::default();
         events(lines).enumerate().find_map(|(place, event)| {
             growing.push(event).unwrap();
@@ -134,7 +134,7 @@ mod tests {
 
     fn check(model: Option<Model>, lines: &str, expected: Option<(usize, &str)>) {
         let expected = expected.map(|(event, name)| (event, name.to_string()));
-        assert_eq!(convicted(model, lines), expected, "{model:?}: {lines}");
+        assert_eq!(detected(model, lines), expected, "{model:?}: {lines}");
     }
 
     #[test]

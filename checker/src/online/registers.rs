@@ -51,7 +51,7 @@ enum State {
     /// The register is no longer checked, for this reason.
     Left(String),
     /// A violation has been reported. Its consequences are not reported again.
-    Convicted,
+    Detected,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -108,7 +108,7 @@ impl Registers {
     pub fn followed(&self) -> Followed {
         let left = self.objects.iter().filter_map(|object| match &object.state {
             State::Left(reason) => Some((text(&object.key), reason.clone())),
-            State::Followed(_) | State::Convicted => None,
+            State::Followed(_) | State::Detected => None,
         });
         Followed { events: self.events, keys: self.objects.len(), left: left.collect() }
     }
@@ -128,7 +128,7 @@ impl Registers {
     pub fn live(&self) -> usize {
         let followed = self.objects.iter().filter_map(|object| match &object.state {
             State::Followed(register) => Some(register.live()),
-            State::Left(_) | State::Convicted => None,
+            State::Left(_) | State::Detected => None,
         });
         followed.sum()
     }
@@ -228,7 +228,7 @@ impl Registers {
         let State::Followed(register) = state else { return None };
         let impossible = register.end(operation, ticket, self.events).err()?;
         let violation = impossible.explain(key, &self.names, &self.nodes);
-        *state = State::Convicted;
+        *state = State::Detected;
         Some(violation)
     }
 
@@ -284,7 +284,7 @@ impl Registers {
     fn sweep_names(&mut self) {
         let of_registers = self.objects.iter().filter_map(|object| match &object.state {
             State::Followed(register) => Some(register.names()),
-            State::Left(_) | State::Convicted => None,
+            State::Left(_) | State::Detected => None,
         });
         let of_open = self.begun.values().flat_map(|begun| begun.operation.names());
         self.names.sweep(of_registers.flatten().chain(of_open));

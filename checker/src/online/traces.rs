@@ -56,13 +56,13 @@ fn confirm(traces: &[Trace], checks: &[String], suspected: &mut Vec<String>) -> 
     // A check that panics is reported when the run has ended.
     let reports =
         checks.iter().filter_map(|name| isolated(name, || raft::check(name, traces)).ok()?);
-    let convicting: Vec<_> = reports.filter(|report| report.verdict == Verdict::Invalid).collect();
+    let violated: Vec<_> = reports.filter(|report| report.verdict == Verdict::Invalid).collect();
     let before = std::mem::take(suspected);
     let summaries = |report: &Report| -> Vec<String> {
         report.violations.iter().map(|violation| violation.summary.clone()).collect()
     };
-    *suspected = convicting.iter().flat_map(summaries).collect();
-    convicting
+    *suspected = violated.iter().flat_map(summaries).collect();
+    violated
         .into_iter()
         .find(|report| summaries(report).iter().any(|summary| before.contains(summary)))
 }

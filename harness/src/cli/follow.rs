@@ -324,7 +324,7 @@ mod tests {
     }
 
     /// Whether following a run finds a violation, if it requests this check of this model.
-    fn is_convicted(place: &Path, model: &str, check: &str, lines: &[&str]) -> bool {
+    fn is_detected(place: &Path, model: &str, check: &str, lines: &[&str]) -> bool {
         let run = serde_json::json!({ "judge": { "model": model, "checks": [check] } });
         std::fs::write(place.join("run.json"), run.to_string()).unwrap();
         std::fs::write(place.join("history.jsonl"), lines.join("\n") + "\n").unwrap();
@@ -339,10 +339,10 @@ mod tests {
     #[test]
     fn only_requested_checks_are_followed() {
         let place = tempfile::tempdir().unwrap();
-        assert!(is_convicted(place.path(), "register", "linearizable", &LINES));
-        assert!(!is_convicted(place.path(), "register", "election-safety", &LINES));
-        assert!(!is_convicted(place.path(), "set", "linearizable", &LINES));
-        assert!(is_convicted(place.path(), "register", "monotonic-reads", &LINES_BACK));
+        assert!(is_detected(place.path(), "register", "linearizable", &LINES));
+        assert!(!is_detected(place.path(), "register", "election-safety", &LINES));
+        assert!(!is_detected(place.path(), "set", "linearizable", &LINES));
+        assert!(is_detected(place.path(), "register", "monotonic-reads", &LINES_BACK));
     }
 
     #[test]
@@ -358,8 +358,8 @@ mod tests {
             std::fs::write(traces.join(format!("{node}.1.jsonl")), line.to_string() + "\n")
                 .unwrap();
         }
-        assert!(is_convicted(place.path(), "register", "election-safety", &LINES[..2]));
-        assert!(!is_convicted(place.path(), "register", "linearizable", &LINES[..2]));
+        assert!(is_detected(place.path(), "register", "election-safety", &LINES[..2]));
+        assert!(!is_detected(place.path(), "register", "linearizable", &LINES[..2]));
     }
 
     #[test]

@@ -326,7 +326,7 @@ impl Case<'_> {
         if is_list && !isolation.has_snapshots()
             || search.order.is_some()
             || !search.any_dependency
-            || self.convicting(search).next().is_some()
+            || self.violated(search).next().is_some()
         {
             return;
         }
@@ -354,7 +354,7 @@ impl Case<'_> {
         steps_max: u64,
         budget: Budget,
     ) {
-        let is_open = search.order.is_none() && self.convicting(search).next().is_none();
+        let is_open = search.order.is_none() && self.violated(search).next().is_none();
         if !is_open || !levels::is_decided(self.consistency) {
             return;
         }

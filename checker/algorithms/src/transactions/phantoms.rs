@@ -39,9 +39,9 @@ pub(super) fn check(
     if whole.anomalies.is_empty() {
         return Ok(whole);
     }
-    let is_violated = case.convicting(&whole).next().is_some();
+    let is_violated = case.violated(&whole).next().is_some();
     let items = check(false, if is_violated { case.consistency } else { ReadUncommitted }, budget)?;
-    if case.convicting(&items).next().is_some() {
+    if case.violated(&items).next().is_some() {
         return Ok(with_phantoms(case, items, cycles(whole)));
     }
     whole.needs_gaps = true;

@@ -21,31 +21,31 @@ impl Case<'_> {
     }
 
     fn report(&self, search: &Search, ruled_out: &RuledOut) -> Report {
-        let convicting: Vec<_> = self.convicting(search).collect();
+        let violated: Vec<_> = self.violated(search).collect();
         let name = self.consistency.name().to_string();
-        if !convicting.is_empty() {
+        if !violated.is_empty() {
             let contradiction = match &search.level {
                 Some(LevelResult::Violated(contradiction)) => Some(contradiction),
                 _ => None,
             };
             let violation =
                 |found: &&FoundAnomaly| explain::explain(&self.transactions, found, contradiction);
-            let violations: Vec<Violation> = convicting.iter().map(violation).collect();
+            let violations: Vec<Violation> = violated.iter().map(violation).collect();
             let detail = format!("{}; {}", self.scope(), facts(search, ruled_out));
             let group = |(proof, found): (usize, &&FoundAnomaly)| {
                 let mut group = ViolationGroup::new(&found.anomaly.to_string());
                 group.add_proven(&violations[proof]);
                 ViolationGroup { count: found.count, proof, ..group }
             };
-            let groups = Vec::from_iter(convicting.iter().enumerate().map(group));
+            let groups = Vec::from_iter(violated.iter().enumerate().map(group));
             return Report { groups, ..Report::invalid(name, detail, violations) };
         }
-        let (verdict, detail) = self.not_convicted(search, ruled_out);
+        let (verdict, detail) = self.not_detected(search, ruled_out);
         Report::new(name, verdict, detail)
     }
 
     /// Lists the anomalies that the requested model forbids.
-    pub(super) fn convicting<'b>(
+    pub(super) fn violated<'b>(
         &self,
         search: &'b Search,
     ) -> impl Iterator<Item = &'b FoundAnomaly> {
@@ -77,7 +77,7 @@ impl Case<'_> {
         }
     }
 
-    fn not_convicted(&self, search: &Search, ruled_out: &RuledOut) -> (Verdict, String) {
+    fn not_detected(&self, search: &Search, ruled_out: &RuledOut) -> (Verdict, String) {
         let scope = self.scope();
         if let Some(limit) = self.limit_reached(search) {
             return (Verdict::Unknown, format!("{scope}; {limit}"));
@@ -101,7 +101,7 @@ impl Case<'_> {
 
     fn proofs(&self, search: &Search, verdict: Verdict) -> Vec<ObjectProof> {
         let proofs: Vec<Proof> = match verdict {
-            Verdict::Invalid => self.convicting(search).map(|found| proof(search, found)).collect(),
+            Verdict::Invalid => self.violated(search).map(|found| proof(search, found)).collect(),
             Verdict::Valid => {
                 let order = search.order.as_ref().or(search.commits.as_ref());
                 order.cloned().map(Proof::Order).into_iter().collect()

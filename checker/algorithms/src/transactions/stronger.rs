@@ -18,7 +18,7 @@ impl Case<'_> {
 
     /// Whether a limit has left the verdict open.
     pub(super) fn is_open(&self, search: &Search) -> bool {
-        self.limit_reached(search).is_some() && self.convicting(search).next().is_none()
+        self.limit_reached(search).is_some() && self.violated(search).next().is_none()
     }
 
     /// Lists the requested model and the stronger ones that no anomaly rules out, strongest first.

@@ -78,7 +78,7 @@ fn simulate(
 }
 
 /// Checks many histories, and counts the invalid ones.
-fn convicted(
+fn detected(
     model: Model,
     options: &Options,
     mut record: impl FnMut(&mut Random) -> String,
@@ -116,9 +116,9 @@ fn leases(random: &mut Random, length: u64) -> String {
 fn leases_fail_only_a_server_that_ends_them_early() {
     let ttl = 24_000_000;
     let options = Options { ttl: Some(ttl), drift: Some(0), ..Options::default() };
-    let convicted = |length| convicted(Model::Lease, &options, |random| leases(random, length));
-    assert_eq!(convicted(24), 0);
-    assert!(convicted(12) > cases() / 20);
+    let detected = |length| detected(Model::Lease, &options, |random| leases(random, length));
+    assert_eq!(detected(24), 0);
+    assert!(detected(12) > cases() / 20);
 }
 
 /// A register whose replicas lag behind by some events.
@@ -142,10 +142,10 @@ fn replicas(random: &mut Random, lag: u64) -> String {
 #[test]
 fn old_reads_fail_only_replicas_that_lag_too_much() {
     let options = Options { staleness_max: Some(20_000_000), ..Options::default() };
-    let convicted =
-        |lag| convicted(Model::BoundedStaleness, &options, |random| replicas(random, lag));
-    assert_eq!(convicted(20), 0);
-    assert!(convicted(60) > cases() / 20);
+    let detected =
+        |lag| detected(Model::BoundedStaleness, &options, |random| replicas(random, lag));
+    assert_eq!(detected(20), 0);
+    assert!(detected(60) > cases() / 20);
     let mut random = Random(7);
     let report = properties::check(
         &history(&replicas(&mut random, 0)),
@@ -173,8 +173,8 @@ fn sequence(random: &mut Random, cached: u64) -> String {
 #[test]
 fn identifiers_fail_only_a_sequence_with_caches() {
     let options = Options::default();
-    let convicted =
-        |cached| convicted(Model::MonotonicIds, &options, |random| sequence(random, cached));
-    assert_eq!(convicted(1), 0);
-    assert!(convicted(8) > cases() / 2);
+    let detected =
+        |cached| detected(Model::MonotonicIds, &options, |random| sequence(random, cached));
+    assert_eq!(detected(1), 0);
+    assert!(detected(8) > cases() / 2);
 }

@@ -35,7 +35,7 @@ pub(super) fn check(
     if search.anomalies.iter().all(|found| found.anomaly != Anomaly::Internal) {
         search.anomalies.extend(unrepeatable_reads(&case.transactions).found);
     }
-    if sources.is_any_ambiguous() && case.convicting(&search).next().is_none() {
+    if sources.is_any_ambiguous() && case.violated(&search).next().is_none() {
         let is_plain = assumptions == Assumptions::default();
         let executed = if is_plain { execution(case, &sources, &search, budget) } else { None };
         let by_sources = || conclude(&sources, case.consistency, assumptions, budget);

@@ -318,7 +318,7 @@ impl Solver<'_> {
         let versions = Versions::of(&transactions).map_err(|_| Failure::Limit)?;
         let case = Case { transactions, consistency };
         let search = case.decide(&versions, self.assumptions, self.budget);
-        let found = case.convicting(&search).min_by_key(|found| found.cycle.is_empty()).cloned();
+        let found = case.violated(&search).min_by_key(|found| found.cycle.is_empty()).cloned();
         match found.is_none() && case.limit_reached(&search).is_some() {
             true => Err(Failure::Limit),
             false => Ok((search, found)),

@@ -180,20 +180,20 @@ fn sim_the_same_seed_gives_the_same_bytes() {
 
 /// Requires that some seed exposes the bug, for each of these checks.
 fn convict(bug: Bug, by: &[&str]) {
-    let mut convictions: BTreeMap<String, u32> = BTreeMap::new();
+    let mut detections: BTreeMap<String, u32> = BTreeMap::new();
     for seed in 0..BUG_SEEDS_MAX {
         let run = run(seed, Some(bug));
         let invalid =
             run.not_valid().into_iter().filter(|report| report.verdict == Verdict::Invalid);
         for report in invalid {
-            *convictions.entry(report.name.clone()).or_default() += 1;
+            *detections.entry(report.name.clone()).or_default() += 1;
         }
-        if by.iter().all(|check| convictions.contains_key(*check)) {
-            println!("{bug}: convicted within {} seeds by {convictions:?}", seed + 1);
+        if by.iter().all(|check| detections.contains_key(*check)) {
+            println!("{bug}: convicted within {} seeds by {detections:?}", seed + 1);
             return;
         }
     }
-    panic!("{bug}: {BUG_SEEDS_MAX} seeds convict it by {convictions:?}, expected {by:?}");
+    panic!("{bug}: {BUG_SEEDS_MAX} seeds convict it by {detections:?}, expected {by:?}");
 }
 
 #[test]

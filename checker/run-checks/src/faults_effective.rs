@@ -76,16 +76,16 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
         doubts.push("no fault had an effect".into());
     }
     doubts.extend(unclean(history));
-    let strikes = Strikes::of(history, &faults);
-    let mut struck = Vec::new();
-    for rule in rules.iter().filter(|rule| !strikes.left_out.contains(&rule.rule)) {
-        let (count, words) = strikes.describe(rule);
+    let injections = Injections::of(history, &faults);
+    let mut affected = Vec::new();
+    for rule in rules.iter().filter(|rule| !injections.left_out.contains(&rule.rule)) {
+        let (count, words) = injections.describe(rule);
         // A suite may ask for quiet periods, but not for a run without any fault.
-        let is_excused = strikes.suspended.contains_key(&rule.rule) && !strikes.struck.is_empty();
+        let is_excused = injections.suspended.contains_key(&rule.rule) && !injections.affected.is_empty();
         if count < rule.at_least && !is_excused {
             doubts.push(format!("{words}, expected at least {}", rule.at_least));
         } else {
-            struck.push(words);
+            affected.push(words);
         }
     }
     if !doubts.is_empty() {
@@ -104,7 +104,7 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
         detail += &format!("; without effect: {}", listed(missed, ", "));
     }
     for more in
-        [struck, remarks(history), warnings(history)].into_iter().filter(|more| !more.is_empty())
+        [affected, remarks(history), warnings(history)].into_iter().filter(|more| !more.is_empty())
     {
         detail += &format!("; {}", listed(more, "; "));
     }
@@ -196,9 +196,9 @@ fn healed(history: &History, count: usize) -> String {
 }
 
 /// How often the rules of a fault schedule fired.
-struct Strikes {
+struct Injections {
     /// The occurrences of each rule in which a fault had an effect.
-    struck: BTreeMap<usize, BTreeSet<u64>>,
+    affected: BTreeMap<usize, BTreeSet<u64>>,
     /// Events on which a rule did not fire, because its own faults were still active.
     skipped: BTreeMap<usize, u64>,
     /// Faults that the budget withheld, by rule.
@@ -209,12 +209,12 @@ struct Strikes {
     left_out: BTreeSet<usize>,
 }
 
-impl Strikes {
+impl Injections {
     fn of(history: &History, faults: &[FaultReport]) -> Self {
         let effective: BTreeSet<_> =
             faults.iter().filter(|fault| fault.effective).map(|fault| &fault.id).collect();
-        let mut strikes = Self {
-            struck: BTreeMap::new(),
+        let mut injections = Self {
+            affected: BTreeMap::new(),
             skipped: BTreeMap::new(),
             withheld: BTreeMap::new(),
             suspended: BTreeMap::new(),
@@ -227,25 +227,25 @@ impl Strikes {
             match () {
                 () if Note::EventsSkipped.is(event) => {
                     let events = FaultLine::of(event).events().unwrap_or_default();
-                    *strikes.skipped.entry(rule).or_default() += events;
+                    *injections.skipped.entry(rule).or_default() += events;
                 }
                 () if FaultLine::of(event).suspended() == Some(true) => {
-                    *strikes.suspended.entry(rule).or_default() += 1;
+                    *injections.suspended.entry(rule).or_default() += 1;
                 }
-                () if Note::Withheld.is(event) => *strikes.withheld.entry(rule).or_default() += 1,
+                () if Note::Withheld.is(event) => *injections.withheld.entry(rule).or_default() += 1,
                 () if event.fault.as_ref().is_some_and(|id| effective.contains(id)) => {
                     let occurrence = FaultLine::of(event).occurrence().unwrap_or_default();
-                    strikes.struck.entry(rule).or_default().insert(occurrence);
+                    injections.affected.entry(rule).or_default().insert(occurrence);
                 }
                 () => {}
             }
         }
-        strikes
+        injections
     }
 
     /// How often a rule fired, also in words: `every 5s: kill struck 3 of 6 times`.
     fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
-        let count = self.struck.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
+        let count = self.affected.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
         let mut words = match rule.times {
             Some(times) => format!("`{}` fired {count} of {times} times", rule.what),
             None => format!("`{}` fired {count} times", rule.what),

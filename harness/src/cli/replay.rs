@@ -157,7 +157,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         simulated: false,
         schedule: (!stored_run.workload.is_reactive()).then(|| stored_run.schedule.clone()),
         prepared: None,
-        rules_must_strike: stored_run.info.checks_rules(),
+        rules_must_take_effect: stored_run.info.checks_rules(),
         sabotage: None,
     }
 }

@@ -508,7 +508,7 @@ impl RunOptions {
             simulated: false,
             schedule: None,
             prepared: self.prepared.clone(),
-            rules_must_strike: true,
+            rules_must_take_effect: true,
         }
     }
 }

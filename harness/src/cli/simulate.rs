@@ -187,7 +187,7 @@ impl SimulateArguments {
             simulated: true,
             schedule: None,
             prepared: None,
-            rules_must_strike: true,
+            rules_must_take_effect: true,
         }
     }
 

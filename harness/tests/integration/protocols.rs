@@ -8,7 +8,7 @@ use crate::support::{Place, check};
 
 /// Runs three nodes of a ready-made system, and expects that the fault had its effect and broke no
 /// guarantee. Returns the history.
-fn struck(kind: &str, rule: &str) -> String {
+fn affected(kind: &str, rule: &str) -> String {
     let place = Place::new();
     let text = format!(
         "system: {{ kind: {kind}, nodes: 3 }}\nclients: {{ count: 3, rate: 60/s, timeout: 1s }}\n\
@@ -26,7 +26,7 @@ fn entries_between_members_of_etcd_are_held() {
         return;
     }
     let rule = "{ at: 1s, for: 3s, all_of: [messages: { type: append_entries, hold: true }] }";
-    let history = struck("etcd", rule);
+    let history = affected("etcd", rule);
     let end = history.lines().find(|line| line.contains("stop-messages")).unwrap();
     assert!(end.contains(r#""touched":{"append_entries":"#) && end.contains(r#""held":"#), "{end}");
 }
@@ -39,7 +39,7 @@ fn fault_waits_for_the_request_for_votes_of_a_consul_server() {
     let rule = "{ at: 1s, for: 2s, all_of: [kill: { node: leader }] }\n  \
                 - { on: { message: { type: request_vote } }, for: 7s, all_of: [messages: { \
                 type: append_reply, delay: 100ms }] }";
-    let history = struck("consul", rule);
+    let history = affected("consul", rule);
     let end = history.lines().find(|line| line.contains("stop-messages")).unwrap();
     assert!(end.contains(r#""touched":{"append_reply":"#), "{end}");
 }

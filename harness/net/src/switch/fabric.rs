@@ -368,9 +368,9 @@ impl Fabric {
         };
         let mut breakers = self.breakers.lock().expect(NO_PANIC);
         let fates = breakers.iter_mut().filter_map(|BrokenLinks { links, breaker, .. }| {
-            let is_struck = links.contains(&link);
-            let concerns = is_struck || links.contains(&(link.1, link.0));
-            concerns.then(|| breaker.decide(segment, is_struck))
+            let is_affected = links.contains(&link);
+            let concerns = is_affected || links.contains(&(link.1, link.0));
+            concerns.then(|| breaker.decide(segment, is_affected))
         });
         fates.fold(Fate::Pass, |fate, next| if fate == Fate::Pass { next } else { fate })
     }

@@ -219,7 +219,7 @@ impl Events {
             return false;
         }
         let leader = self.observer.leader();
-        let struck = |running: Vec<String>, target: &Target| {
+        let affected = |running: Vec<String>, target: &Target| {
             let roles =
                 Roles { running, ..Roles::default() }.led_by(leader.clone(), &self.observer);
             let nodes = plan::targets(target, &roles.view(&self.layout, planned.seed));
@@ -230,7 +230,7 @@ impl Events {
         let targets = planned.fault.targets().into_iter();
         targets
             .map(|(_, target)| target)
-            .any(|target| struck(ready(), target) < struck(self.layout.nodes.clone(), target))
+            .any(|target| affected(ready(), target) < affected(self.layout.nodes.clone(), target))
     }
 
     pub(super) fn links(&self, from: &Target, to: &Target, seed: u64) -> Vec<LinkName> {

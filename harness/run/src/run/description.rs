@@ -131,7 +131,7 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
         },
         expect: Expectations {
             ok: required_successes(workload),
-            faults: match options.rules_must_strike {
+            faults: match options.rules_must_take_effect {
                 true => rule_expectations(workload),
                 false => Vec::new(),
             },

@@ -53,7 +53,7 @@ pub struct Options {
     pub prepared: Option<PathBuf>,
     /// Whether each rule of the workload must take effect. Old schedules do not name the rules of
     /// their faults.
-    pub rules_must_strike: bool,
+    pub rules_must_take_effect: bool,
 }
 
 impl Options {

@@ -138,7 +138,7 @@ impl TestBed {
         }
     }
 
-    /// Lets clients work and faults strike for the duration of the workload. The clients go on
+    /// Lets clients work and faults fire for the duration of the workload. The clients go on
     /// afterwards.
     pub(super) async fn drive(
         &mut self,

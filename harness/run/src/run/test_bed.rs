@@ -348,7 +348,7 @@ fn readable_switch(
         false => Journal::without_file(recorder.clone()),
     };
     let messages = Arc::new(MessageLinks::new(&names, seed, journal));
-    let relayed = workload.strikes_messages().then(|| workload.system.protocol_port(protocol));
+    let relayed = workload.affects_messages().then(|| workload.system.protocol_port(protocol));
     let mut switch = Switch::with_stand_ins(&names, relayed, seed)?.reporting_to(recorder);
     let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);

@@ -27,8 +27,8 @@ impl Damage {
         match fault.harm() {
             Harm::Nothing | Harm::Unknown => Self::default(),
             Harm::NodesDown => {
-                let struck = fault.targets().into_iter();
-                let down = struck.flat_map(|(_, target)| targets(target, view).unwrap_or_default());
+                let affected = fault.targets().into_iter();
+                let down = affected.flat_map(|(_, target)| targets(target, view).unwrap_or_default());
                 Self { down: down.collect(), ..Self::default() }
             }
             Harm::LinksImpaired { from, to } => {

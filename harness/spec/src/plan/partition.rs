@@ -99,9 +99,9 @@ fn grudges(
     view: &ClusterView<'_>,
 ) -> Result<BTreeMap<String, Vec<String>>, TargetError> {
     let mut resolved: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (struck, others) in grudge {
+    for (affected, others) in grudge {
         let others = targets(others, view)?;
-        for node in targets(struck, view)? {
+        for node in targets(affected, view)? {
             let apart = others.iter().filter(|other| **other != node).cloned();
             resolved.entry(node.clone()).or_default().extend(apart);
         }
@@ -275,12 +275,12 @@ mod tests {
                 for seed in 0..60 {
                     let cut = shape(named, count, seed);
                     let Between::Groups(_, groups) = &cut.between else { panic!("{cut:?}") };
-                    let (struck, rest) = (groups[0].len(), groups[1].len());
-                    assert!(sizes.contains(&struck) && struck + rest == count, "{cut:?}");
-                    assert_eq!(cut.links.len(), 2 * struck * rest);
+                    let (affected, rest) = (groups[0].len(), groups[1].len());
+                    assert!(sizes.contains(&affected) && affected + rest == count, "{cut:?}");
+                    assert_eq!(cut.links.len(), 2 * affected * rest);
                     let across = |node| groups[0].contains(node);
                     assert!(cut.links.iter().all(|(from, to)| across(from) != across(to)));
-                    seen.insert(struck);
+                    seen.insert(affected);
                 }
                 assert_eq!(seen, sizes.collect(), "{named:?}: every size comes");
             }

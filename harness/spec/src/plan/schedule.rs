@@ -123,11 +123,11 @@ impl Schedule {
 
     /// Returns the nodes that may lose their power. If a fault does not name them, all may.
     pub fn fragile(&self, nodes: &[String]) -> BTreeSet<String> {
-        let struck = self.faults().filter_map(|planned| match &planned.fault {
+        let affected = self.faults().filter_map(|planned| match &planned.fault {
             Fault::PowerLoss(PowerLoss { node, .. }) => Some(node.named()),
             _ => None,
         });
-        struck.flat_map(|named| if named.is_empty() { nodes } else { named }).cloned().collect()
+        affected.flat_map(|named| if named.is_empty() { nodes } else { named }).cloned().collect()
     }
 }
 

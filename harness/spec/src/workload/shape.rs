@@ -263,7 +263,7 @@ impl Workload {
     /// Whether the run must observe or change single messages between nodes.
     pub fn needs_messages(&self) -> bool {
         let waits = self.triggers().any(Trigger::needs_messages);
-        self.system.observe_messages || self.strikes_messages() || waits
+        self.system.observe_messages || self.affects_messages() || waits
     }
 
     /// Iterates over the events that the rules wait for.
@@ -282,7 +282,7 @@ impl Workload {
     }
 
     /// Whether a fault affects single messages between nodes.
-    pub fn strikes_messages(&self) -> bool {
+    pub fn affects_messages(&self) -> bool {
         let mut faults = self.faults.iter().flat_map(FaultRule::faults);
         faults.any(|fault| matches!(fault, Fault::Messages(_))) || self.prepares_for("messages")
     }

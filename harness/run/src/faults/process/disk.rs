@@ -159,12 +159,12 @@ impl Injected for DisturbedNodes {
     /// Only our own node guarantees an exit status.
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let id = &self.id;
-        let struck = |node: &&mut Node| {
+        let affected = |node: &&mut Node| {
             // A simulated restart ends the fault.
             let is_affected = node.pid == exit.pid || node.calls.is_in_force(id);
             node.name == exit.node && is_affected && node.calls.counts(id).disturbed_since_start > 0
         };
-        match self.nodes.iter_mut().find(struck) {
+        match self.nodes.iter_mut().find(affected) {
             Some(node) if exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract => {
                 (node.pid, node.gave_up) = (exit.pid, Some(exit.clone()));
                 true

@@ -206,21 +206,21 @@ fn messages_of_other_programs_get_faults_where_their_protocol_can_be_read() {
         );
         read(&text).map_or_else(|error| error.to_string(), |_| String::new())
     };
-    let strike = |messages: &str| format!("at: 1s, for: 1s, all_of: [messages: {{ {messages} }}]");
+    let inject = |messages: &str| format!("at: 1s, for: 1s, all_of: [messages: {{ {messages} }}]");
     let wait = "on: { message: { type: request_vote } }, for: 1s, all_of: [kill: { node: n1 }]";
     for (system, rule, expected) in [
         ("kind: etcd", wait.to_string(), ""),
-        ("kind: etcd", strike("type: propose, delay: 10ms"), ""),
-        ("kind: etcd", strike("duplicate: 10%"), ""),
-        ("kind: etcd", strike("type: [heartbeat, propose], duplicate: 10%"), "a copy of `propose`"),
-        ("kind: etcd", strike("type: install_snapshot, duplicate: 10%"), "a new request"),
-        ("kind: consul", strike("type: append_reply, hold: true"), ""),
-        ("kind: consul", strike("duplicate: 10%"), "they cannot be duplicated"),
-        ("kind: consul", strike("reorder: 10%"), "use `delay` instead"),
-        ("kind: etcd", strike("reorder: 10%"), ""),
-        ("kind: consul", strike("type: propose, drop: 1%"), "unknown value `propose`"),
-        ("kind: raft", strike("type: propose, drop: 1%"), "unknown value `propose`"),
-        ("kind: redis", strike("drop: 1%"), "cannot decode the messages"),
+        ("kind: etcd", inject("type: propose, delay: 10ms"), ""),
+        ("kind: etcd", inject("duplicate: 10%"), ""),
+        ("kind: etcd", inject("type: [heartbeat, propose], duplicate: 10%"), "a copy of `propose`"),
+        ("kind: etcd", inject("type: install_snapshot, duplicate: 10%"), "a new request"),
+        ("kind: consul", inject("type: append_reply, hold: true"), ""),
+        ("kind: consul", inject("duplicate: 10%"), "they cannot be duplicated"),
+        ("kind: consul", inject("reorder: 10%"), "use `delay` instead"),
+        ("kind: etcd", inject("reorder: 10%"), ""),
+        ("kind: consul", inject("type: propose, drop: 1%"), "unknown value `propose`"),
+        ("kind: raft", inject("type: propose, drop: 1%"), "unknown value `propose`"),
+        ("kind: redis", inject("drop: 1%"), "cannot decode the messages"),
         ("kind: redis", wait.to_string(), "cannot decode the messages"),
     ] {
         let message = description(system, &rule);

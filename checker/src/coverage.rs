@@ -49,7 +49,7 @@ pub fn situations(faults: &[&str]) -> Vec<String> {
 /// Returns the situations that a run reached, as [`situations`] names them.
 pub fn reached(history: &History, traces: &[Trace]) -> BTreeSet<String> {
     let faults = faults_effective::faults(history);
-    let faults = in_force(&faults);
+    let faults = active(&faults);
     let mut situations = BTreeSet::new();
     let mut timelines: BTreeMap<&str, Timeline> = BTreeMap::new();
     for trace in traces {
@@ -88,7 +88,7 @@ pub fn reached(history: &History, traces: &[Trace]) -> BTreeSet<String> {
 
 /// Returns when faults of each kind were active: the begin and the end of each such time, in order
 /// and without overlap.
-fn in_force(faults: &[FaultReport]) -> BTreeMap<&str, Vec<(u64, u64)>> {
+fn active(faults: &[FaultReport]) -> BTreeMap<&str, Vec<(u64, u64)>> {
     let mut kinds: BTreeMap<&str, Vec<(u64, u64)>> = BTreeMap::new();
     for fault in faults {
         if let Some(began) = fault.began {

@@ -74,14 +74,14 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
         return silent("no leader reported its last log index");
     };
     let whole = LogEnds { commit: whole.last, ..whole };
-    let in_force = conditions_at(history, line.time).unwrap_or_default();
+    let active = conditions_at(history, line.time).unwrap_or_default();
     let behind = nodes.iter().filter(|(_, log)| **log != Some(whole));
     let (kept_behind, behind): (Vec<_>, Vec<_>) =
-        behind.partition(|(node, _)| in_force.may_keep_behind(node, &leader));
+        behind.partition(|(node, _)| active.may_keep_behind(node, &leader));
     if behind.is_empty() {
         return converged(nodes.len(), &kept_behind);
     }
-    if in_force.may_keep_from_committing(&leader) {
+    if active.may_keep_from_committing(&leader) {
         return unknown(&format!("faults that are still active may keep {leader} from committing"));
     }
     let heal = history.phase("heal").map_or(line.time, |heal| heal.time);

@@ -193,10 +193,10 @@ fn whole_number(index: &Value) -> Option<u64> {
 /// fault touches them.
 fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
     let last = digests.iter().filter(|digest| digest.applied.is_none()).map(|digest| digest.time);
-    let in_force = last.max().and_then(|last| conditions_at(history, last));
-    let in_force = in_force.unwrap_or_default();
-    let Some(majority) = in_force.untouched_majority() else { return BTreeSet::new() };
-    if in_force.touches_auxiliary(&majority) {
+    let active = last.max().and_then(|last| conditions_at(history, last));
+    let active = active.unwrap_or_default();
+    let Some(majority) = active.untouched_majority() else { return BTreeSet::new() };
+    if active.touches_auxiliary(&majority) {
         // The nodes may replicate through it, so any of them may be behind.
         let last: Vec<_> = digests.iter().filter(|digest| digest.applied.is_none()).collect();
         let differ = last.iter().any(|digest| digest.digest != last[0].digest);
@@ -204,7 +204,7 @@ fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
     }
     let is_touched = |digest: &&Digest<'_>| {
         !majority.iter().any(|node| node == digest.node)
-            && !in_force.is_untouched_non_voter(digest.node, &majority)
+            && !active.is_untouched_non_voter(digest.node, &majority)
     };
     let (touched, untouched): (Vec<_>, Vec<_>) =
         digests.iter().filter(|digest| digest.applied.is_none()).partition(is_touched);

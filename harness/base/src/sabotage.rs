@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Sabotage {
-    /// The relay passes everything, whatever fault is in force.
+    /// The relay passes everything, whatever fault is active.
     RelayIgnoresFaults,
     /// A node that is to be killed gets no signal.
     KillKillsNothing,

@@ -79,7 +79,7 @@ pub(super) async fn clean_up(workload: &Workload, directory: &RunDirectory) {
     secrets::scrub(workload, directory);
 }
 
-/// Ends the faults that are still in force on nodes that nobody stops: a command failed, or the run
+/// Ends the faults that are still active on nodes that nobody stops: a command failed, or the run
 /// ended in the middle of one.
 async fn repair(run: &Path) {
     for repair in ledger::open_repairs(run).unwrap_or_default() {

@@ -69,7 +69,7 @@ impl HostDisk {
         let mut state = self.lock();
         state.now = now;
         let State { calls, stalled_by, .. } = &mut *state;
-        stalled_by.retain(|fault| calls.as_ref().is_some_and(|calls| calls.is_in_force(fault)));
+        stalled_by.retain(|fault| calls.as_ref().is_some_and(|calls| calls.is_active(fault)));
         now < state.busy_until || !state.stalled_by.is_empty()
     }
 

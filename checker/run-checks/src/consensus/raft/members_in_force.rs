@@ -30,7 +30,7 @@ pub fn check(traces: &[Trace]) -> Report {
             let Some((expected, why)) = expected else { continue };
             checked += 1;
             if place.reports().as_ref() != Some(&expected) {
-                violations.push(not_in_force(place, &expected, why));
+                violations.push(not_active(place, &expected, why));
                 break; // Later violations follow from it.
             }
         }
@@ -170,7 +170,7 @@ impl<'a> Configurations<'a> {
     }
 }
 
-fn not_in_force(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Violation {
+fn not_active(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Violation {
     let list = |ids: &BTreeSet<&str>| ids.iter().copied().collect::<Vec<_>>().join(", ");
     let [voters, outgoing, learners] = members.each_ref().map(list);
     let mut told = voters;

@@ -270,7 +270,7 @@ impl FileCalls {
     }
 
     /// Whether a fault still holds up operations.
-    pub fn is_in_force(&self, id: &str) -> bool {
+    pub fn is_active(&self, id: &str) -> bool {
         self.rules().is_active(id)
     }
 

@@ -45,7 +45,7 @@ impl Faults for OnDisk {
         let thread = access.thread;
         Decision::Wait(Box::new(move || {
             let is_early = || due.is_none_or(|due| Instant::now() < due);
-            while is_early() && calls.is_in_force(&fault) && !calls.must_return(thread) {
+            while is_early() && calls.is_active(&fault) && !calls.must_return(thread) {
                 std::thread::sleep(PAUSE);
             }
         }))

@@ -93,12 +93,12 @@ impl Rules {
 
     /// Whether any active fault is such a one.
     pub(super) fn any(&self, is_meant: impl Fn(&Disk) -> bool) -> bool {
-        self.in_force().any(|rule| is_meant(&rule.fault))
+        self.active().any(|rule| is_meant(&rule.fault))
     }
 
     /// Whether an active fault has disturbed the node since its latest start.
     pub(super) fn has_disturbed_start(&self) -> bool {
-        self.in_force().any(|rule| rule.counts.disturbed_since_start > 0)
+        self.active().any(|rule| rule.counts.disturbed_since_start > 0)
     }
 
     /// Counts a write that a full disk lets pass.
@@ -107,7 +107,7 @@ impl Rules {
         full.for_each(|rule| rule.counts.matched += 1);
     }
 
-    fn in_force(&self) -> impl Iterator<Item = &Rule> {
+    fn active(&self) -> impl Iterator<Item = &Rule> {
         self.active.iter().filter(|rule| !rule.is_suspended)
     }
 
@@ -127,27 +127,27 @@ impl Rules {
 
     /// Whether a fault is active.
     pub(super) fn is_active(&self, id: &str) -> bool {
-        self.in_force().any(|rule| rule.id == id)
+        self.active().any(|rule| rule.id == id)
     }
 
     /// Whether an active fault concerns this file.
     pub(super) fn covers(&self, id: &str, file: &str) -> bool {
-        self.in_force().any(|rule| rule.id == id && rule.matches(file))
+        self.active().any(|rule| rule.id == id && rule.matches(file))
     }
 
     /// Whether any active fault concerns this operation.
     pub(super) fn concerns(&self, operation: FileOperation) -> bool {
-        self.in_force().any(|rule| rule.fault.on == operation)
+        self.active().any(|rule| rule.fault.on == operation)
     }
 
     /// Whether any active fault loses writes.
     pub(super) fn may_lose(&self) -> bool {
-        self.in_force().any(|rule| rule.fault.lose)
+        self.active().any(|rule| rule.fault.lose)
     }
 
     /// Whether this fault loses writes.
     pub(super) fn is_losing(&self, id: &str) -> bool {
-        self.in_force().any(|rule| rule.id == id && rule.fault.lose)
+        self.active().any(|rule| rule.id == id && rule.fault.lose)
     }
 
     /// Counts a failed sync that should lose writes.
@@ -175,7 +175,7 @@ impl Rules {
 
     /// Whether a failed fsync of this file loses what was written to it.
     pub(super) fn loses(&self, file: &str) -> bool {
-        self.in_force().any(|rule| rule.fault.lose && rule.matches(file))
+        self.active().any(|rule| rule.fault.lose && rule.matches(file))
     }
 
     /// Decides about an operation on a file. Returns the disturbance with the id of its fault.

@@ -20,7 +20,7 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
     let history = &run_data.history;
     let run_verdict = sanitize::texts(&RunVerdict {
         verdict: Verdict::Unknown,
-        faults: faults_effective::faults(history).into_iter().map(in_force).collect(),
+        faults: faults_effective::faults(history).into_iter().map(active).collect(),
         operations: history.counts(),
         failures: history.failures(),
         ..RunVerdict::of_checks(Vec::new())
@@ -46,7 +46,7 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
 }
 
 /// Gives a fault that has not ended the benefit of the doubt: its effect is recorded at its end.
-fn in_force(fault: FaultReport) -> FaultReport {
+fn active(fault: FaultReport) -> FaultReport {
     FaultReport { effective: fault.effective || fault.ended.is_none(), ..fault }
 }
 

@@ -74,7 +74,7 @@ impl Node {
 
     /// Ends the fault `id` on this node, which may have restarted since it began.
     fn end(&mut self, id: &str, cluster: &Cluster) -> Disturbed {
-        if self.gave_up.is_none() && self.calls.is_in_force(id) {
+        if self.gave_up.is_none() && self.calls.is_active(id) {
             self.pid = cluster.pid(&self.name).unwrap_or(self.pid);
         }
         let mapped = self.calls.mapped(id, self.pid);
@@ -142,7 +142,7 @@ impl DisturbedNodes {
     /// process has taken its place.
     fn may_end_yet(&self) -> bool {
         let may_end = |node: &Node| {
-            node.calls.is_in_force(&self.id)
+            node.calls.is_active(&self.id)
                 && node.calls.counts(&self.id).disturbed_since_start > 0
         };
         // A disk that is only full need not end a node.
@@ -161,7 +161,7 @@ impl Injected for DisturbedNodes {
         let id = &self.id;
         let affected = |node: &&mut Node| {
             // A simulated restart ends the fault.
-            let is_affected = node.pid == exit.pid || node.calls.is_in_force(id);
+            let is_affected = node.pid == exit.pid || node.calls.is_active(id);
             node.name == exit.node && is_affected && node.calls.counts(id).disturbed_since_start > 0
         };
         match self.nodes.iter_mut().find(affected) {

@@ -22,8 +22,8 @@ pub struct InputLimits {
     pub bytes_in_memory: u64,
     /// The length of a line in bytes. 256 MiB by default.
     pub line_bytes: u64,
-    /// How many times its own size a packed file may unpack to. The first 16 MiB are free. 200 by
-    /// default; histories unpack to 10 to 50 times their size.
+    /// How many times its own size a compressed file may decompress to. The first 16 MiB are free.
+    /// 200 by default; histories decompress to 10 to 50 times their size.
     pub expansion: u64,
     /// How long to wait for a process that writes to a named pipe. 5 seconds by default.
     pub writer_wait: Duration,
@@ -44,8 +44,8 @@ impl Default for InputLimits {
 /// Lists and maps may be nested this deep, in every form. `serde_json` has the same limit.
 pub const DEPTH_MAX: u32 = 128;
 
-/// Returns where a file is: at this path, or beside it under the name that it has when it is packed
-/// with gzip, or when it is not. The recorded files of a run may be packed.
+/// Returns where a file is: at this path, or beside it under the name that it has when it is
+/// compressed with gzip, or when it is not. The recorded files of a run may be compressed.
 pub fn located(path: &Path) -> Cow<'_, Path> {
     if path.exists() {
         return path.into();
@@ -57,8 +57,8 @@ pub fn located(path: &Path) -> Cow<'_, Path> {
     if other.is_file() { other.into() } else { path.into() }
 }
 
-/// Opens a file or a pipe for reading, or its packed form ([`located`]). Refuses a named pipe to
-/// which no process writes.
+/// Opens a file or a pipe for reading, or its compressed form ([`located`]). Refuses a named pipe
+/// to which no process writes.
 pub fn open(path: &Path, limits: &InputLimits) -> io::Result<File> {
     let path = &*located(path);
     if !std::fs::metadata(path)?.file_type().is_fifo() {

@@ -1,4 +1,5 @@
-//! The run directories of earlier runs: lists them, removes old ones, and packs those that passed.
+//! The run directories of earlier runs: lists them, removes old ones, and compresses those that
+//! passed.
 
 use std::fs::{DirEntry, File};
 use std::io::{self, Write};
@@ -145,8 +146,8 @@ pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>>
     Ok(removed)
 }
 
-/// Packs the recorded files of a run, and removes the data of its nodes.
-pub fn pack(directory: &Path) -> io::Result<()> {
+/// Compresses the recorded files of a run, and removes the data of its nodes.
+pub fn compress(directory: &Path) -> io::Result<()> {
     let mut files: Vec<_> =
         ["history.jsonl", "messages.jsonl"].map(|name| directory.join(name)).into();
     for dir in ["trace", "logs", logs::TIMES] {
@@ -154,7 +155,7 @@ pub fn pack(directory: &Path) -> io::Result<()> {
         files.extend(entries.map(|entry| entry.path()));
     }
     for file in files.iter().filter(|file| file.is_file()) {
-        pack_file(file)?;
+        compress_file(file)?;
     }
     match std::fs::remove_dir_all(directory.join("data")) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -162,14 +163,14 @@ pub fn pack(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces a file by its packed form. One of both is whole at any moment.
-fn pack_file(file: &Path) -> io::Result<()> {
+/// Replaces a file by its compressed form. One of both is whole at any moment.
+fn compress_file(file: &Path) -> io::Result<()> {
     let name = file.as_os_str().to_string_lossy();
-    let (packed, partial) = (format!("{name}.gz"), format!("{name}.gz.partial"));
+    let (compressed, partial) = (format!("{name}.gz"), format!("{name}.gz.partial"));
     let mut compressor = Compressor::new(File::create(&partial)?, Compression::Gzip);
     io::copy(&mut File::open(file)?, &mut compressor)?;
     compressor.finish()?.flush()?;
-    std::fs::rename(partial, packed)?;
+    std::fs::rename(partial, compressed)?;
     std::fs::remove_file(file)
 }
 
@@ -229,7 +230,7 @@ mod tests {
         let traces = || checker::trace::read_dir(&run.traces()).unwrap();
         let plain = traces();
         assert_eq!(plain.len(), 1);
-        pack(run.path()).unwrap();
+        compress(run.path()).unwrap();
         assert!(!history.exists() && !run.path().join("data").exists());
         assert_eq!(checker::history::History::read(&history).unwrap().operations().len(), 1);
         assert_eq!(format!("{:?}", traces()), format!("{plain:?}"));

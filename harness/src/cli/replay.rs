@@ -150,7 +150,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         publish: Vec::new(),
         ready: None,
         limits: arguments.limits.limits(),
-        packs: false,
+        compresses: false,
         reports_passes: true,
         tests_mutants: true,
         progress: arguments.output.is_verbose(),

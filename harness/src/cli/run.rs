@@ -304,7 +304,7 @@ fn store(finished: Finished, options: &Options) -> anyhow::Result<Finished> {
     if options.reports(run_verdict) {
         report::write(directory.path(), info, run_verdict)?;
     }
-    if options.packs && run_verdict.verdict == Verdict::Valid {
+    if options.compresses && run_verdict.verdict == Verdict::Valid {
         old_runs::pack(directory.path()).context("cannot compress the history")?;
     }
     Ok(finished)
@@ -501,7 +501,7 @@ impl RunOptions {
             publish: self.publish.clone(),
             ready: self.ready.clone(),
             limits: request.limits,
-            packs: self.packed && !self.unpacked,
+            compresses: self.packed && !self.unpacked,
             reports_passes: !self.report_failures_only,
             tests_mutants: !self.no_notices,
             progress: self.output.is_verbose(),

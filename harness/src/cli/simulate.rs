@@ -180,7 +180,7 @@ impl SimulateArguments {
             ready: None,
             fail_fast: false,
             limits: self.limits.limits(),
-            packs: false,
+            compresses: false,
             reports_passes: !self.report_failures_only,
             tests_mutants: !self.report_failures_only,
             progress: false,

@@ -40,7 +40,7 @@ pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};
 pub use pairing::{HistoryBuilder, is_retired};
 pub use parts::{Part, Parts};
 pub use read::{Error, FieldMap, ReadOptions, Tuples, mapping};
-pub use read::{is_read, lines, outputs, read_unpacked, reason, status, wrapper};
+pub use read::{is_read, lines, outputs, read_decompressed, reason, status, wrapper};
 pub use recorder::{OpenOperation, Recorder};
 pub use rewrite::{EarlierOperation, is_initial};
 #[doc(hidden)]

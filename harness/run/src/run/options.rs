@@ -37,8 +37,8 @@ pub struct Options {
     /// For `faultline up`: gets the run directory when the cluster takes requests.
     pub ready: Option<mpsc::Sender<PathBuf>>,
     pub limits: Limits,
-    /// Whether to pack the history if the run passes, and to remove the data of the nodes.
-    pub packs: bool,
+    /// Whether to compress the history if the run passes, and to remove the data of the nodes.
+    pub compresses: bool,
     /// Whether runs that pass get a report page, too.
     pub reports_passes: bool,
     /// Whether to measure the mutation score of a run that passes.

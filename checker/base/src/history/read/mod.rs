@@ -28,9 +28,9 @@ pub use self::error::reason;
 use self::events::collector::Collector;
 use self::formats::chunk::{Chunk, Source};
 use self::formats::form::Form;
-use self::formats::unpack::Input;
-pub use self::formats::unpack::read as read_unpacked;
-use self::formats::{csv, edn_events, log, objects, unpack};
+use self::formats::decompress::Input;
+pub use self::formats::decompress::read as read_decompressed;
+use self::formats::{csv, edn_events, log, objects, decompress};
 pub use self::interpretation::column::is_read;
 pub use self::interpretation::{outputs, status, wrapper};
 pub use self::options::field_map::FieldMap;
@@ -45,7 +45,7 @@ use crate::input::InputLimits;
 
 impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
-    /// logs or CSV (`docs/convert.md`). Each may be packed with gzip or zstd.
+    /// logs or CSV (`docs/convert.md`). Each may be compressed with gzip or zstd.
     ///
     /// A last line that is truncated is left out, because the writer may have been killed while
     /// writing it; [`History::cut_off`] reports that. Any other line that is not an event is an
@@ -70,7 +70,7 @@ impl History {
         if let Some(mapping) = options.fields.mapping() {
             return mapping.read(path, options);
         }
-        let opened = unpack::open(path, &options.limits, &options.fields);
+        let opened = decompress::open(path, &options.limits, &options.fields);
         let (form, input) = opened.map_err(|source| Error::Io { path: path.into(), source })?;
         read_form(form, input, options, path)
     }
@@ -78,7 +78,7 @@ impl History {
     /// Like [`History::read_with`], from bytes in memory. Error messages show the name.
     pub fn from_bytes(bytes: &[u8], tuples: Tuples, name: &Path) -> Result<Self, Error> {
         let (form, input) =
-            unpack::of_bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
+            decompress::of_bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
         read_form(form, input, &ReadOptions { tuples, ..ReadOptions::default() }, name)
     }
 }

@@ -1,4 +1,4 @@
-//! Packs an output with gzip or zstd.
+//! Compresses an output with gzip or zstd.
 
 use std::io::{self, Write};
 use std::str::FromStr;
@@ -33,35 +33,35 @@ impl FromStr for Compression {
     }
 }
 
-/// A writer that packs. [`Compressor::finish`] must be called to write the end.
-pub struct Compressor<W: Write>(Packing<W>);
+/// A writer that compresses. [`Compressor::finish`] must be called to write the end.
+pub struct Compressor<W: Write>(Compressor<W>);
 
-enum Packing<W: Write> {
+enum Compressor<W: Write> {
     None(W),
     Gzip(GzEncoder<W>),
     /// With the bytes that do not fill a frame yet.
     Zstd(W, Vec<u8>),
 }
 
-/// The size of a zstd frame before packing. It bounds the memory.
+/// The size of a zstd frame before compression. It bounds the memory.
 const FRAME_BYTES: usize = 4 << 20;
 
 impl<W: Write> Compressor<W> {
     /// Creates a compressor in front of an output.
     pub fn new(out: W, compression: Compression) -> Self {
         Self(match compression {
-            Compression::None => Packing::None(out),
-            Compression::Gzip => Packing::Gzip(GzEncoder::new(out, flate2::Compression::default())),
-            Compression::Zstd => Packing::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
+            Compression::None => Compressor::None(out),
+            Compression::Gzip => Compressor::Gzip(GzEncoder::new(out, flate2::Compression::default())),
+            Compression::Zstd => Compressor::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
         })
     }
 
     /// Writes the end, flushes, and returns the output.
     pub fn finish(self) -> io::Result<W> {
         let mut out = match self.0 {
-            Packing::None(out) => out,
-            Packing::Gzip(encoder) => encoder.finish()?,
-            Packing::Zstd(mut out, mut rest) => {
+            Compressor::None(out) => out,
+            Compressor::Gzip(encoder) => encoder.finish()?,
+            Compressor::Zstd(mut out, mut rest) => {
                 frame(&mut out, &mut rest)?;
                 out
             }
@@ -81,9 +81,9 @@ fn frame(out: &mut impl Write, rest: &mut Vec<u8>) -> io::Result<()> {
 impl<W: Write> Write for Compressor<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.0 {
-            Packing::None(out) => out.write(bytes),
-            Packing::Gzip(encoder) => encoder.write(bytes),
-            Packing::Zstd(out, rest) => {
+            Compressor::None(out) => out.write(bytes),
+            Compressor::Gzip(encoder) => encoder.write(bytes),
+            Compressor::Zstd(out, rest) => {
                 let taken = bytes.len().min(FRAME_BYTES - rest.len());
                 rest.extend_from_slice(&bytes[..taken]);
                 if rest.len() == FRAME_BYTES {
@@ -97,8 +97,8 @@ impl<W: Write> Write for Compressor<W> {
     /// Flushes complete frames. The rest follows with the next frame or the end.
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.0 {
-            Packing::None(out) | Packing::Zstd(out, _) => out.flush(),
-            Packing::Gzip(encoder) => encoder.flush(),
+            Compressor::None(out) | Compressor::Zstd(out, _) => out.flush(),
+            Compressor::Gzip(encoder) => encoder.flush(),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt;
 use rayon::prelude::*;
 use serde_json::{Map, Value};
 
-use super::unpack::Input;
+use super::decompress::Input;
 use crate::history::operation::Malformed;
 use crate::history::pairing::{ClientEvent, Pairing, Tables, numbered};
 use crate::history::read::error::reason;

@@ -9,4 +9,4 @@ pub(super) mod log;
 pub(super) mod objects;
 mod quotes;
 mod thousands;
-pub(super) mod unpack;
+pub(super) mod decompress;

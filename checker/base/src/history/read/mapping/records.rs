@@ -11,7 +11,7 @@ use super::span::{Span, newlines};
 use crate::history::read::error::{Error, reason};
 use crate::history::read::formats::csv;
 use crate::history::read::formats::form::Form;
-use crate::history::read::formats::unpack::{self, Input};
+use crate::history::read::formats::decompress::{self, Input};
 use crate::history::read::options::rules::Mapping;
 use crate::history::read::syntax::edn::Cursor;
 use crate::history::read::syntax::text::{Place, SyntaxError, no_event};
@@ -178,7 +178,7 @@ impl<'a> Records<'a> {
 }
 
 fn load(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, String)> {
-    let (form, Input::Stream(stream)) = unpack::open(path, limits, &Mapping::default().into())?
+    let (form, Input::Stream(stream)) = decompress::open(path, limits, &Mapping::default().into())?
     else {
         unreachable!("with a mapping, no file is taken for native JSON lines");
     };

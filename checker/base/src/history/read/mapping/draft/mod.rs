@@ -19,7 +19,7 @@ use crate::escape::{describe_value, escaped};
 use crate::history::field_name;
 use crate::history::read::error::Error;
 use crate::history::read::formats::form::Form;
-use crate::history::read::formats::unpack;
+use crate::history::read::formats::decompress;
 use crate::history::read::options::field_map::FieldMap;
 use crate::input::InputLimits;
 
@@ -33,7 +33,7 @@ const VALUES_MAX: usize = 6;
 
 /// Whether a regular file is JSON or CSV in no native format.
 pub fn may_need_map(path: &Path, limits: &InputLimits) -> bool {
-    let form = || unpack::open(path, limits, &FieldMap::default()).map(|opened| opened.0);
+    let form = || decompress::open(path, limits, &FieldMap::default()).map(|opened| opened.0);
     path.is_file() && matches!(form(), Ok(None | Some(Form::Objects | Form::Table(_))))
 }
 

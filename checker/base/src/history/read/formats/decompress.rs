@@ -1,4 +1,4 @@
-//! Opens a history and unpacks it.
+//! Opens a history and decompresses it.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -45,17 +45,17 @@ pub(crate) fn open(
             return Ok((form, Input::File(file, length)));
         }
     }
-    unpacked(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
+    decompressed(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
 }
 
-/// Reads a whole file into memory, unpacked.
+/// Reads a whole file into memory, decompressed.
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
-    let packed = input::read(path, limits)?;
-    if compression(&packed) == Compression::None {
-        return Ok(packed);
+    let compressed = input::read(path, limits)?;
+    if compression(&compressed) == Compression::None {
+        return Ok(compressed);
     }
     let mut bytes = Vec::new();
-    if let (_, Input::Stream(stream)) = of_bytes(&packed)? {
+    if let (_, Input::Stream(stream)) = of_bytes(&compressed)? {
         Limited::new(stream, limits.bytes_in_memory).read_to_end(&mut bytes)?;
     }
     Ok(bytes)
@@ -63,7 +63,7 @@ pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
 
 /// Detects the form of a text in memory.
 pub(crate) fn of_bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
-    unpacked(
+    decompressed(
         compression(bytes),
         io::Cursor::new(bytes.to_vec()),
         &InputLimits::default(),
@@ -79,26 +79,26 @@ fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
     }
 }
 
-fn unpacked(
+fn decompressed(
     compression: Compression,
-    packed: impl Read + Send + 'static,
+    compressed: impl Read + Send + 'static,
     limits: &InputLimits,
     map: &FieldMap,
 ) -> io::Result<(Option<Form>, Input)> {
-    let packed_bytes = Arc::new(AtomicU64::new(0));
-    let packed = Counted { inner: packed, count: packed_bytes.clone() };
-    // A packed file may go on for ever without unpacking to anything.
-    let packed = BufReader::with_capacity(BUFFER_BYTES, Limited::new(packed, limits.bytes));
+    let compressed_bytes = Arc::new(AtomicU64::new(0));
+    let compressed = Counted { inner: compressed, count: compressed_bytes.clone() };
+    // A compressed file may go on for ever without unpacking to anything.
+    let compressed = BufReader::with_capacity(BUFFER_BYTES, Limited::new(compressed, limits.bytes));
     let expansion_max = limits.expansion;
     let stream: Stream = match compression {
-        Compression::None => Box::new(packed),
+        Compression::None => Box::new(compressed),
         Compression::Gzip => {
-            let inner = MultiGzDecoder::new(packed);
-            Box::new(Expansion { inner, packed_bytes, bytes: 0, expansion_max })
+            let inner = MultiGzDecoder::new(compressed);
+            Box::new(Expansion { inner, compressed_bytes, bytes: 0, expansion_max })
         }
         Compression::Zstd => {
-            let inner = Zstd::new(packed);
-            Box::new(Expansion { inner, packed_bytes, bytes: 0, expansion_max })
+            let inner = Zstd::new(compressed);
+            Box::new(Expansion { inner, compressed_bytes, bytes: 0, expansion_max })
         }
     };
     let mut stream = encoding::to_utf8(stream)?;
@@ -113,7 +113,7 @@ fn unpacked(
     Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))
 }
 
-/// Counts the bytes that are read from a packed file.
+/// Counts the bytes that are read from a compressed file.
 struct Counted<R> {
     inner: R,
     count: Arc<AtomicU64>,
@@ -127,25 +127,25 @@ impl<R: Read> Read for Counted<R> {
     }
 }
 
-/// Refuses a file that unpacks to many times its size: a decompression bomb.
+/// Refuses a file that decompresses to many times its size: a decompression bomb.
 struct Expansion<R> {
     inner: R,
-    /// How much of the packed file has been read.
-    packed_bytes: Arc<AtomicU64>,
-    /// How much it has unpacked to.
+    /// How much of the compressed file has been read.
+    compressed_bytes: Arc<AtomicU64>,
+    /// How much it has decompressed to.
     bytes: u64,
     expansion_max: u64,
 }
 
-/// Every file may unpack to this many bytes, however small it is.
+/// Every file may decompress to this many bytes, however small it is.
 const EXPANSION_FREE_BYTES: u64 = 16 << 20;
 
 impl<R: Read> Read for Expansion<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.inner.read(buffer).map_err(cut_off)?;
         self.bytes += length as u64;
-        let packed_bytes = self.packed_bytes.load(Ordering::Relaxed);
-        let bytes_max = packed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
+        let compressed_bytes = self.compressed_bytes.load(Ordering::Relaxed);
+        let bytes_max = compressed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
         if self.bytes > bytes_max {
             let what =
                 format!("it decompresses to more than {} times its size", self.expansion_max);
@@ -155,7 +155,7 @@ impl<R: Read> Read for Expansion<R> {
     }
 }
 
-/// Says what to do with a packed file that lacks its end.
+/// Says what to do with a compressed file that lacks its end.
 fn cut_off(error: io::Error) -> io::Error {
     // The decoder of zstd wraps the cause, and shows it only in its message.
     let is_early =
@@ -168,7 +168,7 @@ fn cut_off(error: io::Error) -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, advice)
 }
 
-/// The size of the buffer for packed bytes.
+/// The size of the buffer for compressed bytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
 /// Reads the bytes that show the form.
@@ -191,22 +191,22 @@ fn compression(prefix: &[u8]) -> Compression {
     }
 }
 
-/// Unpacks a sequence of zstd frames, as `zstd` and `pzstd` write them.
+/// Decompresses a sequence of zstd frames, as `zstd` and `pzstd` write them.
 struct Zstd<R> {
-    packed: R,
+    compressed: R,
     frame: FrameDecoder,
     is_open: bool,
 }
 
 impl<R: BufRead> Zstd<R> {
-    fn new(packed: R) -> Self {
-        Self { packed, frame: FrameDecoder::new(), is_open: false }
+    fn new(compressed: R) -> Self {
+        Self { compressed, frame: FrameDecoder::new(), is_open: false }
     }
 
     /// Begins the next frame; false at the end of the file.
     fn begin(&mut self) -> io::Result<bool> {
-        while !self.packed.fill_buf()?.is_empty() {
-            match self.frame.reset(&mut self.packed) {
+        while !self.compressed.fill_buf()?.is_empty() {
+            match self.frame.reset(&mut self.compressed) {
                 Ok(()) => {
                     self.is_open = true;
                     return Ok(true);
@@ -215,7 +215,7 @@ impl<R: BufRead> Zstd<R> {
                     length,
                     ..
                 })) => {
-                    let mut skipped = (&mut self.packed).take(length.into());
+                    let mut skipped = (&mut self.compressed).take(length.into());
                     if io::copy(&mut skipped, &mut io::sink())? < length.into() {
                         return Err(io::ErrorKind::UnexpectedEof.into());
                     }
@@ -251,7 +251,7 @@ impl<R: BufRead> Read for Zstd<R> {
             }
             while self.frame.can_collect() == 0 && !self.frame.is_finished() {
                 let some = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame.decode_blocks(&mut self.packed, some).map_err(io::Error::other)?;
+                self.frame.decode_blocks(&mut self.compressed, some).map_err(io::Error::other)?;
             }
             let length = self.frame.read(buffer)?;
             if length > 0 {

@@ -32,8 +32,8 @@ fn history(text: &str) -> tempfile::NamedTempFile {
 
 fn evaluate(model: &str, text: &str) -> Judgement {
     let model = Model::from_str(model).unwrap();
-    let question = AnalysisOptions { model: Some(model), ..AnalysisOptions::default() };
-    analysis::judge(history(text).path(), &question).unwrap().judgement
+    let options = AnalysisOptions { model: Some(model), ..AnalysisOptions::default() };
+    analysis::judge(history(text).path(), &options).unwrap().judgement
 }
 
 fn check_valid(model: &str, text: &str) {

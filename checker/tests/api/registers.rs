@@ -28,8 +28,8 @@ fn history(text: &str) -> String {
 fn evaluate(text: &str, limits: &Limits) -> Judgement {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    let question = AnalysisOptions { limits: *limits, ..AnalysisOptions::default() };
-    analysis::judge(file.path(), &question).unwrap().judgement
+    let options = AnalysisOptions { limits: *limits, ..AnalysisOptions::default() };
+    analysis::judge(file.path(), &options).unwrap().judgement
 }
 
 /// Expects a violation with this name and these words in the explanation.

@@ -171,8 +171,8 @@ fn program_of_that_time_records_and_checks() {
     let format = checker::history::Format::Json;
     recorder.history().write(format, &mut file.as_file()).unwrap();
 
-    let question = Question { certify: true, ..Question::default() };
-    let checked = judge(file.path(), &question).unwrap();
+    let options = Question { certify: true, ..Question::default() };
+    let checked = judge(file.path(), &options).unwrap();
     assert_eq!(checked.judgement.verdict, Verdict::Valid);
     assert_eq!(History::read_with(file.path(), Tuples::Detect).unwrap().operations().len(), 1);
 }

@@ -80,7 +80,7 @@ impl Section {
             let questions = questions.as_array().into_iter().flatten().map(expression);
             return Err(format!(
                 "this draft is unfinished: answer what is under `undecided`, then delete that section{}",
-                String::from_iter(questions.map(|question| format!("\n  - {question}")))
+                String::from_iter(questions.map(|options| format!("\n  - {options}")))
             ));
         }
         let mut mapping = Mapping::default();

@@ -141,7 +141,7 @@ fn what_cannot_be_checked_or_proved_is_refused() {
     let wrong = check_as(file.path(), Model::CasRegister).unwrap_err().to_string();
     assert!(wrong.ends_with("line 1: the value of a cas must be [old, new]"), "{wrong}");
     std::fs::write(file.path(), BANK).unwrap();
-    let question = AnalysisOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
-    let wrong = judge(file.path(), &question).unwrap_err().to_string();
+    let options = AnalysisOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
+    let wrong = judge(file.path(), &options).unwrap_err().to_string();
     assert!(wrong.contains("the checker for bank produces no proofs"), "{wrong}");
 }

@@ -36,10 +36,10 @@ pub(super) async fn finish(
 pub fn check_run(
     directory: &Path,
     info: &mut RunInfo,
-    question: &AnalysisOptions,
+    options: &AnalysisOptions,
 ) -> anyhow::Result<RunVerdict> {
     let analysis =
-        with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
+        with_status("checking…", || objects::analyze(directory, &options.clone().into()))?;
     let run_verdict = analysis.run_verdict().clone();
 
     info.coverage = analysis.judged.coverage;

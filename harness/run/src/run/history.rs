@@ -140,10 +140,10 @@ fn watch(
     }
 
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
-    let question = AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
+    let check_options = AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
     let plan = check_plan(workload, options);
     let demands = demands(workload);
-    let evaluate = Checker::with_demands(&plan, &demands, &directory.traces(), &question);
+    let evaluate = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);
 
     let (watch, feed) = Watch::start(evaluate.map_err(anyhow::Error::msg)?, stop.clone());
     recorder.feed(feed);

@@ -67,10 +67,10 @@ impl Held {
 /// run that passes so far has yet to record its shutdown.
 pub(super) fn has_failed(directory: &RunDirectory, end: &Value, options: &Options) -> bool {
     let copy = directory.file("preview");
-    let question = AnalysisOptions { limits: options.limits, ..AnalysisOptions::default() };
+    let check_options = AnalysisOptions { limits: options.limits, ..AnalysisOptions::default() };
     let verdict = block_in_place(|| {
         copy_with_end(&directory.path().canonicalize()?, &copy, end)?;
-        anyhow::Ok(objects::analyze(&copy, &question.into())?.judged.judgement.verdict)
+        anyhow::Ok(objects::analyze(&copy, &check_options.into())?.judged.judgement.verdict)
     });
     let _ = fs::remove_dir_all(&copy);
     if let Err(error) = &verdict {

@@ -37,12 +37,12 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let (directory, mut info) = recorded?;
     let recording = thread_time() - start;
     // Thousands of trials without a report are not the place to measure each.
-    let question = AnalysisOptions {
+    let check_options = AnalysisOptions {
         limits: options.limits,
         measure_power: options.tests_mutants,
         ..AnalysisOptions::default()
     };
-    let run_verdict = check_run(directory.path(), &mut info, &question)?;
+    let run_verdict = check_run(directory.path(), &mut info, &check_options)?;
     Ok(Simulated { finished: Finished { directory, info, run_verdict }, virtual_time, recording })
 }
 

@@ -67,7 +67,7 @@ fn draft_asks_what_an_unknown_status_means() {
 
 #[test]
 fn draft_asks_if_several_fields_fit_equally_well() {
-    for (operations, question) in [
+    for (operations, options) in [
         (
             "'op':'put','body':7,'attempt':1
              'op':'put','body':9,'attempt':1
@@ -88,7 +88,7 @@ fn draft_asks_if_several_fields_fit_equally_well() {
     ] {
         let history = lines(operations);
         let map = drafted(&history);
-        assert!(map.split_once("undecided:").unwrap().1.contains(question), "{map}");
+        assert!(map.split_once("undecided:").unwrap().1.contains(options), "{map}");
         assert!(verdict(&history, &map).is_err(), "{map}");
     }
     let copies = lines("'op':'put','a':7,'b':7\n'op':'get','a':8,'b':8\n'op':'get','a':7,'b':7");

@@ -15,7 +15,7 @@ use checker::properties::{
 };
 use checker::report::WarningKind;
 use checker::verdict::ExitCode;
-use faultline_spec::shipped::READY_MADE;
+use faultline_spec::shipped::BUILT_IN;
 use faultline_spec::workload::{Check, ObjectKind, Workload, fault_schema};
 use faultline_spec::yaml::{self, in_line, leading_comment};
 use faultline_systems::raft::PlantedBug;
@@ -310,9 +310,9 @@ fn checks() -> Vec<Entry> {
 fn systems() -> Vec<Entry> {
     let example = |name, nodes| Some(format!("system: {{ kind: {name}, nodes: {nodes} }}"));
     let raft = "The reference node: a Raft key-value store built into Faultline.";
-    let ready_made = READY_MADE.iter().map(|system| {
+    let built_in = BUILT_IN.iter().map(|system| {
         // Three nodes of PostgreSQL would be unrelated servers, which fail every check.
-        let nodes = SystemFile::ready_made(system).map_or(3, |file| file.cluster_sizes()[0]);
+        let nodes = SystemFile::built_in(system).map_or(3, |file| file.cluster_sizes()[0]);
         Entry::new(system.name, leading_comment(system.text), example(system.name, nodes))
     });
     let maelstrom =
@@ -322,7 +322,7 @@ fn systems() -> Vec<Entry> {
         Entry::new("raft", raft, example("raft", 3)),
         Entry::new("maelstrom", maelstrom, Some(program.into())),
     ];
-    own.into_iter().chain(ready_made).collect()
+    own.into_iter().chain(built_in).collect()
 }
 
 /// Returns the faults as the schema describes them.

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use glob::{MatchOptions, Pattern, PatternError};
 
-pub use self::systems::READY_MADE;
-pub use self::systems::ReadyMade;
+pub use self::systems::BUILT_IN;
+pub use self::systems::BuiltIn;
 
 /// Paths below `workloads/`, each with the text of the file.
 const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/workloads.rs"));

@@ -6,7 +6,7 @@ use crate::installed::installed;
 use crate::scheduler::concurrently;
 use crate::support::{Place, check};
 
-/// Runs three nodes of a ready-made system, and expects that the fault had its effect and broke no
+/// Runs three nodes of a built-in system, and expects that the fault had its effect and broke no
 /// guarantee. Returns the history.
 fn affected(kind: &str, rule: &str) -> String {
     let place = Place::new();

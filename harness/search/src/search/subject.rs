@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use faultline_os::processes::{fingerprint, sha256};
-use faultline_spec::shipped::ReadyMade;
+use faultline_spec::shipped::BuiltIn;
 use faultline_spec::workload::{Layout, Workload};
 use faultline_spec::yaml::{self, Setting};
 use faultline_systems::load::check_text;
@@ -245,8 +245,8 @@ fn locate(named: &Path) -> anyhow::Result<(Value, Option<SystemFile>)> {
     if word == REFERENCE {
         return Ok((json!({ "kind": REFERENCE, "election_timeout": "400ms" }), None));
     }
-    let (system, file) = match ReadyMade::find(word) {
-        Some(built_in) => (json!({ "kind": word }), SystemFile::ready_made(built_in)),
+    let (system, file) = match BuiltIn::find(word) {
+        Some(built_in) => (json!({ "kind": word }), SystemFile::built_in(built_in)),
         None => {
             ensure!(
                 named.is_file(),

@@ -1,10 +1,10 @@
-//! The ready-made systems, by the names that workloads use (`kind: etcd`).
+//! The built-in systems, by the names that workloads use (`kind: etcd`).
 
 use std::path::Path;
 
 /// A system file that is part of the program.
 #[derive(Clone, Copy, Debug)]
-pub struct ReadyMade {
+pub struct BuiltIn {
     pub name: &'static str,
     /// The text of the system file.
     pub text: &'static str,
@@ -12,9 +12,9 @@ pub struct ReadyMade {
     pub assets: &'static [(&'static str, &'static str)],
 }
 
-macro_rules! ready_made {
+macro_rules! built_in {
     ($name:literal $(, $asset:literal)*) => {
-        ReadyMade {
+        BuiltIn {
             name: $name,
             text: include_str!(concat!("../../workloads/systems/", $name, "/system.yaml")),
             assets: &[$((
@@ -25,37 +25,37 @@ macro_rules! ready_made {
     };
 }
 
-/// All ready-made systems.
-pub const READY_MADE: &[ReadyMade] = &[
-    ready_made!("consul", "locks.py"),
-    ready_made!("etcd", "leases.py", "transactions.py", "watch.py"),
-    ready_made!("galera"),
-    ready_made!("kafka", "adapter.py", "client_settings.py", "topics.py"),
-    ready_made!("minio"),
-    ready_made!("mongodb", "bridge.py"),
-    ready_made!("mysql"),
-    ready_made!("nats", "bridge.py", "broker.py", "remove.py"),
-    ready_made!("nomad"),
-    ready_made!("patroni"),
-    ready_made!("postgres"),
-    ready_made!("rabbitmq", "bridge.py"),
-    ready_made!("redis"),
-    ready_made!("seaweedfs", "bridge.py"),
-    ready_made!("valkey-cluster"),
-    ready_made!("vault"),
-    ready_made!("zookeeper", "bridge.py"),
+/// All built-in systems.
+pub const BUILT_IN: &[BuiltIn] = &[
+    built_in!("consul", "locks.py"),
+    built_in!("etcd", "leases.py", "transactions.py", "watch.py"),
+    built_in!("galera"),
+    built_in!("kafka", "adapter.py", "client_settings.py", "topics.py"),
+    built_in!("minio"),
+    built_in!("mongodb", "bridge.py"),
+    built_in!("mysql"),
+    built_in!("nats", "bridge.py", "broker.py", "remove.py"),
+    built_in!("nomad"),
+    built_in!("patroni"),
+    built_in!("postgres"),
+    built_in!("rabbitmq", "bridge.py"),
+    built_in!("redis"),
+    built_in!("seaweedfs", "bridge.py"),
+    built_in!("valkey-cluster"),
+    built_in!("vault"),
+    built_in!("zookeeper", "bridge.py"),
 ];
 
-impl ReadyMade {
+impl BuiltIn {
     /// Finds a system by name.
     pub fn find(name: &str) -> Option<&'static Self> {
-        READY_MADE.iter().find(|system| system.name == name)
+        BUILT_IN.iter().find(|system| system.name == name)
     }
 
     /// Finds the system of a file that is part of the program and not on disk.
     pub fn of_shipped_file(path: &Path) -> Option<&'static Self> {
         let text = super::text(path)?;
-        READY_MADE.iter().find(|system| system.text == text)
+        BUILT_IN.iter().find(|system| system.text == text)
     }
 }
 
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn system_brings_every_file_that_it_names() {
-        for ReadyMade { name, text, assets } in READY_MADE {
+        for BuiltIn { name, text, assets } in BUILT_IN {
             for named in text.split("{{ here }}/").skip(1) {
                 let file = named.split('"').next().unwrap();
                 assert!(assets.iter().any(|(asset, _)| *asset == file), "{name} lacks {file}");

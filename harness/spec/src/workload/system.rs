@@ -18,7 +18,7 @@ use super::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topol
 use super::protocol::Protocol;
 use super::units;
 use crate::check::Check;
-use crate::shipped::{READY_MADE, ReadyMade};
+use crate::shipped::{BUILT_IN, BuiltIn};
 use crate::yaml::schema;
 
 /// The system under test: the reference node, a built-in system, or a custom system defined by a
@@ -285,7 +285,7 @@ pub enum SystemKind {
     Raft,
     /// `maelstrom`: a program that was written for Maelstrom.
     Maelstrom,
-    ReadyMade(&'static ReadyMade),
+    BuiltIn(&'static BuiltIn),
 }
 
 impl<'de> Deserialize<'de> for SystemKind {
@@ -296,8 +296,8 @@ impl<'de> Deserialize<'de> for SystemKind {
             "maelstrom" => return Ok(Self::Maelstrom),
             _ => {}
         }
-        ReadyMade::find(&name).map(Self::ReadyMade).ok_or_else(|| {
-            let known = READY_MADE.iter().map(|system| format!(", `{}`", system.name));
+        BuiltIn::find(&name).map(Self::BuiltIn).ok_or_else(|| {
+            let known = BUILT_IN.iter().map(|system| format!(", `{}`", system.name));
             let known: String = known.collect();
             de::Error::custom(format!(
                 "unknown variant `{name}`, expected one of `raft`, `maelstrom`{known}"
@@ -307,8 +307,8 @@ impl<'de> Deserialize<'de> for SystemKind {
 }
 
 schema!(SystemKind, |_| {
-    let ready_made = READY_MADE.iter().map(|system| system.name);
-    let names: Vec<_> = ["raft", "maelstrom"].into_iter().chain(ready_made).collect();
+    let built_in = BUILT_IN.iter().map(|system| system.name);
+    let names: Vec<_> = ["raft", "maelstrom"].into_iter().chain(built_in).collect();
     json_schema!({ "enum": names })
 });
 

@@ -35,7 +35,7 @@ impl Draft {
             return SystemFile::load(&workload.parent()?.join(system), None).ok();
         }
         match serde_json::from_value(system.into()).ok()? {
-            SystemKind::ReadyMade(system) => SystemFile::ready_made(system).ok(),
+            SystemKind::BuiltIn(system) => SystemFile::built_in(system).ok(),
             SystemKind::Raft | SystemKind::Maelstrom => None,
         }
     }

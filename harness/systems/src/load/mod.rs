@@ -266,7 +266,7 @@ fn describe(
     copy: Option<&Path>,
 ) -> Result<Option<Arc<dyn SystemFacts>>, Diagnostics> {
     let file = match (&system.kind, &system.file) {
-        (Some(SystemKind::ReadyMade(system)), _) => SystemFile::ready_made(system)?,
+        (Some(SystemKind::BuiltIn(system)), _) => SystemFile::built_in(system)?,
         (None, Some(file)) => SystemFile::load(&directory.join(file), copy)?,
         (Some(SystemKind::Raft | SystemKind::Maelstrom), _) | (None, None) => return Ok(None),
     };

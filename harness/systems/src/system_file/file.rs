@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use faultline_compose::{Purpose, convert, is_compose_file};
-use faultline_spec::shipped::ReadyMade;
+use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Expression, Template};
 use faultline_spec::workload::{
     Check, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
@@ -120,7 +120,7 @@ pub struct SystemFile {
     /// What was ignored or changed, if it was converted from a Compose file.
     #[serde(skip)]
     pub conversion_warnings: Vec<String>,
-    /// Files that a ready-made system needs beside its system file, which has no directory.
+    /// Files that a built-in system needs beside its system file, which has no directory.
     #[serde(skip)]
     pub(super) assets: &'static [(&'static str, &'static str)],
 }
@@ -274,8 +274,8 @@ impl SystemFile {
 
     /// Loads a system file, a copy of it, or a Compose file. Its directory is that of `path`.
     pub fn load(path: &Path, copy: Option<&Path>) -> Result<Self, Diagnostics> {
-        if let Some(system) = ReadyMade::of_shipped_file(path) {
-            return Self::ready_made(system);
+        if let Some(system) = BuiltIn::of_shipped_file(path) {
+            return Self::built_in(system);
         }
         let text = yaml::read(copy.unwrap_or(path), "system file")?;
         let copies = copy.map(|copy| copy.with_file_name(COPIES));
@@ -306,7 +306,7 @@ impl SystemFile {
     }
 
     /// Reads a system file that is part of the program.
-    pub fn ready_made(system: &ReadyMade) -> Result<Self, Diagnostics> {
+    pub fn built_in(system: &BuiltIn) -> Result<Self, Diagnostics> {
         let path = Path::new("ready-made").join(system.name).join("system.yaml");
         let file = Self::parse(&path, system.text, PathBuf::new())?;
         Ok(Self { assets: system.assets, ..file })

@@ -361,7 +361,7 @@ fn with_directories(scope: &Scope, directory: &Path) -> Scope {
     scope.clone().with("node", node)
 }
 
-/// Returns the directory of the system file. A ready-made system has none, but the run directory
+/// Returns the directory of the system file. A built-in system has none, but the run directory
 /// has the files that it needs.
 fn system_directory(setup: &Setup<'_>, file: &SystemFile) -> anyhow::Result<PathBuf> {
     if file.assets.is_empty() {

@@ -19,7 +19,7 @@ impl Validation<'_> {
     pub(super) fn system(&mut self) {
         let system = &self.workload.system;
         let has_client =
-            system.file.is_some() || matches!(system.kind, Some(SystemKind::ReadyMade(_)));
+            system.file.is_some() || matches!(system.kind, Some(SystemKind::BuiltIn(_)));
         self.scans(has_client, "scans need a system file; try `kind: postgres` or `kind: etcd`");
         let path = path!["system"];
         let named = system.kind.is_some() != system.file.is_some();

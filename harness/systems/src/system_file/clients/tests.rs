@@ -3,7 +3,7 @@
 mod adapters;
 mod framing;
 mod https;
-mod ready_made;
+mod built_in;
 pub(super) mod real_server;
 mod revisions;
 mod services;

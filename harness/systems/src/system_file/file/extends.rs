@@ -1,6 +1,6 @@
 //! `extends`: a system file that takes the sections it lacks from a built-in system.
 
-use faultline_spec::shipped::ReadyMade;
+use faultline_spec::shipped::BuiltIn;
 use serde_yaml::{Mapping, Value};
 
 /// Returns the text with those sections after its own. So errors keep their lines, and a stored
@@ -8,7 +8,7 @@ use serde_yaml::{Mapping, Value};
 pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     let unknown =
         || format!("`{base}` is no built-in system with a system file (`faultline list systems`)");
-    let system = ReadyMade::find(base).ok_or_else(unknown)?;
+    let system = BuiltIn::find(base).ok_or_else(unknown)?;
     let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
     let (mut all, mut inherited) = (sections(text)?, sections(system.text)?);
     if let Some(own) = all.get("clients") {

@@ -7,7 +7,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use super::ready_made::own_address;
+use super::built_in::own_address;
 use super::*;
 use crate::installed::installed;
 

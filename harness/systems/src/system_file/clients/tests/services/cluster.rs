@@ -3,10 +3,10 @@
 use std::process::Command;
 
 use faultline_base::recorder::Recorder;
-use faultline_spec::shipped::ReadyMade;
+use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Template, arguments};
 
-use super::super::ready_made::{address, scopes};
+use super::super::built_in::{address, scopes};
 use super::super::real_server::RealServer;
 use super::*;
 use crate::installed::installed;
@@ -31,7 +31,7 @@ impl Cluster {
     /// Prepares nodes that clients reach at `port`, with replacements in the text of their system
     /// file. Returns None if the system is not installed.
     pub(super) fn new(name: &str, nodes: usize, port: u16, edits: &[(&str, &str)]) -> Option<Self> {
-        let text = edits.iter().fold(ReadyMade::find(name).unwrap().text.into(), edited);
+        let text = edits.iter().fold(BuiltIn::find(name).unwrap().text.into(), edited);
         let file: Arc<SystemFile> = Arc::new(serde_yaml::from_str(&text).unwrap());
         if !(installed(file.with["program"].as_str().unwrap()) && installed("python3")) {
             return None;

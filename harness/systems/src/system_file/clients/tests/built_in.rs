@@ -1,4 +1,4 @@
-//! Starts ready-made systems as their files say, provokes the errors of their servers, and compares
+//! Starts built-in systems as their files say, provokes the errors of their servers, and compares
 //! what the files make of them.
 
 mod mongodb;
@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use faultline_spec::shipped::ReadyMade;
+use faultline_spec::shipped::BuiltIn;
 use faultline_spec::template::{Template, arguments};
 
 use super::super::super::file::SystemFile;
@@ -21,7 +21,7 @@ use super::real_server::RealServer;
 use super::*;
 use crate::installed::{installed, skip_without};
 
-/// Nodes of a ready-made system, each with an address of its own.
+/// Nodes of a built-in system, each with an address of its own.
 struct Lab {
     system: SystemFile,
     scopes: Vec<Scope>,
@@ -73,7 +73,7 @@ impl Lab {
 
     /// Describes nodes and starts nothing. Returns the directory of each as well.
     fn without_servers(name: &str, nodes: usize) -> (Self, Vec<tempfile::TempDir>) {
-        let system = SystemFile::ready_made(ReadyMade::find(name).unwrap()).unwrap();
+        let system = SystemFile::built_in(BuiltIn::find(name).unwrap()).unwrap();
         let directories: Vec<_> = (0..nodes).map(|_| tempfile::tempdir().unwrap()).collect();
         let dirs = directories.iter().map(|directory| directory.path().into());
         let scopes = scopes(name, &system, "test", dirs);

@@ -26,7 +26,7 @@ use faultline_spec::workload::{MessageKind, Protocol};
 use serde_json::Value;
 
 pub(super) use self::reader::ProtocolReader;
-pub(super) use self::relay::{ProtocolRelay, StandIn};
+pub(super) use self::relay::{ProtocolRelay, Proxy};
 pub(super) use self::tcp::Segment;
 pub use self::transcript::Reading;
 use super::messages::{self, Details};

@@ -1,9 +1,9 @@
 //! Stands between the nodes, and forwards their connections message by message, so that faults can
 //! affect single ones.
 //!
-//! Each node has a *stand-in*: a network namespace with the same address. What a node sends to
-//! another at the port of the protocol reaches the stand-in of that one, where the relay accepts
-//! the connection. From the stand-in of the sender it dials the real receiver. So no node needs to
+//! Each node has a *proxy*: a network namespace with the same address. What a node sends to
+//! another at the port of the protocol reaches the proxy of that one, where the relay accepts
+//! the connection. From the proxy of the sender it dials the real receiver. So no node needs to
 //! know of it.
 //!
 //! Messages in a stream are independent of each other. Requests and their responses are not: while
@@ -39,7 +39,7 @@ const READ_BYTES: usize = 1 << 16;
 
 /// The network namespace that has the address of a node as well.
 #[derive(Clone, Debug)]
-pub(crate) struct StandIn {
+pub(crate) struct Proxy {
     pub address: Ipv4Addr,
     pub namespace: Arc<Namespace>,
 }
@@ -56,7 +56,7 @@ pub(crate) struct ProtocolRelay {
 #[derive(Debug)]
 struct Relay {
     port: u16,
-    stand_ins: BTreeMap<String, StandIn>,
+    proxies: BTreeMap<String, Proxy>,
     messages: Arc<MessageLinks>,
     /// None after the end of the run.
     transcript: Mutex<Option<Transcript>>,
@@ -66,16 +66,16 @@ struct Relay {
 }
 
 impl ProtocolRelay {
-    /// Listens at a port of all stand-ins.
+    /// Listens at a port of all proxies.
     pub(crate) fn start(
         reading: Reading,
         port: u16,
-        stand_ins: BTreeMap<String, StandIn>,
+        proxies: BTreeMap<String, Proxy>,
         messages: Arc<MessageLinks>,
     ) -> io::Result<Self> {
         let relay = Arc::new(Relay {
             port,
-            stand_ins,
+            proxies,
             messages,
             transcript: Mutex::new(Some(Transcript::new(reading))),
             lanes: Mutex::default(),
@@ -85,14 +85,14 @@ impl ProtocolRelay {
         let late = async move { late.messages.deliver(|_, frame| late.release(&frame)).await };
         let late = AbortOnDropHandle::new(tokio::spawn(late));
         let started = Self { relay, listeners: Mutex::default(), _late: late };
-        started.relay.stand_ins.keys().try_for_each(|node| started.listen(node))?;
+        started.relay.proxies.keys().try_for_each(|node| started.listen(node))?;
         Ok(started)
     }
 
-    /// Listens in the namespace that the stand-in of a node has now. Connections that it accepted
+    /// Listens in the namespace that the proxy of a node has now. Connections that it accepted
     /// before are closed.
     pub(crate) fn listen(&self, node: &str) -> io::Result<()> {
-        let StandIn { address, namespace } = &self.relay.stand_ins[node];
+        let Proxy { address, namespace } = &self.relay.proxies[node];
         let port = self.relay.port;
         let listener = namespace.within(|| std::net::TcpListener::bind((*address, port)))?;
         listener.set_nonblocking(true)?;
@@ -129,8 +129,8 @@ impl Relay {
     }
 
     fn name(&self, address: IpAddr) -> Option<String> {
-        let mut stand_ins = self.stand_ins.iter();
-        stand_ins.find(|(_, it)| it.address == address).map(|(name, _)| name.clone())
+        let mut proxies = self.proxies.iter();
+        proxies.find(|(_, it)| it.address == address).map(|(name, _)| name.clone())
     }
 
     /// Connects a node to the one that it has dialled, until they end the connection.
@@ -159,8 +159,8 @@ impl Relay {
 
     async fn dial(&self, link: &LinkName) -> io::Result<TcpStream> {
         let (from, to) = link;
-        let socket = self.stand_ins[from].namespace.within(TcpSocket::new_v4)?;
-        let address = (self.stand_ins[to].address, self.port).into();
+        let socket = self.proxies[from].namespace.within(TcpSocket::new_v4)?;
+        let address = (self.proxies[to].address, self.port).into();
         let stream = tokio::time::timeout(DIAL_LIMIT, socket.connect(address)).await??;
         stream.set_nodelay(true)?;
         Ok(stream)
@@ -302,7 +302,7 @@ mod tests {
         let conversation = Mutex::new(Conversation::new(reading.protocol, link));
         let relay = Relay {
             port: reading.protocol.port(),
-            stand_ins: BTreeMap::new(),
+            proxies: BTreeMap::new(),
             messages,
             transcript: Mutex::new(Some(Transcript::new(reading))),
             lanes: Mutex::default(),

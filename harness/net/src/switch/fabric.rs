@@ -30,7 +30,7 @@ const BURST: usize = 64;
 /// The ports of the switch and the directed links between them.
 #[derive(Debug)]
 pub(super) struct Fabric {
-    /// Those of the nodes, that of the clients, and those of the stand-ins.
+    /// Those of the nodes, that of the clients, and those of the proxies.
     ports: Vec<Port>,
     /// The names of the nodes, and then that of the clients.
     ends: Vec<String>,
@@ -117,7 +117,7 @@ impl Fabric {
         let _ = self.recorder.set(recorder);
     }
 
-    /// Returns the port of a node, and that of its stand-in if it has one.
+    /// Returns the port of a node, and that of its proxy if it has one.
     pub(super) fn ports_of(&self, node: usize) -> impl Iterator<Item = &Port> {
         let address = self.ports[node].address;
         self.ports.iter().filter(move |port| port.address == address)
@@ -312,7 +312,7 @@ impl Fabric {
         if sender != self.ports[from].address || sender == target {
             return false;
         }
-        // A node and its stand-in have the same address, and both must learn those of others.
+        // A node and its proxy have the same address, and both must learn those of others.
         let mut is_known = false;
         for port in self.ports.iter().filter(|port| port.address == target) {
             port.send(packets.bytes());
@@ -437,7 +437,7 @@ impl Fabric {
 
     /// Returns the port at which packets of a link leave.
     fn exit(&self, link: (usize, usize), packets: &Packets<'_>) -> &Port {
-        // Stand-ins lack the addresses that nodes have added themselves.
+        // Proxies lack the addresses that nodes have added themselves.
         let ends = [link.0, link.1].map(|end| self.ports[end].address);
         let exit = self.relayed.and_then(|relayed| {
             let segment = packets.segment().filter(|it| [*it.from.ip(), *it.to.ip()] == ends)?;

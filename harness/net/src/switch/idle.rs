@@ -48,8 +48,8 @@ impl Switch {
                 |it: &&LinkName| it.0 == *sender && !self.fabric.is_blocked(self.link(it));
             let peers =
                 Vec::from_iter(links.iter().filter(is_usable).map(|it| self.address(&it.1)));
-            let (end, stand_in) = (&self.ends[sender], self.stand_ins.get(sender));
-            let namespaces = [&end.namespace].into_iter().chain(stand_in.map(|it| &it.namespace));
+            let (end, proxy) = (&self.ends[sender], self.proxies.get(sender));
+            let namespaces = [&end.namespace].into_iter().chain(proxy.map(|it| &it.namespace));
             for (namespace, port) in namespaces.zip(self.fabric.ports_of(end.port)) {
                 let all = namespace.within(sockets::connections)?.into_iter();
                 let to_peers = all.filter(|[_, remote]| peers.contains(remote.ip()));

@@ -52,7 +52,7 @@ pub use self::responses::{Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 pub use self::probe::try_switch;
 use super::engine::{Delay, Impairment, Rule, Tally};
-use super::protocols::{ProtocolReader, ProtocolRelay, StandIn};
+use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
 use super::{LinkName, Links, MessageLinks, Reading};
 
 /// The network of every run. Only the namespaces of the run see it.
@@ -75,7 +75,7 @@ pub struct Switch {
     /// What the nodes say to each other, if anybody reads it.
     messages: Option<Arc<MessageLinks>>,
     /// Where the relay meets the nodes, if there is one.
-    stand_ins: BTreeMap<String, StandIn>,
+    proxies: BTreeMap<String, Proxy>,
     relay: Option<ProtocolRelay>,
 }
 
@@ -92,12 +92,12 @@ impl Switch {
     /// Creates the namespaces of the nodes, and joins them and the calling thread's own, which is
     /// that of the clients. The thread must have called [`enter_network_namespace`] before.
     pub fn open(nodes: &[String], seed: u64) -> anyhow::Result<Self> {
-        Self::with_stand_ins(nodes, None, seed)
+        Self::with_proxies(nodes, None, seed)
     }
 
     /// Does the same. If `relayed` is given, connections between nodes to this TCP port go through
     /// a relay, which [`Self::read`] starts.
-    pub fn with_stand_ins(
+    pub fn with_proxies(
         nodes: &[String],
         relayed: Option<u16>,
         seed: u64,
@@ -107,7 +107,7 @@ impl Switch {
         let hub = Namespace::create().context("cannot create a network namespace")?;
         let clients = CLIENTS.to_string();
         let mut names: Vec<_> = nodes.iter().chain([&clients]).cloned().collect();
-        let (mut ends, mut stand_ins, mut ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let (mut ends, mut proxies, mut ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (port, name) in names.iter().enumerate() {
             let namespace = match name.as_str() {
                 CLIENTS => Namespace::current(),
@@ -123,7 +123,7 @@ impl Switch {
             let (address, namespace) = (ends[node].address, Arc::new(namespace));
             ports.push(plug(&hub, ports.len(), &namespace, address)?);
             names.push(format!("{node} relay"));
-            stand_ins.insert(node.clone(), StandIn { address, namespace });
+            proxies.insert(node.clone(), Proxy { address, namespace });
         }
         let relayed = relayed.map(|number| RelayedPort { number, nodes: nodes.len() });
         let fabric = Arc::new(Fabric::new(&names, ports, relayed, seed));
@@ -135,7 +135,7 @@ impl Switch {
         }
         let gates = |node: &str| Gates::new(fabric.clone(), (ends[CLIENTS].port, ends[node].port));
         let gates = nodes.iter().map(|node| (node.clone(), Arc::new(gates(node)))).collect();
-        Ok(Self { ends, fabric, threads, gates, hub, messages: None, stand_ins, relay: None })
+        Ok(Self { ends, fabric, threads, gates, hub, messages: None, proxies, relay: None })
     }
 
     /// Reads what the nodes send to each other. To be called once, before they start. Faults can
@@ -145,8 +145,8 @@ impl Switch {
         match self.fabric.relayed_port() {
             None => self.fabric.read(ProtocolReader::start(reading, messages)?),
             Some(port) => {
-                let stand_ins = self.stand_ins.clone();
-                self.relay = Some(ProtocolRelay::start(reading, port, stand_ins, messages)?);
+                let proxies = self.proxies.clone();
+                self.relay = Some(ProtocolRelay::start(reading, port, proxies, messages)?);
             }
         }
         Ok(())
@@ -269,10 +269,10 @@ impl Links for Switch {
         self.change(|| ports.for_each(|port| port.power_off(self.fabric.clients())));
     }
 
-    /// The stand-in has the node's ends of relayed connections, so it forgets them, too.
+    /// The proxy has the node's ends of relayed connections, so it forgets them, too.
     fn forget_connections(&self, node: &str) -> io::Result<()> {
         cabling::renew(&self.ends[node].namespace, self.address(node))?;
-        let Some(StandIn { namespace, address }) = self.stand_ins.get(node) else { return Ok(()) };
+        let Some(Proxy { namespace, address }) = self.proxies.get(node) else { return Ok(()) };
         cabling::renew(namespace, *address)?;
         self.relay.iter().try_for_each(|relay| relay.listen(node))
     }

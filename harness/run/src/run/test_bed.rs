@@ -349,7 +349,7 @@ fn readable_switch(
     };
     let messages = Arc::new(MessageLinks::new(&names, seed, journal));
     let relayed = workload.affects_messages().then(|| workload.system.protocol_port(protocol));
-    let mut switch = Switch::with_stand_ins(&names, relayed, seed)?.reporting_to(recorder);
+    let mut switch = Switch::with_proxies(&names, relayed, seed)?.reporting_to(recorder);
     let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
     let voters = workload.system.layout().voters();

@@ -29,7 +29,7 @@ impl RelayedPair {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let _entered = runtime.enter();
         let (names, port) = (names(2), protocol.port());
-        let mut switch = Switch::with_stand_ins(&names, Some(port), 1).unwrap();
+        let mut switch = Switch::with_proxies(&names, Some(port), 1).unwrap();
         let directory = tempfile::tempdir().unwrap();
         let file = |name: &str| directory.path().join(name);
         let recorder = Arc::new(Recorder::create(&file("history.jsonl")).unwrap());

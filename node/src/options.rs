@@ -31,14 +31,14 @@ pub struct Options {
     pub trace: Option<PathBuf>,
     /// The number of starts of this node, from 1.
     pub incarnation: u64,
-    /// The seed of the election time-outs.
+    /// The seed of the election timeouts.
     pub seed: u64,
     /// The start of the run on the machine's monotonic clock, in nanoseconds.
     pub epoch: u64,
-    /// The shortest election time-out. Each one is drawn between this and twice as much, except the
+    /// The shortest election timeout. Each one is drawn between this and twice as much, except the
     /// first one of a new node, which is shorter.
     pub election_timeout: Duration,
-    /// The end of the first election time-out, in nanoseconds on the run's clock.
+    /// The end of the first election timeout, in nanoseconds on the run's clock.
     pub first_election_at: Option<u64>,
     /// The number of applied entries after which a snapshot is taken and the log compacted.
     pub snapshot_entries: u64,

@@ -27,7 +27,7 @@ impl Reads {
         }
     }
 
-    /// The length of a lease for the given shortest election time-out: ten percent less, for clock
+    /// The length of a lease for the given shortest election timeout: ten percent less, for clock
     /// drift, and one tick less, because rounds start within a tick.
     pub(crate) fn lease_ticks(self, shortest_election_ticks: u32) -> Option<u32> {
         match self {

@@ -24,12 +24,12 @@ use crate::transport::{Identity, Peers, listening};
 /// The capacity of the input queue. Beyond it messages are dropped and requests refused.
 const INPUTS_MAX: usize = 8_192;
 /// The time limit for a leadership transfer at shutdown: a few round trips, which save an election
-/// time-out.
+/// timeout.
 const TRANSFER_MAX: Duration = Duration::from_millis(200);
 /// The time limit at shutdown for the delivery of responses.
 const RESPONSES_MAX: Duration = Duration::from_millis(500);
 /// How long a node that shuts down stays to notify its peers that it closes their connections. A
-/// connection is closed for good only after three probe time-outs (RFC 9000, 10.2), some 300 ms,
+/// connection is closed permanently only after three probe timeouts (RFC 9000, 10.2), some 300 ms,
 /// but nothing waits for that.
 const FAREWELL: Duration = Duration::from_millis(30);
 
@@ -93,7 +93,7 @@ pub fn run_after(
     ended
 }
 
-/// The main loop: processes inputs and carries out their effects.
+/// The main loop: processes inputs and executes their effects.
 fn drive(
     mut replica: Replica,
     mut ticker: replica::Ticker,

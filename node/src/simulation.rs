@@ -101,7 +101,7 @@ impl SimulatedNode {
         self.ticker.until_next()
     }
 
-    /// Processes a due tick, carries out the effects of all inputs since the last call, and returns
+    /// Processes a due tick, executes the effects of all inputs since the last call, and returns
     /// what the node sends.
     pub fn carry_out(&mut self) -> Result<Sent, Error> {
         if self.ticker.is_due() {

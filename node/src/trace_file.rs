@@ -113,7 +113,7 @@ impl TraceFile {
     }
 
     /// The term of the last event, if there was one. Raft may be ahead of it: it processes several
-    /// messages before their effects are carried out and traced.
+    /// messages before their effects are executed and traced.
     pub(crate) fn term(&self) -> Option<Term> {
         self.term
     }

@@ -1,5 +1,5 @@
 //! Final reads: after the heal clients read every object again. An acknowledged write that is lost
-//! for good shows up there at the latest. The phase names the nodes if each must be read.
+//! permanently shows up there at the latest. The phase names the nodes if each must be read.
 
 use checker_base::history::{History, Outcome, View};
 use checker_base::report::Report;

@@ -2,7 +2,7 @@
 //!
 //! Healthy means that the voters run, reach each other over links that no fault touches, and are
 //! reached by clients (`conditions.rs`). Such a majority elects a leader within a few
-//! election time-outs and serves. A longer time without a success is a violation, unless the host
+//! election timeouts and serves. A longer time without a success is a violation, unless the host
 //! was slow.
 //!
 //! Only time in which clients asked counts: in the second half of it each node that may have led

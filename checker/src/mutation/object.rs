@@ -40,7 +40,7 @@ pub(super) enum State {
 /// The result of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Response {
-    /// The operation was carried out, and there is no result.
+    /// The operation was executed, and there is no result.
     Done,
     /// A cas found another value, or an account had too little.
     Mismatch,
@@ -353,7 +353,7 @@ impl State {
         }
     }
 
-    /// Carries out an operation, and returns the response.
+    /// Executes an operation, and returns the response.
     pub(super) fn respond(&mut self, request: &Request<'_>) -> Response {
         let Request { f, value, values, .. } = *request;
         match (self, f) {

@@ -27,8 +27,8 @@ const MEMORY_ERRORS: [&str; 11] = [
     "*** stack smashing detected ***",
     "*** buffer overflow detected ***",
 ];
-/// Marks of a time-out, in lower case.
-const TIME_OUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
+/// Marks of a timeout, in lower case.
+const TIMEOUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
 
 /// A node and an incarnation of it.
 pub type Process<'a> = (&'a str, u64);
@@ -80,7 +80,7 @@ impl<'a> Symptom<'a> {
         let last = last.to_lowercase();
         !has_not_exited
             && !last.contains("assert")
-            && TIME_OUTS.iter().any(|mark| last.contains(mark))
+            && TIMEOUTS.iter().any(|mark| last.contains(mark))
     }
 
     /// Returns the log from its crash message on, if the harness has recognized one.

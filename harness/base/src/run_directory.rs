@@ -126,7 +126,7 @@ impl RunInfo {
     }
 }
 
-/// The directory of a run that this harness carries out. Locked while this value or a clone of it
+/// The directory of a run that this harness executes. Locked while this value or a clone of it
 /// exists.
 #[derive(Clone, Debug)]
 pub struct RunDirectory {

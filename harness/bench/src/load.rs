@@ -12,7 +12,7 @@ use super::{Client, Kind, System};
 const WARM_UP: Duration = Duration::from_millis(500);
 /// The number of keys.
 const KEYS: u64 = 1_000;
-/// The time-out of a write while there may be no leader.
+/// The timeout of a write while there may be no leader.
 const ATTEMPT: Duration = Duration::from_millis(200);
 /// Pause after a refused attempt.
 const PAUSE: Duration = Duration::from_millis(5);

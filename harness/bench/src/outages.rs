@@ -19,7 +19,7 @@ const RESTARTS: usize = 3;
 /// The limit for a node to serve again.
 const RESTART_MAX: Duration = Duration::from_secs(60);
 const RESTART_POLL: Duration = Duration::from_millis(2);
-/// The time-out of each attempt.
+/// The timeout of each attempt.
 const RESTART_ATTEMPT: Duration = Duration::from_millis(30);
 /// Requests in flight while the log is filled.
 const WRITERS: usize = 512;
@@ -145,7 +145,7 @@ async fn until_it_serves(system: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether the node responds. The time-out is short, because a client that dials too early retries
+/// Whether the node responds. The timeout is short, because a client that dials too early retries
 /// at doubling intervals, which would distort the result.
 async fn serves(system: &Cluster) -> bool {
     let read = async {

@@ -16,7 +16,7 @@ pub(super) struct Process {
 /// Resource usage of processes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Usage {
-    /// User and system time on all processors.
+    /// User and system time on all CPUs.
     pub(super) cpu: Duration,
     /// Resident memory at the moment.
     pub(super) memory_bytes: u64,

@@ -84,7 +84,7 @@ impl<S: ObjectStore> Disk<S> {
         // The fate of a file without a name is not observable.
         undone.contents.retain(|inode, _| durable.contains_key(inode));
         paths.extend(durable);
-        // Files that were removed for good are no loss.
+        // Files that were removed permanently are no loss.
         lost.retain(|(inode, _)| paths.contains_key(inode));
         let mut loss = Loss {
             bytes: lost.iter().map(|(_, bytes)| bytes).sum(),

@@ -1,7 +1,7 @@
 //! The network links between nodes, and between clients and nodes. Each directed link runs through
 //! the harness.
 //!
-//! `engine` decides what happens to each item. Each kind of [`Links`] carries out its decisions:
+//! `engine` decides what happens to each item. Each kind of [`Links`] executes its decisions:
 //!
 //! * The [`Switch`] joins network namespaces and passes packets of any protocol.
 //! * [`PacketRelays`] forward UDP datagrams without looking into them, and need no namespaces. The

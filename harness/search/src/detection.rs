@@ -33,7 +33,7 @@ pub struct Conditions {
     pub command: String,
     /// When it did so.
     pub date: String,
-    /// The number of processors.
+    /// The number of CPUs.
     pub cpus: usize,
     /// The general workloads.
     pub generic: Vec<String>,

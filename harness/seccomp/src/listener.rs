@@ -66,9 +66,9 @@ pub struct Notification {
 pub enum Reply {
     /// The kernel carries it out.
     Continue,
-    /// It is not carried out, and returns this.
+    /// It is not executed, and returns this.
     Return(u32),
-    /// It is not carried out, and fails with this error number.
+    /// It is not executed, and fails with this error number.
     Fail(i32),
     /// The thread makes the call again once it has handled a signal. Only right if one is pending.
     ///

@@ -146,7 +146,7 @@ impl Check {
         })
     }
 
-    /// Whether the check examines traces, which only our own node writes in full.
+    /// Whether the check examines traces, which only the reference node writes in full.
     pub fn needs_traces(self) -> bool {
         matches!(self.subject(), Subject::Traces | Subject::TracePairs | Subject::RareTraces)
     }

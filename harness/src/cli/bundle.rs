@@ -214,8 +214,8 @@ impl<'a> Request<'a> {
         }
         bundle.pack(&name, &info.started, &file)?;
         written(&bundle, &file, &evidence);
-        let came_back = evidence.rate.is_none_or(|rate| rate.hits > 0);
-        Ok(if came_back && self.runs(&bundle, &repetition)? {
+        let is_reproduced = evidence.rate.is_none_or(|rate| rate.hits > 0);
+        Ok(if is_reproduced && self.runs(&bundle, &repetition)? {
             ExitCode::Valid
         } else {
             ExitCode::Undecided

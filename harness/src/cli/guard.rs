@@ -82,7 +82,7 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
     ExitCode::RunFailed
 }
 
-/// Changes the user for good. This process has one thread, so the thread's user is its own.
+/// Changes the user permanently. This process has one thread, so the thread's user is its own.
 fn become_user(user: Uid, group: Gid) -> rustix::io::Result<()> {
     set_thread_groups(&[group])?;
     set_thread_res_gid(group, group, group)?;

@@ -111,7 +111,7 @@ async fn replay_all(
         done += 1;
         if let Outcome::Checked { directory, run_verdict: now, .. } = &run.outcome {
             let is_other = matches!(run.reproduction, Some(Reproduction::Other(_)));
-            same += u64::from(came_back(run_verdict, now));
+            same += u64::from(is_reproduced(run_verdict, now));
             others += u64::from(is_other);
             if arguments.output.is_verbose() {
                 print_unmatched(directory);
@@ -163,7 +163,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
 }
 
 /// Whether two verdicts agree. Violations agree if they have a check in common.
-fn came_back(then: &RunVerdict, now: &RunVerdict) -> bool {
+fn is_reproduced(then: &RunVerdict, now: &RunVerdict) -> bool {
     let violated = |run_verdict: &RunVerdict| -> BTreeSet<String> {
         let invalid = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         invalid.map(|check| check.name.clone()).collect()
@@ -214,9 +214,9 @@ mod tests {
     #[test]
     fn verdict_reproduces_if_a_violated_check_is_the_same() {
         let broken = |name| run_verdict(&[(name, Verdict::Invalid), ("other", Verdict::Valid)]);
-        assert!(came_back(&broken("linearizable"), &broken("linearizable")));
-        assert!(!came_back(&broken("linearizable"), &broken("election-safety")));
-        assert!(!came_back(&broken("linearizable"), &run_verdict(&[("other", Verdict::Valid)])));
+        assert!(is_reproduced(&broken("linearizable"), &broken("linearizable")));
+        assert!(!is_reproduced(&broken("linearizable"), &broken("election-safety")));
+        assert!(!is_reproduced(&broken("linearizable"), &run_verdict(&[("other", Verdict::Valid)])));
         assert_eq!(named(&broken("linearizable")), "a violation (linearizable)");
     }
 }

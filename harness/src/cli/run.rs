@@ -248,7 +248,7 @@ pub(super) fn load(
     if failed { Err(ExitCode::Usage) } else { Ok(workloads) }
 }
 
-/// Carries out one run. Prints why, if the run itself fails.
+/// Executes one run. Prints why, if the run itself fails.
 pub(super) async fn perform(
     workload: &Workload,
     file: &Path,

@@ -83,7 +83,7 @@ struct Attempt {
 }
 
 impl SimulateArguments {
-    /// Simulates a workload with each seed, one on each processor at a time. Of several runs, keeps
+    /// Simulates a workload with each seed, one on each CPU at a time. Of several runs, keeps
     /// those that are worse than all before: the first that is unknown, and the first with a
     /// violation.
     fn simulate(&self, file: &Path, workload: &Workload) -> ExitCode {
@@ -216,7 +216,7 @@ struct Summary<'a> {
     violated: BTreeMap<String, (u64, u64)>,
     /// The time that passed in the simulations.
     virtual_time: Duration,
-    /// The processor time that the simulations took, without checking them.
+    /// The CPU time that the simulations took, without checking them.
     recording: Duration,
     took: Duration,
     /// The last run whose directory was kept.

@@ -181,7 +181,7 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
-    /// Carries out an action of the system file on a node. Returns the response as evidence, or why
+    /// Executes an action of the system file on a node. Returns the response as evidence, or why
     /// it was not done.
     async fn hook(&self, name: &str, _node: &str) -> Result<String, String> {
         Err(format!("there is no hook `{name}`"))

@@ -121,7 +121,7 @@ leader: { log: leader }
 clients: { register: { stdio: { program: sh, arguments: [\"{{ here }}/bridge.sh\"] } } }
 ";
 
-/// Makes a run directory of our own node look like one of a system that another user defined.
+/// Makes a run directory of the reference node look like one of a system that another user defined.
 fn with_system_file(place: &Place) -> PathBuf {
     let run = std::fs::canonicalize(place.path().join("runs/latest")).unwrap();
     let edit = |name: &str, from: &str, to: &str| {

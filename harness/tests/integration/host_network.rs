@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use rustix::process::Signal;
 
 use crate::support::{Place, check, expect, repository, signal, text};
-use crate::systems::{mended, toy};
+use crate::systems::{fixed, toy};
 
 const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
 
@@ -36,7 +36,7 @@ fn port_of(listener: &TcpListener) -> u16 {
 
 /// One node on a port of its own, which is returned.
 fn single_node(place: &Place, fault: &str) -> u16 {
-    mended(place, "", fault);
+    fixed(place, "", fault);
     place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 3", "nodes: 1"));
     place.file("mended.py", &place.read("mended.py").replace(r#"sys.argv[2].split(",")"#, "[]"));
     // Below the ephemeral ports, which any connection of another test can take. Each case gets a
@@ -50,7 +50,7 @@ fn single_node(place: &Place, fault: &str) -> u16 {
 
 fn run_takes_the_links_that_support_its_faults() {
     let Some(place) = toy() else { return };
-    mended(&place, "", "pause: { node: n2 }");
+    fixed(&place, "", "pause: { node: n2 }");
     check(&place, &RUN, 0, &["runs with `links: loopback`"]);
     let search = ["search", "system.yaml", "--time", "3s", "--pretend-missing", "switch"];
     place.output_expecting(&search, |_| true);
@@ -66,7 +66,7 @@ fn run_takes_the_links_that_support_its_faults() {
     place.file("system.yaml", &system.replace("8000", &port.to_string()));
     check(&place, &RUN, 4, &[&format!("a program listens on 127.0.0.1:{port}")]);
 
-    mended(&place, "", "partition: { isolate: n1 }");
+    fixed(&place, "", "partition: { isolate: n1 }");
     check(&place, &RUN, 4, &["--security-opt seccomp=unconfined"]);
     place.file("system.yaml", &system.replace("node:\n", "node:\n  ports: [8000]\n"));
     check(&place, &RUN, 0, &["runs with `links: proxy`"]);

@@ -174,8 +174,8 @@ fn run_directory_starts_the_programs_of_its_system_file_only_on_trust() {
     check(&place, &["replay", run], 2, &["are not started automatically"]);
 }
 
-/// A run of the mended server with one fault.
-pub(crate) fn mended(place: &Place, links: &str, fault: &str) {
+/// A run of the fixed server with one fault.
+pub(crate) fn fixed(place: &Place, links: &str, fault: &str) {
     let system = format!("nodes: 3, with: {{ server: mended.py }}{links}");
     let faults = format!("faults: [{{ at: 500ms, for: 1s, all_of: [{fault}] }}]");
     let workload = WORKLOAD.replace("nodes: 3", &system).replace("faults: none", &faults);
@@ -185,28 +185,28 @@ pub(crate) fn mended(place: &Place, links: &str, fault: &str) {
 #[test]
 fn connections_of_clients_are_reset() {
     let Some(place) = toy() else { return };
-    mended(&place, "", "connections: { reset: true, from: clients }");
+    fixed(&place, "", "connections: { reset: true, from: clients }");
     check(&place, &["run", "toy.yaml", "--seed", "1"], 0, &["broken connection"]);
 }
 
 #[test]
 fn partition_works_without_network_namespaces() {
     let Some(place) = toy() else { return };
-    mended(&place, ", links: proxy", "partition: { isolate: n1 }");
+    fixed(&place, ", links: proxy", "partition: { isolate: n1 }");
     let words = ["toy.yaml:1:", "`links: proxy` needs `ports`"];
     check(&place, &["run", "toy.yaml"], 2, &words);
     let system = place.read("system.yaml");
     place.file("system.yaml", &system.replace("node:\n", "node:\n  ports: [8000]\n"));
     let run = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
     check(&place, &run, 0, &["data kept waiting"]);
-    mended(&place, ", links: proxy", "packets: { loss: 10% }");
+    fixed(&place, ", links: proxy", "packets: { loss: 10% }");
     check(&place, &["run", "toy.yaml"], 2, &["toy.yaml:5:", "need the switch"]);
 }
 
 #[test]
 fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
     let Some(place) = toy() else { return };
-    mended(&place, "", "replace: { node: n2 }");
+    fixed(&place, "", "replace: { node: n2 }");
     let run = ["run", "toy.yaml", "--seed", "1"];
     check(&place, &run, 2, &["toy.yaml:5:", "under `members` in the system file of toy"]);
     let system = place.read("system.yaml");

@@ -105,7 +105,7 @@ global_asm!(
     "    mov ecx, {monotonic_clocks}",
     "    bt ecx, edi",
     "    jc 6f",
-    "    ret", // It counts processor time, which is never changed.
+    "    ret", // It counts CPU time, which is never changed.
     "6:  lock inc qword ptr [r8 + {calls}]",
     "    mov r10, rax",
     "7:  mov rdi, [r8]",

@@ -71,7 +71,7 @@ impl Clock {
         })
     }
 
-    /// Returns the kind of the clock with a number. None if it counts processor time.
+    /// Returns the kind of the clock with a number. None if it counts CPU time.
     pub(crate) fn of(number: i32) -> Option<Self> {
         let bit = 1_u32.checked_shl(number as u32)?;
         let kinds = [(WALL_CLOCKS, Self::Wall), (MONOTONIC_CLOCKS, Self::Monotonic)];

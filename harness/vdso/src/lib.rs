@@ -11,7 +11,7 @@
 //! and converts them (`tracer/`). A filter cannot be removed, so tracing lasts until the process
 //! ends. It extends to its children and to the programs that they execute.
 //!
-//! Relative timeouts, the intervals of timers, the processor's time stamp counter and the kernel's
+//! Relative timeouts, the intervals of timers, the CPU's time stamp counter and the kernel's
 //! own time stamps keep the real time.
 //!
 //! All this is written for x86-64. Elsewhere, [`ProcessClocks::new`] fails.

@@ -45,7 +45,7 @@ impl Raft {
         index < self.log.base_index() || self.log.term(index) == Some(term)
     }
 
-    /// Follows the sender as the leader of the current term and restarts the election time-out.
+    /// Follows the sender as the leader of the current term and restarts the election timeout.
     /// Returns false if this node leads that term itself.
     pub(super) fn follow(&mut self, leader: NodeId) -> bool {
         if self.leads() {

@@ -31,9 +31,10 @@ pub enum MemberChange {
     Promote(NodeId),
     /// Makes a voter a learner.
     Demote(NodeId),
-    /// Removes a member for good.
+    /// Removes a member permanently.
     Remove(NodeId),
-    /// Replaces all members in one joint change. Members that are not listed are removed for good.
+    /// Replaces all members in one joint change. Members that are not listed are removed
+    /// permanently.
     Replace {
         /// The new voters.
         voters: BTreeSet<NodeId>,

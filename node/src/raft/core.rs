@@ -28,16 +28,16 @@ pub struct Config {
     pub founders: BTreeSet<NodeId>,
     /// The heartbeat interval in ticks.
     pub heartbeat_ticks: u32,
-    /// The interval from which election time-outs are drawn, in ticks. Its start is also the
+    /// The interval from which election timeouts are drawn, in ticks. Its start is also the
     /// duration of leader stickiness. Its end is how long a leader goes on without contact to a
     /// majority (CheckQuorum).
     pub election_timeout_ticks: Range<u32>,
-    /// The first election time-out in ticks, instead of a random one.
+    /// The first election timeout in ticks, instead of a random one.
     pub first_election_timeout_ticks: Option<u32>,
     /// Limits on messages, proposals and the log.
     pub limits: Limits,
     /// The length of a leader lease, in ticks from the start of a confirmed round. `None` disables
-    /// leases. It must be shorter than every election time-out by more than clocks may drift: a
+    /// leases. It must be shorter than every election timeout by more than clocks may drift: a
     /// stopped process or a slow clock makes reads stale (dissertation, 6.4.1).
     pub lease_ticks: Option<u32>,
     /// Whether the node produces trace records. Without a reader they would only cost time.
@@ -45,7 +45,7 @@ pub struct Config {
     /// Checks whether the shell can restore its state machine from the bytes of a peer's snapshot.
     /// An invalid snapshot must not replace the state.
     pub is_readable: fn(&[u8]) -> bool,
-    /// The seed of the election time-outs.
+    /// The seed of the election timeouts.
     pub seed: u64,
     /// The planted bug, if any.
     pub bug: Option<Bug>,
@@ -189,7 +189,7 @@ impl Raft {
         self.effects.answers.push((id, answer));
     }
 
-    /// Restarts the election time-out with a new random length, so that split votes do not repeat
+    /// Restarts the election timeout with a new random length, so that split votes do not repeat
     /// for ever.
     pub(super) fn reset_election_timeout(&mut self) {
         self.elapsed_ticks = 0;

@@ -61,7 +61,7 @@ pub enum Input {
     },
 }
 
-/// The effects that the shell must carry out after a step, *in the order of the fields*.
+/// The effects that the shell must execute after a step, *in the order of the fields*.
 ///
 /// Everything down to `compact` must be durable before the trace is written. The trace is written
 /// before any message or client response is sent or any entry is applied. So a node that is killed

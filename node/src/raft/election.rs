@@ -10,7 +10,7 @@ use crate::id::{LogIndex, NodeId, Term};
 use crate::trace::Event;
 
 impl Raft {
-    /// Campaigns when the election time-out has expired. Until then, repeats requests at every
+    /// Campaigns when the election timeout has expired. Until then, repeats requests at every
     /// heartbeat interval.
     pub(super) fn maybe_campaign(&mut self) {
         if self.elapsed_ticks >= self.election_timeout_ticks && self.may_campaign() {
@@ -76,7 +76,7 @@ impl Raft {
     }
 
     /// Leader stickiness: whether this node leads, or heard from a leader within the shortest
-    /// election time-out (6.2). Such a node ignores candidates, so that partitioned or removed
+    /// election timeout (6.2). Such a node ignores candidates, so that partitioned or removed
     /// nodes do not depose a healthy leader.
     pub(super) fn heard_leader_recently(&self) -> bool {
         // Without a majority the leader would have stepped down (`maybe_step_down`).
@@ -172,7 +172,7 @@ impl Raft {
         }
     }
 
-    /// CheckQuorum: steps down after an election time-out without contact to a majority. Another
+    /// CheckQuorum: steps down after an election timeout without contact to a majority. Another
     /// node may lead by now, and clients would wait in vain.
     pub(super) fn maybe_step_down(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };

@@ -20,11 +20,11 @@
 //!
 //! # Election (`election.rs`)
 //!
-//! A follower that hears from no leader within its *election time-out* campaigns: it enters the
+//! A follower that hears from no leader within its *election timeout* campaigns: it enters the
 //! next term, votes for itself and requests votes from all others. A node grants one vote a term,
 //! to the first candidate whose log is at least as up to date as its own: it has a later last term,
 //! or the same last term and at least the same length (5.4.1). A majority of votes makes a leader.
-//! As two majorities share a node, a term has at most one. Each time-out is drawn at random from an
+//! As two majorities share a node, a term has at most one. Each timeout is drawn at random from an
 //! interval, so that split votes do not repeat. Missing votes are requested again at every
 //! heartbeat interval, because a request may have been lost (5.1).
 //!
@@ -34,10 +34,10 @@
 //!   The request changes no term and writes nothing. It always gets a reply with the receiver's
 //!   term. The sender adopts a higher one, or it would ask in vain for ever.
 //! * *Leader stickiness* (dissertation, 6.2 and 4.2.3): a node that heard from a leader within the
-//!   shortest election time-out grants no vote and ignores candidates, even of higher terms. The
+//!   shortest election timeout grants no vote and ignores candidates, even of higher terms. The
 //!   exception is a candidate to which the leader has sent TimeoutNow.
 //! * *CheckQuorum* (dissertation, 6.2): a leader without contact to a majority for the longest
-//!   election time-out steps down. Otherwise a leader that can send but not receive would block
+//!   election timeout steps down. Otherwise a leader that can send but not receive would block
 //!   every election.
 //!
 //! A node may still be in a higher term than the leader. It gets no vote, and it rejects the
@@ -76,7 +76,7 @@
 //! accepts a reply only from the leader that it asked.
 //!
 //! *Leases* are off unless [`Config::lease_ticks`] is set. A majority that has acknowledged a round
-//! votes for no other candidate within the shortest election time-out. So the leader need not
+//! votes for no other candidate within the shortest election timeout. So the leader need not
 //! confirm reads for a little less than that, counted from the start of the round. This is the only
 //! place where safety depends on clocks. The shell must process a due tick and ask
 //! [`Raft::lease_holds`] again right before it responds. Our ticks do not catch up after a pause,
@@ -110,13 +110,13 @@
 //!
 //! A leader that shuts down stops accepting proposals, waits until another voter has its whole log,
 //! and sends it TimeoutNow, which starts an election at once (dissertation, 3.10). If the transfer
-//! fails within the longest election time-out, the leader continues. An operator can ask for a
+//! fails within the longest election timeout, the leader continues. An operator can ask for a
 //! transfer, too.
 //!
 //! # Durable state
 //!
 //! Term, vote, log and snapshot are durable. Each [`Effects`] lists the changes that must be on
-//! disk before its messages are sent, and the shell carries out its fields in order. The commit
+//! disk before its messages are sent, and the shell executes its fields in order. The commit
 //! index is not durable; a restarted node learns it again.
 //!
 //! If storage finds that the end of the log is lost, the node starts with

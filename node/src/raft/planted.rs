@@ -371,7 +371,7 @@ impl Raft {
         }
     }
 
-    /// Draws the length of an election time-out.
+    /// Draws the length of an election timeout.
     pub(super) fn draw_election_timeout(&mut self) -> u32 {
         let Range { start, end } = self.config.election_timeout_ticks;
         match self.config.bug {

@@ -4,7 +4,7 @@
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 
-/// A node's random numbers, used for election time-outs only.
+/// A node's random numbers, used for election timeouts only.
 #[derive(Clone, Debug)]
 pub(super) struct Random(ChaCha8Rng);
 
@@ -14,7 +14,7 @@ impl Random {
     }
 
     /// Returns a number in `low..high`, or `low` if the interval is empty. The modulo bias is
-    /// negligible for time-outs.
+    /// negligible for timeouts.
     pub(super) fn between(&mut self, low: u32, high: u32) -> u32 {
         let width = high.saturating_sub(low).max(1);
         low + self.0.next_u32() % width

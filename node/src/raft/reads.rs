@@ -95,7 +95,7 @@ impl Raft {
     }
 
     /// Extends the lease after a confirmed round. Its voters elect no other leader within the
-    /// shortest election time-out, so the lease lasts a little less than that, from the *start* of
+    /// shortest election timeout, so the lease lasts a little less than that, from the *start* of
     /// the round.
     fn extend_lease(&mut self, confirmed_round: u64) {
         let Role::Leader(leadership) = &mut self.role else { return };

@@ -13,7 +13,7 @@ use crate::id::LogIndex;
 use crate::trace::{Event, Hash, TAIL_ENTRIES_MAX};
 
 impl Raft {
-    /// Creates a follower in the durable term. The effects must be carried out before the first
+    /// Creates a follower in the durable term. The effects must be executed before the first
     /// step: they restore the state machine and trace the start.
     pub fn new(config: Config, durable: Durable) -> (Self, Effects) {
         let fresh = durable.is_new();
@@ -59,7 +59,7 @@ impl Raft {
         (raft, effects)
     }
 
-    /// The first election time-out, if it is not random. A single voter need not wait.
+    /// The first election timeout, if it is not random. A single voter need not wait.
     fn first_election_timeout(&self) -> Option<u32> {
         let is_alone = !self.configuration().is_joint() && self.voters() == [self.config.id];
         match self.config.first_election_timeout_ticks {

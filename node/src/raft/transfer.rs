@@ -1,5 +1,5 @@
 //! Leadership transfer (dissertation, 3.10): at an orderly shutdown no node has to wait for an
-//! election time-out.
+//! election timeout.
 
 use super::core::Raft;
 use super::effects::Answer;

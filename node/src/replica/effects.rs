@@ -1,4 +1,4 @@
-//! Carries out the effects of the core, in the order that [`Effects`] prescribes.
+//! Executes the effects of the core, in the order that [`Effects`] prescribes.
 
 use super::state::{DiskSpace, Replica};
 use super::ticker::Ticker;
@@ -13,10 +13,10 @@ use crate::storage;
 const IDLE_TICKS: u32 = 8;
 
 impl Replica {
-    /// Carries out the effects of all steps since the last call, as far as the disk has space.
+    /// Executes the effects of all steps since the last call, as far as the disk has space.
     pub(crate) fn carry_out(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
         if self.disk_space != DiskSpace::Exhausted {
-            self.carry_out_batches(ticker)?;
+            self.execute_batches(ticker)?;
         }
         self.maybe_acknowledge_early();
         if let Some(waiter) = self.transfer.take() {
@@ -32,7 +32,7 @@ impl Replica {
         Ok(())
     }
 
-    fn carry_out_batches(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
+    fn execute_batches(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
         while let Some(effects) = self.effects.pop_front() {
             // An unreadable snapshot must not replace a readable one.
             let snapshot = effects.apply.iter().find_map(Apply::snapshot);
@@ -54,9 +54,9 @@ impl Replica {
         Ok(())
     }
 
-    /// Carries out the effects that follow once the changes are durable, in the order that
+    /// Executes the effects that follow once the changes are durable, in the order that
     /// [`Effects`] prescribes.
-    pub(super) fn carry_out_durable(
+    pub(super) fn execute_durable(
         &mut self,
         effects: Effects,
         mut restored: Option<Store>,

@@ -1,6 +1,6 @@
 //! One replica: the core, its durable log, its store and the clients that wait.
 //!
-//! [`state`] holds the replica and passes inputs to the core, and [`effects`] carries out the
+//! [`state`] holds the replica and passes inputs to the core, and [`effects`] executes the
 //! core's effects. [`clients`] takes requests, [`disk`] makes changes durable, [`machine`] applies
 //! committed entries, and [`ticker`] turns the clock into ticks. [`mod@start`] begins with what the
 //! data directory holds. [`planted`] has the planted bugs.

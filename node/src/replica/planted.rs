@@ -74,7 +74,7 @@ impl Replica {
         microseconds.is_multiple_of(64)
     }
 
-    /// Carries out a batch whose changes are durable. `io-out-of-order` keeps one whose write was
+    /// Executes a batch whose changes are durable. `io-out-of-order` keeps one whose write was
     /// slow until after the next write.
     pub(super) fn complete(
         &mut self,
@@ -83,7 +83,7 @@ impl Replica {
         ticker: &mut Ticker,
     ) -> Result<(), Error> {
         if self.bug != Some(Bug::IoOutOfOrder) || restored.is_some() {
-            return self.carry_out_durable(effects, restored, ticker);
+            return self.execute_durable(effects, restored, ticker);
         }
         // The trace stays in order: it says why changes were made.
         self.trace.write(std::mem::take(&mut effects.trace))?;
@@ -93,8 +93,8 @@ impl Replica {
             self.overtaken = Some(effects);
             return Ok(());
         }
-        self.carry_out_durable(effects, None, ticker)?;
+        self.execute_durable(effects, None, ticker)?;
         let overtaken = self.overtaken.take_if(|_| has_written);
-        overtaken.map_or(Ok(()), |effects| self.carry_out_durable(effects, None, ticker))
+        overtaken.map_or(Ok(()), |effects| self.execute_durable(effects, None, ticker))
     }
 }

@@ -71,7 +71,7 @@ pub(crate) fn start(
     Ok(Replica::new(parts, options))
 }
 
-/// The first election time-out of a new node: at most the shortest one of other nodes. Those wait
+/// The first election timeout of a new node: at most the shortest one of other nodes. Those wait
 /// longer because a leader may live. A new cluster has none. If a new node joins a cluster that has
 /// one, its pre-vote fails and disturbs no node.
 fn ticks_of_new_node(seed: u64, shortest: u32) -> u32 {
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_nodes_wait_at_most_for_the_shortest_time_out_of_others() {
+    fn new_nodes_wait_at_most_for_the_shortest_timeout_of_others() {
         let ticks: Vec<_> = (0..1_000).map(|seed| ticks_of_new_node(seed, 25)).collect();
         assert_eq!(ticks.iter().min(), Some(&1));
         assert_eq!(ticks.iter().max(), Some(&25));

@@ -63,7 +63,7 @@ pub(crate) struct Replica {
     pub(super) trace: TraceFile,
     pub(super) peers: Box<dyn Network>,
     pub(super) advertise: BTreeMap<NodeId, SocketAddr>,
-    /// The longest election time-out.
+    /// The longest election timeout.
     pub(super) election_timeout_ticks: u32,
     pub(super) bug: Option<Bug>,
     /// The number of the next request. Each incarnation has its own range, so numbers are never

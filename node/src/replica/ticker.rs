@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use crate::trace_file::RunClock;
 
-/// The length of a tick. It is short against election time-outs and long against a scheduler's time
+/// The length of a tick. It is short against election timeouts and long against a scheduler's time
 /// slice.
 const TICK: Duration = Duration::from_millis(10);
 /// The heartbeat interval: 50 ms.
 pub(crate) const HEARTBEAT_TICKS: u32 = 5;
 
-/// The range of election time-outs in ticks, from the shortest to twice as much (5.2). It is always
+/// The range of election timeouts in ticks, from the shortest to twice as much (5.2). It is always
 /// long enough for a heartbeat to arrive.
 pub(crate) fn election_timeout_ticks(shortest: Duration) -> Range<u32> {
     let ticks = (shortest.as_nanos() / TICK.as_nanos()) as u32;
@@ -40,7 +40,7 @@ impl Ticker {
         Self { clock, next, first_election_ticks }
     }
 
-    /// The first election time-out in ticks, if it was set.
+    /// The first election timeout in ticks, if it was set.
     pub(crate) fn first_election_ticks(&self) -> Option<u32> {
         self.first_election_ticks
     }

@@ -20,7 +20,7 @@ pub(crate) struct TransferWaiter {
 
 impl TransferWaiter {
     /// Waits until `to` replaces this node, which leads in `term`. The limit is twice the longest
-    /// election time-out: one for the transfer and one for an election.
+    /// election timeout: one for the transfer and one for an election.
     pub(crate) fn new(to: NodeId, term: Term, election_timeout_ticks: u32, reply: Reply) -> Self {
         Self { to, term, ticks_left: 2 * election_timeout_ticks, reply }
     }

@@ -251,7 +251,7 @@ impl Storage {
         Ok(Opened::Sound(Box::new(storage), found.into()))
     }
 
-    /// Carries out a change. After a failure no further change is allowed; see [`Error`].
+    /// Executes a change. After a failure no further change is allowed; see [`Error`].
     fn change(&mut self, change: impl FnOnce(&mut Self) -> Result<(), Error>) -> Result<(), Error> {
         if self.failed {
             return Err(Error::Failed { path: self.dir.path.clone() });

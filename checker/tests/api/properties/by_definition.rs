@@ -78,9 +78,9 @@ fn set_by_definition(history: &History) -> [i64; 3] {
         let known = acknowledged.chain(seen().filter_map(|read| read.completed())).min();
         let Some(known) = known else { continue };
         let lacking = || reads.iter().filter(|r| !has(r, element) && r.invoked() > known);
-        let for_good =
+        let permanently =
             |lack: &&View<'_>| !seen().any(|read| read.completed() > Some(lack.invoked()));
-        let lost = lacking().any(|lack| for_good(&lack));
+        let lost = lacking().any(|lack| permanently(&lack));
         counts[usize::from(!lost)] += i64::from(lacking().next().is_some());
     }
     counts

@@ -25,12 +25,13 @@ pub(super) struct Noise {
     pub(super) scheduling: Spread,
     pub(super) fsync: Spread,
     #[serde(default)]
-    processors: Processors,
+    #[serde(rename = "processors")]
+cpus: Cpus,
 }
 
 /// The fractions of an interval for which threads waited for a CPU. Older histories lack them.
 #[derive(Debug, Default, Deserialize)]
-struct Processors {
+struct Cpus {
     /// The sum over the threads of the harness, for each CPU.
     waited: f64,
     /// The maximum over the threads of the harness and the nodes.
@@ -76,7 +77,7 @@ pub(super) fn losses(
         let share = to_waits.max(interval.lost_to_stalls(bound));
         if share > 0.0 {
             // The kernel reports a wait when it ends, so it may have begun before its interval.
-            let wait = interval.processors.longest.unwrap_or_default() * interval.length();
+            let wait = interval.cpus.longest.unwrap_or_default() * interval.length();
             let from = interval.from.min(interval.to.saturating_sub(wait as u64));
             losses.push(Loss { from, to: interval.to.min(next), share });
             next = next.min(from);
@@ -98,12 +99,12 @@ impl Noise {
 
     /// The oldest histories have only the waits of the harness.
     pub(super) fn longest_wait(&self) -> f64 {
-        self.processors.longest.unwrap_or(self.processors.waited)
+        self.cpus.longest.unwrap_or(self.cpus.waited)
     }
 
     /// Returns the share of the interval that the nodes lost by waiting for a CPU.
     fn lost_to_other_programs(&self) -> f64 {
-        let Nodes { ran, waited } = self.processors.nodes;
+        let Nodes { ran, waited } = self.cpus.nodes;
         // The second condition shows work that passes through many threads.
         let is_overloaded = self.longest_wait() > LONGEST_WAIT_MAX
             || waited > IDLE_WAIT_MAX.max(SLOWDOWN_MAX * ran);
@@ -118,7 +119,7 @@ impl Noise {
 
     /// Returns the share that was lost because a thread woke, or a sync ended, later than `bound`.
     fn lost_to_stalls(&self, bound: u64) -> f64 {
-        let is_own_load = self.processors.nodes.ran > self.others().max(BUSY_MIN);
+        let is_own_load = self.cpus.nodes.ran > self.others().max(BUSY_MIN);
         let late = if is_own_load { 0 } else { self.scheduling.max_ns };
         match late.max(self.fsync.p99_ns) {
             stall if stall > bound => (stall as f64 / self.length()).clamp(STALL_COST, 1.0),
@@ -128,7 +129,7 @@ impl Noise {
 
     /// Without a measurement, every wait may have been for another program.
     fn others(&self) -> f64 {
-        self.processors.others.unwrap_or(f64::INFINITY)
+        self.cpus.others.unwrap_or(f64::INFINITY)
     }
 }
 

@@ -32,18 +32,18 @@ fn busy_nodes_lose_only_the_cpu_time_that_other_programs_took() {
 }
 
 /// The lines of a host with these `processors` in each second.
-fn waits(processors: impl IntoIterator<Item = Value>) -> Vec<(u64, String)> {
-    let line = |(processors, second)| {
+fn waits(cpus: impl IntoIterator<Item = Value>) -> Vec<(u64, String)> {
+    let line = |(cpus, second)| {
         let (time, line) = noise(second, 3, 2);
-        (time, line.replacen('{', &format!(r#"{{"processors":{processors},"#), 1))
+        (time, line.replacen('{', &format!(r#"{{"processors":{cpus},"#), 1))
     };
-    processors.into_iter().zip(0..).map(line).collect()
+    cpus.into_iter().zip(0..).map(line).collect()
 }
 
 /// A host on which the harness was idle, and a node waited for these fractions of each second.
 fn overloaded(longest: &[f64]) -> Host {
-    let processors = longest.iter().map(|wait| json!({ "waited": 0.0, "longest": wait }));
-    host(&waits(processors), Some(75_000_000))
+    let cpus = longest.iter().map(|wait| json!({ "waited": 0.0, "longest": wait }));
+    host(&waits(cpus), Some(75_000_000))
 }
 
 /// The seconds that are slow.
@@ -60,8 +60,8 @@ fn second_in_which_a_node_mostly_waited_for_a_cpu_is_slow() {
 #[test]
 fn older_history_is_slow_where_the_harness_waited() {
     let slow = |waited: &[f64]| {
-        let processors = waited.iter().map(|wait| json!({ "waited": wait }));
-        slow_seconds(&host(&waits(processors), Some(75_000_000)))
+        let cpus = waited.iter().map(|wait| json!({ "waited": wait }));
+        slow_seconds(&host(&waits(cpus), Some(75_000_000)))
     };
     assert_eq!(slow(&[0.1, 0.6, 0.9, 0.9, 0.2, 0.1]), [1, 2, 3]);
 }

@@ -199,7 +199,7 @@ fn is_configuration(media_type: &str) -> bool {
 fn for_host(entries: &[Descriptor]) -> Result<&Descriptor> {
     let platforms = || entries.iter().filter_map(|entry| Some((entry, entry.platform().as_ref()?)));
     let fitting = platforms().filter(|(_, it)| is_host(it.os(), it.architecture()));
-    // The lowest variant, such as amd64/v1, runs on every processor of the architecture.
+    // The lowest variant, such as amd64/v1, runs on every CPU of the architecture.
     if let Some((entry, _)) = fitting.min_by_key(|(_, platform)| platform.variant()) {
         return Ok(entry);
     }

@@ -249,7 +249,7 @@ fn held_packets_arrive_after_the_cut() {
         assert!(is_silent(&lab.n2));
         let counters = lab.end().counters;
         assert_eq!((counters.held, counters.released), (3, 3));
-        // Not always in order: the kernel has a queue for each processor, and threads move.
+        // Not always in order: the kernel has a queue for each CPU, and threads move.
         let received = BTreeSet::from([(); 3].map(|()| receive(&lab.n2)));
         assert_eq!(received, BTreeSet::from(["1", "2", "3"].map(String::from)));
     });

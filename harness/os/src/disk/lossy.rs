@@ -175,7 +175,7 @@ impl LossyDisks {
     }
 
     /// Does the same, and the node can no longer lose its power.
-    pub fn keep_for_good(&mut self, spawner: &Spawner, node: &str) -> anyhow::Result<()> {
+    pub fn keep_permanently(&mut self, spawner: &Spawner, node: &str) -> anyhow::Result<()> {
         self.fragile.remove(node);
         self.optional.remove(node);
         self.keep(spawner, node)?;

@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(numbers(b"667430 and 66743 and 667430zzzzzzzz"), NONE);
     }
 
-    /// As the log of our own node has it.
+    /// As the log of the reference node has it.
     fn postcard(number: i64) -> Vec<u8> {
         protobuf((number << 1 ^ number >> 63) as u64)
     }

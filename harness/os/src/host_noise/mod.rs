@@ -1,11 +1,11 @@
-//! Measures the host: how late the kernel wakes a thread, how long threads wait for a processor,
+//! Measures the host: how late the kernel wakes a thread, how long threads wait for a CPU,
 //! and how long a small write takes to reach the disk.
 //!
 //! A slow host stretches deadlines. So all three are measured during the whole run, in the
 //! process and the directory of the run, and recorded each second. The checker draws the
 //! conclusions (`checker/timeline/src/host.rs`).
 
-mod processors;
+mod cpus;
 mod usage;
 
 use std::fs::File;
@@ -20,7 +20,7 @@ use checker::properties::host;
 use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
 
-use self::processors::Waits;
+use self::cpus::Waits;
 pub use self::usage::{Meter, Usage};
 
 /// Duration of each sleep.

@@ -3,7 +3,7 @@
 use std::fs::read_to_string;
 use std::path::Path;
 
-use super::processors::Waits;
+use super::cpus::Waits;
 use crate::processes::kernel::cpu_time_with_children;
 
 /// For cgroup v2 and v1: the controller, the files with limit and usage, and the line of

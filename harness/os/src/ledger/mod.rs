@@ -87,7 +87,7 @@ pub struct Repair {
     pub command: FreeCommand,
 }
 
-/// The ledger of the run that this harness carries out.
+/// The ledger of the run that this harness executes.
 #[derive(Debug)]
 pub struct Ledger {
     mark: RunMark,

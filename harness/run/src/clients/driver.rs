@@ -30,7 +30,7 @@ const NO_ZERO: &str = "no value after a write of 0: set `workload.zero` to false
                        has 0 for none, and to true if this is a violation";
 
 impl ClientPool {
-    /// Carries out the operations that must come first, such as opening bank accounts. Fails with
+    /// Executes the operations that must come first, such as opening bank accounts. Fails with
     /// the last error if they do not succeed in time.
     pub async fn prepare(&self, workload: &Workload, limit: Duration) -> Result<(), String> {
         let mut runner = ClientProcess::new(self, 0, workload, 0);

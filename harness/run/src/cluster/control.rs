@@ -73,7 +73,7 @@ impl Control {
         }
     }
 
-    /// Returns the processor time that the processes have used. Simulated ones use none.
+    /// Returns the CPU time that the processes have used. Simulated ones use none.
     pub(super) fn cpu_time(&self) -> Option<Duration> {
         match self {
             Self::Kernel(..) => Some(self.pids().into_iter().filter_map(kernel::cpu_time).sum()),

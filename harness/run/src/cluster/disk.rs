@@ -161,7 +161,7 @@ impl Cluster {
         // ordinary one: a node repairs its data beside the damaged directory, which it moves aside,
         // and a mount point cannot be moved.
         if let Platform::Machine(spawner) = &self.platform {
-            self.disks.keep_for_good(spawner, name)?;
+            self.disks.keep_permanently(spawner, name)?;
         }
         let aside = self.beside(name, "original")?;
         let mut random = stream(seed, &format!("damage {name}"));

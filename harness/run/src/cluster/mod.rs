@@ -58,7 +58,7 @@ use self::starve::Starvation;
 pub(crate) use self::starve::Starved;
 use crate::simulation::Simulation;
 
-/// The default of the shortest election time-out.
+/// The default of the shortest election timeout.
 pub const ELECTION_TIMEOUT_MS: u64 = 250;
 /// How long a process may take to end after SIGKILL. One that takes longer counts as alive.
 const KILL_LIMIT: Duration = Duration::from_secs(5);

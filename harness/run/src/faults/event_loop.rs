@@ -18,7 +18,7 @@ use super::scheduler::{Command, RecoveryWait, Scheduler};
 const CONDITIONS_PAUSE: Duration = Duration::from_millis(200);
 
 impl FaultInjector {
-    /// Carries out the schedule, which counts from now, until `end` or until it is stopped. What is
+    /// Executes the schedule, which counts from now, until `end` or until it is stopped. What is
     /// active then stays so until [`Self::heal_all`].
     pub(crate) async fn run(
         &mut self,

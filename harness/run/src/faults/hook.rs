@@ -1,4 +1,4 @@
-//! Carries out actions of the system file. Evidence: the nodes' responses.
+//! Executes actions of the system file. Evidence: the nodes' responses.
 
 use async_trait::async_trait;
 use checker::nemesis::{FaultLine, NodeLine};
@@ -33,7 +33,7 @@ struct HookResponses {
 
 #[async_trait]
 impl Request for Hook {
-    /// Carries out the action, node by node.
+    /// Executes the action, node by node.
     async fn request(
         &self,
         operator: &OperatorActions,

@@ -1,4 +1,4 @@
-//! The fault injector: carries out the schedule, step by step, and records what each fault did.
+//! The fault injector: executes the schedule, step by step, and records what each fault did.
 //!
 //! One task owns the cluster and the links while faults run. It applies one fault at a time, so two
 //! faults never meet halfway; they overlap in time. Only operator actions, which may take seconds,

@@ -1,4 +1,4 @@
-//! The requests that an operator sends to a cluster, repeated until they are carried out.
+//! The requests that an operator sends to a cluster, repeated until they are executed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub(crate) struct OperatorActions {
     pub(super) recorder: Arc<Recorder>,
 }
 
-/// One action of the operator: requests to whoever leads, repeated until they are carried out.
+/// One action of the operator: requests to whoever leads, repeated until they are executed.
 pub(super) struct Session {
     operator: Box<dyn Operator>,
     observer: Arc<Observer>,
@@ -76,7 +76,7 @@ impl OperatorActions {
         self.system.fault_commands()
     }
 
-    /// Carries out an action of the system file on a node. Returns its response.
+    /// Executes an action of the system file on a node. Returns its response.
     pub(super) async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
         self.system.hook(name, node).await
     }
@@ -158,7 +158,7 @@ impl Session {
     }
 }
 
-/// Repeats a request until it is carried out or declined. Requests are idempotent, so a lost
+/// Repeats a request until it is executed or declined. Requests are idempotent, so a lost
 /// response does no harm.
 struct Patience {
     deadline: Instant,

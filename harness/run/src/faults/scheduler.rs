@@ -1,4 +1,4 @@
-//! Carries out the schedule in time: one task for each occurrence of a rule waits for the start
+//! Executes the schedule in time: one task for each occurrence of a rule waits for the start
 //! conditions of its steps, then sends the commands that begin and end its faults.
 //!
 //! It does nothing to the system itself. The fault injector does, one command at a time.

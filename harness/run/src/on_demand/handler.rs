@@ -1,4 +1,4 @@
-//! Carries out the requests for faults and for the status.
+//! Executes the requests for faults and for the status.
 
 use std::os::unix::net::UnixStream;
 use std::path::Path;

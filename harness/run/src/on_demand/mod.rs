@@ -65,7 +65,7 @@ pub struct Exec {
 pub enum Refusal {
     /// The request is wrong.
     Invalid(String),
-    /// It could not be carried out.
+    /// It could not be executed.
     Failed(String),
 }
 

@@ -13,8 +13,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// Asks the nodes until every member has committed the whole log, at most for `limit`. Records the
 /// last responses. Does not wait for nodes that active faults touch: only the others are
-/// `untouched`. Only our own node reports how far its log goes. `is_judged` says whether a member
-/// that is behind by then is wrong: other programs may need longer.
+/// `untouched`. Only the reference node reports how far its log goes. `is_judged` says whether a
+/// member that is behind by then is wrong: other programs may need longer.
 pub(super) async fn record_log_positions(
     system: &dyn System,
     nodes: &[String],

@@ -16,7 +16,7 @@ pub struct Simulated {
     pub finished: Finished,
     /// The time that passed in the simulation.
     pub virtual_time: Duration,
-    /// The processor time that history the run took.
+    /// The CPU time that history the run took.
     pub recording: Duration,
 }
 
@@ -46,7 +46,7 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     Ok(Simulated { finished: Finished { directory, info, run_verdict }, virtual_time, recording })
 }
 
-/// Returns the processor time that this thread has used. Others do not prolong it.
+/// Returns the CPU time that this thread has used. Others do not prolong it.
 fn thread_time() -> Duration {
     let now = clock_gettime(ClockId::ThreadCPUTime);
     Duration::new(now.tv_sec as u64, now.tv_nsec as u32)

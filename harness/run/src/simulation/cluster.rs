@@ -49,7 +49,7 @@ pub struct SimulationSetup<'a> {
     pub seed: u64,
     /// The planted bug, if any.
     pub plant: Option<&'a str>,
-    /// The shortest election time-out.
+    /// The shortest election timeout.
     pub election_timeout: Duration,
     pub directory: &'a RunDirectory,
     pub recorder: &'a Arc<Recorder>,

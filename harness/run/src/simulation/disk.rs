@@ -1,6 +1,6 @@
 //! The disk of a simulated machine, with the faults that disturb it.
 //!
-//! A slow operation is carried out at once. The process then does nothing until it would have been
+//! A slow operation is executed at once. The process then does nothing until it would have been
 //! done, so that the operation is not observable earlier.
 
 use std::collections::BTreeMap;

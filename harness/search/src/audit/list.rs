@@ -71,8 +71,8 @@ impl AuditList {
     }
 
     /// Returns the runs of every bug, those of the correct program under the same workloads and
-    /// seeds, and those of broken harnesses. Without `kind` all kinds. Only our own node can be
-    /// simulated.
+    /// seeds, and those of broken harnesses. Without `kind` all kinds. Only the reference node can
+    /// be simulated.
     pub fn series(
         &self,
         kind: Option<Kind>,
@@ -186,7 +186,7 @@ impl AuditList {
 }
 
 impl ListedBug {
-    /// Whether this is a planted bug of our own node.
+    /// Whether this is a planted bug of the reference node.
     fn is_planted(&self) -> bool {
         self.program.is_none() && self.set.is_empty()
     }

@@ -52,7 +52,7 @@ impl Known {
     }
 
     /// Returns a warning for each line that is no violation of any run: it may be misspelt, or
-    /// mended.
+    /// fixed.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
         let runs = results.runs().into_iter();
         let seen =

@@ -96,7 +96,7 @@ impl ObjectFile {
         }
     }
 
-    /// Carries out random operations, and returns the first that the file says nothing sensible of.
+    /// Executes random operations, and returns the first that the file says nothing sensible of.
     fn mistake(&self, is_tried: fn(&Rules) -> bool) -> Option<(&'static str, String)> {
         let mut random = stream(0, "objects");
         let (mut state, mut number) = (self.state.clone(), 0);

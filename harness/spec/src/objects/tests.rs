@@ -301,7 +301,7 @@ fn recorded(object: &ObjectFile, random: &mut Random) -> History {
     recorder.history()
 }
 
-/// Carries out an operation. Returns a result that fits, or nothing if the state forbids it.
+/// Executes an operation. Returns a result that fits, or nothing if the state forbids it.
 fn response(
     object: &ObjectFile,
     state: &mut Value,

@@ -14,7 +14,7 @@ use super::schedule::Schedule;
 use crate::workload::{Choice, FaultRule, Lasts, When, Workload};
 
 /// The probability that a run keeps a rule. A simulated trial of `swarm.yaml` found one of 36 bugs
-/// in our own node with probability 0.22. When half of the rules were kept, it was 0.19.
+/// in the reference node with probability 0.22. When half of the rules were kept, it was 0.19.
 const RULE_KEPT: f64 = 0.75;
 
 /// What a swarm run leaves out. Rules count from 1.

@@ -1,4 +1,4 @@
-//! Internal limits of our own node.
+//! Internal limits of the reference node.
 
 use std::ops::RangeInclusive;
 

@@ -36,7 +36,7 @@ impl MessageKind {
     /// A follower of etcd forwards the wish to transfer the leadership.
     pub const TRANSFER_LEADER: Self = Self("transfer_leader");
 
-    /// The types of our own node. See figures 2 and 13 of the paper, and the dissertation for
+    /// The types of the reference node. See figures 2 and 13 of the paper, and the dissertation for
     /// pre-votes, reads and leadership transfer.
     pub const RAFT: [Self; 12] = [
         Self::PRE_VOTE,
@@ -53,7 +53,7 @@ impl MessageKind {
         Self::TIMEOUT_NOW,
     ];
 
-    /// Returns the type with this name. The name is kept for good, so callers limit how many
+    /// Returns the type with this name. The name is kept permanently, so callers limit how many
     /// different ones they take from outside.
     pub fn named(name: &str) -> Self {
         Self(lasting(name))

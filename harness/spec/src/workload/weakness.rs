@@ -10,7 +10,7 @@ impl Workload {
     pub fn mutations(&self) -> Vec<&'static str> {
         let functions = self.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
         let functions: Vec<_> = functions.map(|(name, _)| name).collect();
-        // Only the end shows what nodes know for good, and the measurement looks at short parts.
+        // Only the end shows what nodes know permanently, and the measurement looks at short parts.
         let mut mutations = match self.workload.is_eventual() {
             true => Vec::new(),
             false => Mutation::of_operations(self.workload.model(), &functions),

@@ -259,7 +259,7 @@ fn name_of(path: &Path) -> String {
     stem.trim_start_matches('.').chars().map(plain).collect()
 }
 
-/// Reads the system file. None for our own node.
+/// Reads the system file. None for the reference node.
 fn describe(
     system: &SystemSection,
     directory: &Path,

@@ -24,9 +24,9 @@ pub(super) struct Settings {
     seed: u64,
     /// The start of the run on the monotonic clock, in nanoseconds.
     epoch: u64,
-    /// The shortest election time-out, if the workload sets it.
+    /// The shortest election timeout, if the workload sets it.
     election_timeout: Option<Duration>,
-    /// When the first election time-out of every node ends, on the run's clock, in nanoseconds.
+    /// When the first election timeout of every node ends, on the run's clock, in nanoseconds.
     first_election_at: Option<u64>,
     /// The number of entries between snapshots, if the workload sets it.
     snapshot_entries: Option<u64>,
@@ -129,7 +129,7 @@ impl Raft {
         if let Some(timeout) = program.election_timeout {
             flag("election-timeout", timeout.as_millis().to_string());
         }
-        // The fixed first time-out applies to the start of the run. A restarted node draws its own.
+        // The fixed first timeout applies to the start of the run. A restarted node draws its own.
         if let Some(at) = program.first_election_at.filter(|_| incarnation == 1) {
             flag("first-election-at", at.to_string());
         }

@@ -1,4 +1,4 @@
-//! The reference node: our own node, or any binary that follows its contract
+//! The reference node: the reference node, or any binary that follows its contract
 //! (`docs/node.md`). Nothing outside this directory knows the crate `node`, apart from the
 //! simulation, the benchmark and the subcommands that are about nodes.
 

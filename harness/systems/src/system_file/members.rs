@@ -60,7 +60,7 @@ impl MemberRules {
             let response = requester.ask(&id.request, &scope, CHANGE_LIMIT).await;
             let response = response.map_err(|error| error.to_string())?;
             let id = response::evaluate(&id.rules.value, &response)?;
-            // A request without a response may have been carried out.
+            // A request without a response may have been executed.
             if (id != Value::Null) == is_member {
                 return Ok(if is_member {
                     format!("is member {id}")

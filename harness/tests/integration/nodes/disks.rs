@@ -78,7 +78,7 @@ fn large(value: i64) -> Command {
     write(&"k".repeat(40_000), value)
 }
 
-/// Fills the disk of a node, by changes that the cluster goes on to carry out.
+/// Fills the disk of a node, by changes that the cluster goes on to execute.
 fn fill(cluster: &Cluster, node: u32) {
     cluster.limit_files(node, Some(64 << 10));
     cluster.wait_for("its disk is full", |cluster| {

@@ -184,7 +184,7 @@ impl Cluster {
         })
     }
 
-    /// Has the leader carry out a change, once at least.
+    /// Has the leader execute a change, once at least.
     pub(crate) fn change(&self, change: &Change) -> Outcome {
         let request = Request::Propose(Proposal::Plain(change.clone()));
         self.wait_for("a change is done", |cluster| match cluster.ask(cluster.leader(), &request) {

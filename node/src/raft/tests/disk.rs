@@ -38,7 +38,7 @@ impl Disk {
     }
 }
 
-/// Carries out a change of the log.
+/// Executes a change of the log.
 fn write_to(durable: &mut Durable, write: &LogWrite) {
     match write {
         LogWrite::Truncate { from } => {

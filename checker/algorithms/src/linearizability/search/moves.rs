@@ -10,7 +10,7 @@ use super::window::{Group, Window};
 
 /// No state.
 const NONE: StateId = StateId::MAX;
-/// The most steps that are remembered. They fit into the cache of a processor.
+/// The most steps that are remembered. They fit into the cache of a CPU.
 const STEPS_MAX: usize = 1 << 12;
 
 /// What a state means to the open operations.

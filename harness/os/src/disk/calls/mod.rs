@@ -10,7 +10,7 @@
 //!    └── supervisor <──────┘
 //! ```
 //!
-//! A held call that no fault concerns is carried out as always. If the harness dies, the node dies
+//! A held call that no fault concerns is executed as always. If the harness dies, the node dies
 //! with it, so no call is left without a response.
 
 mod handover;
@@ -326,7 +326,7 @@ pub fn errno(error: DiskError) -> Errno {
     }
 }
 
-/// Returns the group of system calls that carry out an operation.
+/// Returns the group of system calls that execute an operation.
 fn group(operation: FileOperation) -> Group {
     match operation {
         FileOperation::Fsync => Group::Fsync,

@@ -58,7 +58,7 @@ struct Waiting {
     held: Notification,
     /// The fault that delays it.
     fault: String,
-    /// When it is carried out. None if the end of the fault decides.
+    /// When it is executed. None if the end of the fault decides.
     due: Option<Instant>,
 }
 
@@ -191,7 +191,7 @@ impl Supervisor {
             && (held.number == seccomp::SYNC || process::path(held, call).is_some_and(is_within))
     }
 
-    /// Carries out a call as always.
+    /// Executes a call as always.
     fn carry_out(&self, held: &Notification) -> io::Result<()> {
         self.calls.follow(held, None);
         self.calls.follow_open(held);

@@ -1,4 +1,4 @@
-//! Carries out `sync` and `syncfs` for nodes whose disk may lose its power.
+//! Executes `sync` and `syncfs` for nodes whose disk may lose its power.
 //!
 //! The kernel does not notify a file system in user space that all of its files are to be durable.
 //! So these calls are held, and the disk learns of them here.

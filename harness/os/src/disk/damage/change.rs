@@ -23,7 +23,7 @@ pub(super) struct Place {
     pub(super) bytes: u64,
 }
 
-/// Carries out a change, and returns where the content differs.
+/// Executes a change, and returns where the content differs.
 pub(super) fn apply(
     change: FileChange,
     file: &File,

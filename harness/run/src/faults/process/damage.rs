@@ -109,8 +109,8 @@ impl Damage {
 impl Injected for DamagedNodes {
     /// Brings old files back if that is the fault, and restarts the nodes on what they have.
     ///
-    /// Our own node repairs its disk. Any other program may refuse damaged data: it then stays
-    /// down, and that is no violation.
+    /// The reference node repairs its disk. Any other program may refuse damaged data: it then
+    /// stays down, and that is no violation.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let repairs_itself = system.system.follows_node_contract();
         let cluster = &mut system.cluster;

@@ -156,7 +156,7 @@ impl Injected for DisturbedNodes {
     /// Whether the fault explains the exit of a node. It does if an operation of this process was
     /// disturbed and the node reported that it could not continue, but not if it crashed.
     ///
-    /// Only our own node guarantees an exit status.
+    /// Only the reference node guarantees an exit status.
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let id = &self.id;
         let affected = |node: &&mut Node| {

@@ -80,7 +80,8 @@ impl Injected for LimitedNodes {
     /// Whether the fault explains the exit of a node. It does if the node reported that it could
     /// not continue, but not if it crashed.
     ///
-    /// Only our own node guarantees an exit status. Any other is excused if it has complained.
+    /// Only the reference node guarantees an exit status. Any other is excused if it has
+    /// complained.
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let limited = |node: &&mut Node| node.name == exit.node && node.limited.pid == exit.pid;
         match self.nodes.iter_mut().find(limited) {

@@ -1,4 +1,4 @@
-//! Carries out an action of the system file.
+//! Executes an action of the system file.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -24,7 +24,7 @@ pub enum Members {
         /// `by`: the voter during the fault.
         by: Target,
     },
-    /// Removes a voter for good; nothing is reverted when the fault ends.
+    /// Removes a voter permanently; nothing is reverted when the fault ends.
     Remove(Target),
 }
 

@@ -173,7 +173,7 @@ impl Validation<'_> {
         self.require(false, &path, message);
     }
 
-    /// Refuses the settings of our own node.
+    /// Refuses the settings of the reference node.
     pub(super) fn only_for_raft(&mut self, system: &SystemSection) {
         let clients = &self.workload.clients;
         let expect = &self.workload.expect;

@@ -56,7 +56,7 @@ impl Request {
         self.action == Action::Read
     }
 
-    /// Carries out the request on the value of its key. Returns the value that the key has then.
+    /// Executes the request on the value of its key. Returns the value that the key has then.
     pub(super) fn apply(&self, value: Option<&Value>) -> Result<Value, Refusal> {
         let missing = || Refusal { code: 20, text: format!("there is no key {}", self.key) };
         match (&self.action, value) {

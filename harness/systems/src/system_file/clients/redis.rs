@@ -116,7 +116,7 @@ const RECEIVE: &str = "redis.pcall('XGROUP', 'CREATE', KEYS[1], 'all', '0', 'MKS
     if not new then return false end message = new[1][2][1] end return {message[1], message[2][2]}";
 /// How long a consumer has a message before others get it, in milliseconds.
 const HOLD_MS: u32 = 1000;
-/// Carries out the steps of a transaction: for each key a word and a value. Returns what was read.
+/// Executes the steps of a transaction: for each key a word and a value. Returns what was read.
 const TRANSACTION: &str = "local seen = {} for i, key in ipairs(KEYS) do \
     local f, value = ARGV[2 * i - 1], ARGV[2 * i] seen[i] = false \
     if f == 'append' then redis.call('RPUSH', key, value) \

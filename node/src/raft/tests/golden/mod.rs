@@ -5,16 +5,16 @@
 //! Commands:
 //!
 //! * `cluster nodes=3 timeouts="168,210,200" [longest=N] [bug=NAME]`: nodes with these first
-//!   election time-outs, in ticks; a tick is a millisecond here. Later ones are drawn between 100
+//!   election timeouts, in ticks; a tick is a millisecond here. Later ones are drawn between 100
 //!   and `longest`, which is far away unless it is given.
 //!   `message=BYTES inflight=MESSAGES uncommitted=BYTES` set limits; an entry counts its command
 //!   and 16 bytes; `chunk=BYTES` cuts snapshots, `retain=ENTRIES` stay in the log though a snapshot
 //!   covers them (none by default); a learner may lack `lag=ENTRIES` when it is to vote.
 //!   `founders=NODES` begin the cluster, the others are outside; `lease=TICKS` allows lease reads
-//! * `timeout NODE TICKS`: sets the node's current election time-out
+//! * `timeout NODE TICKS`: sets the node's current election timeout
 //! * `run TICKS`: repeats a tick of all nodes and the delivery of all messages
 //! * `tick NODE [TICKS]`: one node ticks; its messages stay queued
-//! * `time-out NODE`: its election time-out expires now; its messages stay queued
+//! * `time-out NODE`: its election timeout expires now; its messages stay queued
 //! * `campaign NODE [uninvited]`: starts an election at once, as after TimeoutNow: without a
 //!   pre-vote and exempt from leader stickiness; with `uninvited`, as after a successful pre-vote
 //! * `propose NODE COMMAND [times=N]`, `read NODE [forward]`: a client's request; messages stay
@@ -230,7 +230,7 @@ impl Cluster {
         self.carry_out(id, effects)
     }
 
-    /// Carries out effects in the order that [`Effects`] prescribes.
+    /// Executes effects in the order that [`Effects`] prescribes.
     fn carry_out(&mut self, id: NodeId, effects: Effects) -> Result<()> {
         self.node(id)?.disk.persist(&effects);
         if let Some(Snapshot { meta, .. }) = &effects.snapshot {

@@ -10,9 +10,9 @@ use super::{Cluster, Node};
 use crate::id::NodeId;
 use crate::raft::{Config, Limits, Raft};
 
-/// The shortest election time-out.
+/// The shortest election timeout.
 const SHORTEST_TICKS: u32 = 100;
-/// The default of the longest election time-out. The seeds are chosen so that no random time-out
+/// The default of the longest election timeout. The seeds are chosen so that no random timeout
 /// expires within a script.
 const LONGEST_TICKS: u32 = 1_000_000;
 const HEARTBEAT_TICKS: u32 = 50;

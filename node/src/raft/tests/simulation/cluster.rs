@@ -189,7 +189,7 @@ impl Sim {
         node.applied = 0;
         let (node, incarnation) = (id.to_string(), node.incarnation);
         self.traces.push(Trace { node, incarnation, lines: Vec::new() });
-        self.carry_out_and_crash(id, effects);
+        self.execute_and_crash(id, effects);
     }
 
     pub(super) fn crash(&mut self, id: NodeId) {
@@ -206,14 +206,14 @@ impl Sim {
             return;
         };
         let effects = raft.step(input);
-        self.carry_out_and_crash(id, effects);
+        self.execute_and_crash(id, effects);
         let applied = self.nodes[&id].applied;
         self.maybe_snapshot(id, applied);
     }
 
-    /// Carries out effects, with a possible crash between any two of them or in the middle of a
+    /// Executes effects, with a possible crash between any two of them or in the middle of a
     /// write. Crashes are more likely right after a vote or a snapshot.
-    pub(super) fn carry_out_and_crash(&mut self, id: NodeId, effects: Effects) {
+    pub(super) fn execute_and_crash(&mut self, id: NodeId, effects: Effects) {
         let voted = effects.trace.iter().any(|r| matches!(r.event, Event::VoteGranted { .. }));
         let one_in = if voted || effects.stand_alone() { 10 } else { 4_000 };
         let crashes = self.faulty && self.random.between(0, one_in) == 0;

@@ -41,7 +41,7 @@ const NEVER: u32 = u32::MAX;
 const SPARE_NODES: u32 = 2;
 /// The minimal number of voters, so that one of them may fail.
 const VOTERS_MIN: usize = 3;
-/// The lease in clusters that use leases, well below every election time-out.
+/// The lease in clusters that use leases, well below every election timeout.
 const LEASE_TICKS: u32 = 8;
 /// The number of applied entries after which a node takes a snapshot.
 const SNAPSHOT_ENTRIES: u64 = 15;

@@ -113,7 +113,7 @@ impl Column {
         Err(Malformed { line: history.line(row.operation.invoked as usize), reason })
     }
 
-    /// Finds a word for an outcome where the same function has results. A time-out among numbers is
+    /// Finds a word for an outcome where the same function has results. A timeout among numbers is
     /// clear.
     fn word_among_results<'a>(
         &self,

@@ -23,7 +23,7 @@ pub(super) struct Connection {
 #[derive(Debug, Default)]
 pub(super) struct Response {
     pub(super) rows: Vec<Row>,
-    /// The statement that was carried out, and how many rows it touched: `INSERT 0 1`.
+    /// The statement that was executed, and how many rows it touched: `INSERT 0 1`.
     pub(super) tag: String,
     /// The last warning that came with it.
     pub(super) warning: Option<String>,

@@ -177,7 +177,7 @@ async fn write_that_timed_out_may_take_effect_later() {
     let mut client = client(server.port);
     operate(server.port, "CLIENT PAUSE 3000 WRITE");
     check(&client.perform(Action::Write(5), SHORT).await, Info, "timed out");
-    // The server found the connection closed, or carried out what it had read before.
+    // The server found the connection closed, or executed what it had read before.
     check(&client.perform(Action::Write(6), LONG).await, Success, "");
 
     operate(server.port, "CLIENT PAUSE 600000 WRITE");

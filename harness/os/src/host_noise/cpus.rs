@@ -144,9 +144,9 @@ mod tests {
         };
         let waited = 0.5 / available_parallelism().unwrap().get() as f64;
         let nodes = json!({ "ran": 0.5, "waited": 1.25 });
-        let processors = now.since(&earlier, Duration::from_secs(1));
+        let cpus = now.since(&earlier, Duration::from_secs(1));
         assert_eq!(
-            processors,
+            cpus,
             json!({ "waited": waited, "longest": 0.75, "nodes": nodes, "others": 1.25 })
         );
     }

@@ -34,7 +34,7 @@ pub use self::run_file::{RUN_FORMAT, read_demands};
 pub use self::run_verdict::RunVerdict;
 pub use self::unknown::Unknown;
 use crate::checks;
-pub use crate::checks::plan::{Expectations, CheckPlan, CheckPlan as JudgePlan};
+pub use crate::checks::plan::{CheckPlan, CheckPlan as JudgePlan, Expectations};
 pub use crate::checks::{Class, check_names, violation_groups};
 use crate::prepare;
 use crate::properties::guard;

@@ -56,14 +56,14 @@
 #![warn(missing_docs)]
 
 #[doc(hidden)]
+pub mod analysis;
+#[doc(hidden)]
 pub mod certificate;
 mod checks;
 #[doc(hidden)]
 pub mod coverage;
 #[doc(hidden)]
 pub mod fingerprint;
-#[doc(hidden)]
-pub mod analysis;
 #[doc(hidden)]
 pub mod mutation;
 #[doc(hidden)]
@@ -82,7 +82,10 @@ pub use checker_base::{
 
 #[doc(hidden)]
 pub use analysis as judge;
-pub use settings::AnalysisOptions as JudgeOptions;
+pub use analysis::{
+    Analysis, AnalysisOptions, Error as CheckError, Judged, Limits, Settings, analyze, check,
+    check_object, fits,
+};
 pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
 };
@@ -91,14 +94,11 @@ pub use history::{
     Process, Recorder, View,
 };
 pub use input::InputLimits;
-pub use analysis::{
-    Analysis, Error as CheckError, AnalysisOptions, Judged, Limits, Settings, analyze, check,
-    check_object, fits,
-};
 pub use models::{InitialValues, Model};
 #[doc(hidden)]
 pub use mutation as power;
 pub use properties::{CheckOptions, Options};
+pub use settings::AnalysisOptions as JudgeOptions;
 pub use specification::{Call, Specification};
 pub use transactions::Consistency;
 pub use verdict::{CheckReport, ExitCode, Judgement, OperationReport, Verdict, Violation};

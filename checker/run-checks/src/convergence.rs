@@ -36,7 +36,7 @@ struct Logs {
     /// False if it is unknown how long the nodes may take.
     #[serde(default = "yes")]
     #[serde(rename = "judged")]
-checked: bool,
+    checked: bool,
 }
 
 fn yes() -> bool {

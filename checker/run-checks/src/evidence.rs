@@ -9,8 +9,8 @@ use checker_base::nemesis::{FaultKind, FaultLine, Note};
 use checker_base::report::Report;
 use checker_base::text::{counted, last_error, name, printable};
 use checker_base::verdict::Verdict;
-use checker_timeline::responses::is_served;
 use checker_timeline::faults::by_fault;
+use checker_timeline::responses::is_served;
 
 use super::recovery;
 

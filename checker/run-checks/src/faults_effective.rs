@@ -81,7 +81,8 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     for rule in rules.iter().filter(|rule| !injections.left_out.contains(&rule.rule)) {
         let (count, words) = injections.describe(rule);
         // A suite may ask for quiet periods, but not for a run without any fault.
-        let is_excused = injections.suspended.contains_key(&rule.rule) && !injections.affected.is_empty();
+        let is_excused =
+            injections.suspended.contains_key(&rule.rule) && !injections.affected.is_empty();
         if count < rule.at_least && !is_excused {
             doubts.push(format!("{words}, expected at least {}", rule.at_least));
         } else {
@@ -232,7 +233,9 @@ impl Injections {
                 () if FaultLine::of(event).suspended() == Some(true) => {
                     *injections.suspended.entry(rule).or_default() += 1;
                 }
-                () if Note::Withheld.is(event) => *injections.withheld.entry(rule).or_default() += 1,
+                () if Note::Withheld.is(event) => {
+                    *injections.withheld.entry(rule).or_default() += 1
+                }
                 () if event.fault.as_ref().is_some_and(|id| effective.contains(id)) => {
                     let occurrence = FaultLine::of(event).occurrence().unwrap_or_default();
                     injections.affected.entry(rule).or_default().insert(occurrence);

@@ -8,12 +8,12 @@ use checker_base::history::{Access, Cause, History, Stage, View};
 use checker_base::nemesis::FaultLine;
 use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
 use checker_base::verdict::Verdict;
-use checker_timeline::responses::is_served;
 use checker_timeline::conditions::conditions_at;
 use checker_timeline::faults::by_fault;
 use checker_timeline::host::Host;
 use checker_timeline::operator;
 use checker_timeline::pauses::writes_held;
+use checker_timeline::responses::is_served;
 
 /// Name of the check.
 pub const NAME: &str = "recovery";

@@ -69,7 +69,7 @@ struct Run {
     #[serde(default)]
     nodes: Vec<String>,
     #[serde(rename = "judge")]
-evaluate: CheckPlan,
+    evaluate: CheckPlan,
     demands: Option<Demands>,
     #[serde(default)]
     skipped: Skipped,
@@ -77,7 +77,7 @@ evaluate: CheckPlan,
     node_binary: Value,
     #[serde(default)]
     #[serde(rename = "folder")]
-directory: Value,
+    directory: Value,
 }
 
 fn read_file(path: &Path) -> Result<RunFile, String> {

@@ -149,10 +149,7 @@ impl Contradiction {
                 excerpt.key_text().is_some(),
                 &excerpt.object(),
             ),
-            summary: format!(
-                "{}: impossible result at {seconds:.3} s: {claim}",
-                excerpt.object()
-            ),
+            summary: format!("{}: impossible result at {seconds:.3} s: {claim}", excerpt.object()),
             time: Some(completed_time),
             key: excerpt.key_text(),
             explanation: vec![format!("{claim}, at {seconds:.3} s."), reason.into()],

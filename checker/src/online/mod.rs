@@ -18,10 +18,10 @@
 //! The traces of a run's nodes are checked in the second way (`traces.rs`).
 
 mod blocks;
+mod checker;
 mod explain;
 mod followed;
 mod interner;
-mod checker;
 mod open_operations;
 mod prefix;
 mod register;
@@ -32,6 +32,6 @@ mod traces;
 #[cfg(test)]
 mod oracle;
 
-pub use followed::Followed;
 pub use self::checker::{Checker, Checker as Judge};
+pub use followed::Followed;
 pub use registers::Registers;

@@ -223,7 +223,12 @@ impl Registers {
     }
 
     /// Processes the completion of an operation, if its register is still checked.
-    fn evaluate(&mut self, object: usize, operation: &Operation, ticket: Ticket) -> Option<Violation> {
+    fn evaluate(
+        &mut self,
+        object: usize,
+        operation: &Operation,
+        ticket: Ticket,
+    ) -> Option<Violation> {
         let Object { key, state } = &mut self.objects[object];
         let State::Followed(register) = state else { return None };
         let impossible = register.end(operation, ticket, self.events).err()?;

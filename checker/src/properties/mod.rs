@@ -15,8 +15,8 @@ pub use checker_run_checks::state_digests::SAMPLE as DIGEST_SAMPLE;
 pub use checker_run_checks::{
     commands, convergence, evidence, incidents, invariants, progress, recovery,
 };
-pub use checker_timeline::responses::is_answer;
 pub use checker_timeline::conditions::Premise;
+pub use checker_timeline::responses::is_answer;
 pub use checker_timeline::{baseline, demands, host, pauses, shard_leaders};
 
 pub use self::released::*;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use checker::history::{History, Tuples};
 use checker::analysis::{AnalysisOptions, judge};
+use checker::history::{History, Tuples};
 use checker::models::Model;
 use checker::verdict::Verdict;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Nothing in the input is dropped or guessed silently.
 
-use checker::history::{Format, History, Tuples};
 use checker::analysis::{Analysis, Settings, analyze};
+use checker::history::{Format, History, Tuples};
 use checker::specification::Call;
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 use checker::{Model, Specification, check_object};

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
+use checker::analysis::{AnalysisOptions, judge};
 use checker::certificate::{Certificate, Fingerprint};
 use checker::history::{Event, Format, History, Tuples};
-use checker::analysis::{AnalysisOptions, judge};
 use checker::models::InitialValues;
 use checker::online::Checker;
 use checker::properties::Options;

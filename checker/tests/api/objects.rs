@@ -3,9 +3,9 @@
 
 use std::str::FromStr;
 
+use checker::analysis::{self, AnalysisOptions, Limits};
 use checker::certificate::verify_all;
 use checker::history::History;
-use checker::analysis::{self, AnalysisOptions, Limits};
 use checker::linearizability::check_with_proofs;
 use checker::models::Model;
 use checker::verdict::{Judgement, Verdict};

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use checker::history::{Format, History, Tuples};
 use checker::analysis::{AnalysisOptions, judge};
+use checker::history::{Format, History, Tuples};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 
 const FILES: [(&str, Verdict); 13] = [

@@ -147,8 +147,10 @@ fn hostile_keys_and_values_cannot_forge_a_line_of_the_report() {
     let text = history(text)
         .replace("VALUE", hostile)
         .replace(r#""key":"k""#, &format!(r#""key":{hostile}"#));
-    let result =
-        evaluate(&text.replace(r#""node":"n1""#, &format!(r#""node":{hostile}"#)), &Limits::default());
+    let result = evaluate(
+        &text.replace(r#""node":"n1""#, &format!(r#""node":{hostile}"#)),
+        &Limits::default(),
+    );
     assert_eq!(result.verdict, Verdict::Invalid);
     let violation = &result.checks[0].violations[0];
     let operations = violation.operations.iter().flat_map(|operation| {

@@ -2,9 +2,9 @@
 //! checker, and nothing against a serial history. `FAULTLINE_CASES` sets the number of histories
 //! for each model.
 
+use checker::analysis::Limits;
 use checker::certificate::{Dependency, Edge, ObjectProof, Proof, Refusal, verify_all};
 use checker::history::{Event, History, ValueId};
-use checker::analysis::Limits;
 use checker::models::Model;
 use checker::transactions::{self, Consistency};
 use checker::verdict::Verdict;

@@ -1,11 +1,11 @@
 //! The verifier accepts every certificate that a check writes, and rejects every forged one.
 
 use checker::Verdict;
+use checker::analysis::Settings;
 use checker::certificate::{
     Certificate, Dependency, EdgeDocument, ObjectDocument, ProofDocument, Refusal, VerifyLimits,
 };
 use checker::history::History;
-use checker::analysis::Settings;
 use checker::models::Family;
 use serde_json::Value;
 

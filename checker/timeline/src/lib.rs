@@ -3,7 +3,6 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
-pub mod responses;
 pub mod baseline;
 pub mod conditions;
 pub mod demands;
@@ -16,6 +15,7 @@ pub mod leaders;
 pub mod not_ready;
 pub mod operator;
 pub mod pauses;
+pub mod responses;
 pub mod service;
 pub mod shard_leaders;
 pub mod suite;

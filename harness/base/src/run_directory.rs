@@ -56,12 +56,12 @@ pub struct RunInfo {
     /// The directory of the workload, if the run had a system file: its path begins there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "folder")]
-pub directory: Option<PathBuf>,
+    pub directory: Option<PathBuf>,
     /// The planted bug, if any.
     pub planted: Option<String>,
     /// The plan for the checker.
     #[serde(rename = "judge")]
-pub evaluate: Value,
+    pub evaluate: Value,
     /// What the workload asks of the checks beyond that plan. Older runs do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub demands: Option<Demands>,

@@ -137,7 +137,12 @@ impl Journal {
     }
 
     /// Changes what a name refers to. Returns what it referred to before.
-    pub(crate) fn set(&mut self, directory: Inode, name: &OsStr, to: Option<Inode>) -> Option<Inode> {
+    pub(crate) fn set(
+        &mut self,
+        directory: Inode,
+        name: &OsStr,
+        to: Option<Inode>,
+    ) -> Option<Inode> {
         let names = self.directories.entry(directory).or_default();
         let before = match to {
             Some(inode) => names.insert(name.into(), inode),
@@ -238,8 +243,10 @@ impl Journal {
         // No file system takes one half of a rename back. So what was moved into the directory or
         // out of it is durable under its other names, too.
         let here = self.old_names.iter().filter(|((place, _), _)| *place == directory);
-        let moved: BTreeSet<Inode> =
-            here.flat_map(|((_, name), old)| [*old, self.find(directory, name)]).flatten().collect();
+        let moved: BTreeSet<Inode> = here
+            .flat_map(|((_, name), old)| [*old, self.find(directory, name)])
+            .flatten()
+            .collect();
         let directories = &self.directories;
         self.old_names.retain(|(place, name), old| {
             let now = directories.get(place).and_then(|names| names.get(name));
@@ -271,7 +278,8 @@ impl Journal {
 
     /// Whether a file with a name survives a power failure as it is.
     pub(crate) fn is_safe(&self, inode: Inode) -> bool {
-        let is_new = |(directory, name): &(Inode, OsString)| self.find(*directory, name) == Some(inode);
+        let is_new =
+            |(directory, name): &(Inode, OsString)| self.find(*directory, name) == Some(inode);
         !self.dirty.contains(inode)
             && (self.is_durable(inode) || !self.old_names.keys().any(is_new))
     }

@@ -151,8 +151,12 @@ impl LossyDisk {
     /// The calling thread must not be in the mount namespace in which it was mounted.
     pub fn start(device: OwnedFd, directory: &Path, rule: DirectoryEntries) -> io::Result<Self> {
         let disk = Arc::new(Mutex::new(Disk::load(directory, rule)?));
-        let mut started =
-            Self { directory: directory.into(), disk: disk.clone(), is_stored: false, notifier: None };
+        let mut started = Self {
+            directory: directory.into(),
+            disk: disk.clone(),
+            is_stored: false,
+            notifier: None,
+        };
         let filesystem = LossyFilesystem::new(disk);
         let session = Session::from_fd(filesystem, device, SessionACL::All, Config::default())?;
         started.notifier = Some(session.notifier());

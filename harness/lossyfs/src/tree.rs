@@ -61,7 +61,8 @@ impl Disk {
 
     /// Puts the directory together again, with the names that files have now.
     pub(crate) fn store(&mut self, directory: &Path) -> io::Result<()> {
-        let (mut placed, mut directories) = (BTreeMap::new(), vec![(ROOT, directory.to_path_buf())]);
+        let (mut placed, mut directories) =
+            (BTreeMap::new(), vec![(ROOT, directory.to_path_buf())]);
         self.walk(|inode, path| {
             let path = directory.join(path);
             if let Some(first) = placed.get(&inode) {

@@ -44,7 +44,10 @@ fn isolated(test: &str, body: fn()) {
         let output = command.output().unwrap();
         let description =
             String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && description.contains("1 passed"), "{user:?}: {description}");
+        assert!(
+            output.status.success() && description.contains("1 passed"),
+            "{user:?}: {description}"
+        );
     }
 }
 

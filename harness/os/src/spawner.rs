@@ -152,7 +152,8 @@ impl Spawner {
     fn request<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> T {
         let (reply, response) = oneshot::channel();
         self.requests.send(request(reply)).expect("the spawner never ends");
-        tokio::task::block_in_place(|| response.blocking_recv()).expect("the spawner always replies")
+        tokio::task::block_in_place(|| response.blocking_recv())
+            .expect("the spawner always replies")
     }
 }
 

@@ -60,8 +60,8 @@ pub(crate) const RESULTS: [&str; 5] = ["valid", "violation", "undecided", "faile
 /// Lists the run directories in a directory, newest first. Whatever else is there is left out,
 /// links included.
 pub fn list(directory: &Path) -> anyhow::Result<Vec<OldRun>> {
-    let entries =
-        std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?;
+    let entries = std::fs::read_dir(directory)
+        .with_context(|| format!("cannot read {}", directory.display()))?;
     let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
     runs.shared_sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
     Ok(runs)
@@ -201,7 +201,8 @@ mod tests {
         std::os::unix::fs::symlink(&elsewhere, directory.join("quick-link")).unwrap();
         std::os::unix::fs::symlink(&elsewhere, old.join("link")).unwrap();
         // Named like none of ours, and without a description.
-        std::fs::rename(run(&directory, "2001-01-01T00:00:00Z").path(), directory.join("mine")).unwrap();
+        std::fs::rename(run(&directory, "2001-01-01T00:00:00Z").path(), directory.join("mine"))
+            .unwrap();
         std::fs::create_dir(directory.join("quick-notes")).unwrap();
 
         assert_eq!(list(&directory).unwrap().len(), 3);

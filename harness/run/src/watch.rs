@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use checker::history::Event;
-use checker::online::{Followed, Checker};
+use checker::online::{Checker, Followed};
 use checker::verdict::CheckReport;
 use faultline_base::console::err;
 use faultline_base::recorder::Feed;
@@ -115,8 +115,8 @@ fn first_violation(
 
 #[cfg(test)]
 mod tests {
-    use checker::history::{EventType, Process};
     use checker::analysis::AnalysisOptions;
+    use checker::history::{EventType, Process};
     use checker::models::Model;
 
     use super::*;
@@ -140,8 +140,10 @@ mod tests {
     #[test]
     fn violation_stops_the_run_and_full_queue_ends_the_feed() {
         let stop = CancellationToken::new();
-        let (watch, mut feed) =
-            Watch::start(Checker::new(&[Model::Register], &AnalysisOptions::default()), stop.clone());
+        let (watch, mut feed) = Watch::start(
+            Checker::new(&[Model::Register], &AnalysisOptions::default()),
+            stop.clone(),
+        );
         feed.push(event(0, EventType::Invoke, 0));
         feed.push(event(1, EventType::Ok, 7));
         assert!(watch.finish(feed));

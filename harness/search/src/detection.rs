@@ -82,12 +82,12 @@ pub struct ByKind {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Tally {
     #[serde(rename = "trials")]
-pub runs: u64,
+    pub runs: u64,
     /// Runs with an expected violation; of the correct program, with any violation.
     pub found: u64,
     /// Runs that ended unknown, or failed. They count as not found.
     #[serde(rename = "undecided")]
-pub unknown: u64,
+    pub unknown: u64,
     /// The effort until the first run that found something.
     pub first: Option<Effort>,
 }

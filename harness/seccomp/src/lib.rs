@@ -17,4 +17,4 @@ pub use calls::{
     Call, File, Group, IO_URING_SETUP, MSYNC, OPENAT2, PWRITE, PWRITEV, PWRITEV2, SYNC,
     SYNC_FILE_RANGE, WRITE, WRITEV,
 };
-pub use listener::{Reply, Listener, Notification, install};
+pub use listener::{Listener, Notification, Reply, install};

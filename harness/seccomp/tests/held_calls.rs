@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::sync::mpsc::channel;
 use std::thread::{JoinHandle, spawn};
 
-use seccomp::{Reply, Call, Group, Listener, install};
+use seccomp::{Call, Group, Listener, Reply, install};
 
 /// Starts a thread whose calls are held, and returns it with the listener.
 fn held<T: Send + 'static>(

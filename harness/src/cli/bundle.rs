@@ -25,9 +25,9 @@ use tempfile::TempDir;
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::OutputArguments;
-use super::stored_run::{StoredRun, Trust};
 use super::shrink::directory_for_runs;
 use super::signals::interrupt_in_background;
+use super::stored_run::{StoredRun, Trust};
 use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a bundle.
@@ -72,7 +72,9 @@ pub(super) struct BundleArguments {
 
 pub(super) fn bundle(arguments: &BundleArguments) -> Exit {
     let request = Request::read(arguments).map_err(usage)?;
-    request.write(|bundle, file, evidence| request.print(bundle, file, evidence)).map_err(run_failed)
+    request
+        .write(|bundle, file, evidence| request.print(bundle, file, evidence))
+        .map_err(run_failed)
 }
 
 /// Writes the bundle of a run that a search has already shrunk and repeated. Starts nothing.
@@ -127,7 +129,8 @@ impl<'a> Request<'a> {
         let stored_run = StoredRun::read(&arguments.run, trust, &arguments.limits)?;
         refuse_links(&stored_run.dir).map_err(|error| format!("{error:#}"))?;
         let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-        let violations = wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
+        let violations =
+            wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
         let is_known = arguments.trust || stored_run.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
@@ -348,7 +351,8 @@ fn read_secrets(workload: &Workload) -> anyhow::Result<()> {
     let Some(file) = SystemFile::of(&workload.system) else { return Ok(()) };
     let all = file.secrets(&workload.system);
     for secret in &all {
-        if let Some((name, value)) = secret.unique_variable(&all).zip(secret.read(&file.directory)?) {
+        if let Some((name, value)) = secret.unique_variable(&all).zip(secret.read(&file.directory)?)
+        {
             secrets::set_variable(name, &value);
         }
     }

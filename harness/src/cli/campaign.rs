@@ -178,7 +178,12 @@ impl CampaignArguments {
                 summary.add_error(run_failed(&error), &error);
             }
             apply_warnings(&mut summary, self.warnings);
-            write_campaign(directory, results, known, &Compared { summary: &summary, earlier: None })?;
+            write_campaign(
+                directory,
+                results,
+                known,
+                &Compared { summary: &summary, earlier: None },
+            )?;
             anyhow::Ok(summary)
         };
         // A campaign that is killed leaves no older report in place.
@@ -195,14 +200,17 @@ impl CampaignArguments {
         }
         if interrupt.is_cancelled() {
             let directory = directory.display();
-            err!("faultline: interrupted; to continue, repeat the command with --resume {directory}");
+            err!(
+                "faultline: interrupted; to continue, repeat the command with --resume {directory}"
+            );
         }
         Ok(summary.exit_code)
     }
 
     /// Keeps a merge from taking the results in the directory for those of this build.
     fn note_failed_start(&self) {
-        let Some(directory) = self.resume.as_ref().filter(|directory| is_campaign(directory)) else {
+        let Some(directory) = self.resume.as_ref().filter(|directory| is_campaign(directory))
+        else {
             return;
         };
         let error = "its last --resume did not start, so its results may be of an earlier build";

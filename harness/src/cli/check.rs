@@ -4,9 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checker::analysis::{AnalysisOptions, Judged, Limits, RunVerdict, Settings};
 use checker::history::mapping::{self, DRAFT_HINT};
 use checker::input::located;
-use checker::analysis::{AnalysisOptions, Judged, Limits, RunVerdict, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
 use checker::verdict::ExitCode;
@@ -197,7 +197,8 @@ fn write_beside(
     }
     if let Some(path) = &arguments.certificate {
         let Some(certificate) = &checked.certificate else {
-            let reason = format!("no certificate: the {} checker produces no proofs", checked.model);
+            let reason =
+                format!("no certificate: the {} checker produces no proofs", checked.model);
             return Err(usage(reason));
         };
         if !certificate.is_complete() {

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use checker::analysis::{self, CheckPlan, RunVerdict, Settings};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
-use checker::analysis::{self, CheckPlan, RunVerdict, Settings};
 use checker::online::Checker;
 use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
 use faultline_base::console::err;
@@ -107,7 +107,9 @@ impl Follower {
                 );
                 (evaluate.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
             }
-            false => (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf()),
+            false => {
+                (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf())
+            }
         };
         Ok(Self {
             is_checking: true,
@@ -277,8 +279,8 @@ impl Lines {
 mod tests {
     use std::io::Write;
 
-    use checker::input::InputLimits;
     use checker::analysis::AnalysisOptions;
+    use checker::input::InputLimits;
 
     use super::*;
 

@@ -53,7 +53,8 @@ impl ModelArguments {
             }
         };
         let consistency = self.consistency;
-        settings.base = AnalysisOptions { model, object, consistency, ..AnalysisOptions::default() };
+        settings.base =
+            AnalysisOptions { model, object, consistency, ..AnalysisOptions::default() };
         Ok(settings)
     }
 

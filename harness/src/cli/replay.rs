@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use checker::history::{History, Stage};
 use checker::analysis::RunVerdict;
+use checker::history::{History, Stage};
 use checker::nemesis::FaultLine;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
@@ -18,9 +18,9 @@ use serde_json::json;
 
 use super::check::LimitArguments;
 use super::output::ReportOutput;
-use super::stored_run::{StoredRun, Trust};
 use super::run::{check_out, own_namespaces, perform, runtime};
 use super::signals::interrupt_on_signals;
+use super::stored_run::{StoredRun, Trust};
 use super::{Exit, usage};
 
 /// Arguments of a replay.
@@ -216,7 +216,10 @@ mod tests {
         let broken = |name| run_verdict(&[(name, Verdict::Invalid), ("other", Verdict::Valid)]);
         assert!(is_reproduced(&broken("linearizable"), &broken("linearizable")));
         assert!(!is_reproduced(&broken("linearizable"), &broken("election-safety")));
-        assert!(!is_reproduced(&broken("linearizable"), &run_verdict(&[("other", Verdict::Valid)])));
+        assert!(!is_reproduced(
+            &broken("linearizable"),
+            &run_verdict(&[("other", Verdict::Valid)])
+        ));
         assert_eq!(named(&broken("linearizable")), "a violation (linearizable)");
     }
 }

@@ -153,7 +153,9 @@ impl SearchArguments {
             show(summary, None, archive.directory(), &search.known, self.output, self.warnings)?;
         if interrupt.is_cancelled() {
             let directory = archive.directory().display();
-            err!("faultline: interrupted; to continue, repeat the command with --resume {directory}");
+            err!(
+                "faultline: interrupted; to continue, repeat the command with --resume {directory}"
+            );
         }
         Ok(code)
     }

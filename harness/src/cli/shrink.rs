@@ -21,9 +21,9 @@ use tempfile::TempDir;
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::ReportOutput;
-use super::stored_run::{StoredRun, Trust};
 use super::run::check_out;
 use super::signals::interrupt_in_background;
+use super::stored_run::{StoredRun, Trust};
 use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a search for a smaller workload.
@@ -82,7 +82,8 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), St
         return Err(why.into());
     }
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-    let violations = match unchecked_outage(&run_verdict).filter(|_| arguments.violation.is_none()) {
+    let violations = match unchecked_outage(&run_verdict).filter(|_| arguments.violation.is_none())
+    {
         Some(outage) => [outage].into(),
         None => wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?,
     };

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use checker::input::located;
 use checker::analysis::{AnalysisOptions, RunVerdict};
+use checker::input::located;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::run_directory::RunInfo;
 use faultline_results::stored::read_verdict;
@@ -91,7 +91,11 @@ impl StoredRun {
 
     /// Writes the system file of the run and the files that it names into a directory. Returns
     /// those that it omits.
-    pub(super) fn copy_system(&self, system: &SystemFile, directory: &Path) -> io::Result<Omissions> {
+    pub(super) fn copy_system(
+        &self,
+        system: &SystemFile,
+        directory: &Path,
+    ) -> io::Result<Omissions> {
         std::fs::create_dir_all(directory)?;
         let copies = self.dir.join(COPIES);
         // Runs of older versions have no copies.
@@ -131,10 +135,7 @@ impl StoredRun {
 
     /// Returns the verdict with violations as this version describes them, to find them in new
     /// runs. Without a history, only the names of the violated checks are left.
-    pub(super) fn comparable_verdict(
-        &self,
-        limits: &LimitArguments,
-    ) -> Result<RunVerdict, String> {
+    pub(super) fn comparable_verdict(&self, limits: &LimitArguments) -> Result<RunVerdict, String> {
         if located(&self.dir.join("history.jsonl")).exists() {
             return check_now(&self.dir, limits);
         }

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::analysis::fits;
 use checker::certificate::{
     Accepted, Certificate, Failure, Fingerprint, Limit, Refusal, VerifyLimits,
 };
 use checker::history::History;
-use checker::analysis::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{counted, out};

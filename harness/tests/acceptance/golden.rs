@@ -21,8 +21,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use checker::fingerprint::{fingerprints, first_fingerprint};
 use checker::analysis::{RunVerdict, Unknown};
+use checker::fingerprint::{fingerprints, first_fingerprint};
 use checker::verdict::Judgement;
 
 use crate::support::{Place, repository, text};

@@ -20,7 +20,8 @@ fn report_page_works_in_a_browser() {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/browser/page.mjs");
     let page = place.path().join("report.html");
     let used = Command::new("node").arg(script).arg(page).arg(modules).output().unwrap();
-    let description = [used.stdout, used.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+    let description =
+        [used.stdout, used.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     assert!(used.status.success(), "{}", description.concat());
 }
 

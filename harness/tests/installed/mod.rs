@@ -30,5 +30,7 @@ pub(crate) fn skip_without(part: &str) {
 /// The compiler answers with a path only if it finds the library.
 fn has_library(name: &str) -> bool {
     let asked = Command::new("cc").arg(format!("-print-file-name={name}")).output();
-    asked.is_ok_and(|description| Path::new(String::from_utf8_lossy(&description.stdout).trim()).is_absolute())
+    asked.is_ok_and(|description| {
+        Path::new(String::from_utf8_lossy(&description.stdout).trim()).is_absolute()
+    })
 }

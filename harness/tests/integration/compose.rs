@@ -67,7 +67,8 @@ fn printed_steps_lead_from_a_compose_file_to_a_valid_workload() {
     assert!(written.contains("restart: always"), "{written}");
     let (start, example) = written.split_at(written.find("# clients:").unwrap());
     place.file("system.yaml", &(start.to_string() + &example.replace("# ", "")));
-    let steps: Vec<_> = printed.lines().filter_map(|line| line.strip_prefix("  faultline ")).collect();
+    let steps: Vec<_> =
+        printed.lines().filter_map(|line| line.strip_prefix("  faultline ")).collect();
     assert_eq!(steps.last(), Some(&"run faults.yaml"));
     for step in &steps[..steps.len() - 1] {
         check(&place, &Vec::from_iter(step.split(' ')), 0, &[]);

@@ -100,11 +100,7 @@ fn problems_with_readers(source: &Path) -> Vec<String> {
         }
         for import in imports {
             if let Some(reason) = readers.problem(module, import) {
-                problems.push(format!(
-                    "{} uses {}, {reason}",
-                    module.display(),
-                    import.display()
-                ));
+                problems.push(format!("{} uses {}, {reason}", module.display(), import.display()));
             } else if let Some((directory, user, used)) = fork(module, import) {
                 directories.entry(directory).or_default().entry(user).or_default().insert(used);
             }

@@ -1,7 +1,8 @@
 //! Frames: the records of the log, linked by checksums.
 //!
 //! ```text
-//! length u32 · checksum u32 · previous u32 · kind u8 · term u64 · index u64 · payload        (little-endian)
+//! length u32 · checksum u32 · previous u32 · kind u8 · term u64 · index u64 · payload
+//! (little-endian)
 //! ```
 //!
 //! `length` is the length of the payload. The checksum (CRC-32) covers every other field.
@@ -10,11 +11,11 @@
 //!
 //! ```text
 //! kind             term             index                     payload
-//! 1 entry          its term         its index                 its content (postcard; for commands see kv/entry.rs)
-//! 2 hard state     the term         0                         the vote (4 bytes) or nothing
-//! 3 truncate       0                the first removed entry
-//! 4 snapshot       of its end       the last covered entry    1 if it replaces the whole log, 0 if later entries stay
-//! 5 repair         0                the last entry that may have been acknowledged; 0: all are there again
+//! 1 entry          its term         its index                 its content (postcard; for commands
+//! see kv/entry.rs) 2 hard state     the term         0                         the vote (4 bytes)
+//! or nothing 3 truncate       0                the first removed entry 4 snapshot       of its end
+//! the last covered entry    1 if it replaces the whole log, 0 if later entries stay 5 repair
+//! 0                the last entry that may have been acknowledged; 0: all are there again
 //! ```
 //!
 //! The highest bit of `kind` marks the first frame of a batch. Each batch is synced before the next

@@ -4,10 +4,10 @@
 //!
 //! ```text
 //! lock                              held by the process that has the directory open
-//! watermark                         how far the log had been synced                         (watermark.rs)
-//! 00000000000000000007.wal          a segment of the log, the last is written to            (segment.rs, frame.rs)
-//! 00000000000000004711.snapshot     the state machine after entry 4711                      (snapshot.rs)
-//! *.tmp                             what was being made when a process died
+//! watermark                         how far the log had been synced
+//! (watermark.rs) 00000000000000000007.wal          a segment of the log, the last is written to
+//! (segment.rs, frame.rs) 00000000000000004711.snapshot     the state machine after entry 4711
+//! (snapshot.rs) *.tmp                             what was being made when a process died
 //! ```
 //!
 //! Every change of term, vote or log is a frame. The changes of a batch are written and synced

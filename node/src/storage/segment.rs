@@ -1,7 +1,8 @@
 //! Segments: the files of the log, numbered from 1.
 //!
 //! ```text
-//! magic 8 · version u32 · node u32 · segment u64 · first_index u64 · previous u32 · checksum u32        (little-endian, then frames, then zeros)
+//! magic 8 · version u32 · node u32 · segment u64 · first_index u64 · previous u32 · checksum u32
+//! (little-endian, then frames, then zeros)
 //! ```
 //!
 //! `first_index` is the index of the next entry, and `previous` the checksum of the last frame of

@@ -1,10 +1,10 @@
 //! Snapshot files. Each is named by the index of its last entry.
 //!
 //! ```text
-//! magic 8 · version u32 · index u64 · term u64 · metadata_bytes u64 · data_bytes u64 · checksum u32      (the header; little-endian)
-//! checksum u32 · up to 1 MiB of metadata                                          (chunks, numbered on through both parts)
-//! checksum u32 · up to 1 MiB of data
-//! SHA-256 of header, metadata and data
+//! magic 8 · version u32 · index u64 · term u64 · metadata_bytes u64 · data_bytes u64 · checksum
+//! u32      (the header; little-endian) checksum u32 · up to 1 MiB of metadata
+//! (chunks, numbered on through both parts) checksum u32 · up to 1 MiB of data SHA-256 of header,
+//! metadata and data
 //! ```
 //!
 //! The checksum of a chunk covers its number and its bytes, and locates damage. The final hash

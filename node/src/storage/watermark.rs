@@ -6,7 +6,8 @@
 //! acknowledgement, so it never exceeds the durable log.
 //!
 //! ```text
-//! magic 8 · sequence u64 · segment u64 · offset u64 · chain u32 · last_index u64 · term u64 · checksum u32      (a slot; little-endian)
+//! magic 8 · sequence u64 · segment u64 · offset u64 · chain u32 · last_index u64 · term u64 ·
+//! checksum u32      (a slot; little-endian)
 //! ```
 //!
 //! Two slots of 512 bytes are written in turn, so that one is always intact. Single writes are not

@@ -114,7 +114,9 @@ impl<'a> Checker<'a> {
     ) -> Result<Decision<Contradiction>, Exhausted> {
         let Self { history, model, .. } = *self;
         let search = match &self.algorithm {
-            Algorithm::Register(registers) => return registers.evaluate(object, budget, with_order),
+            Algorithm::Register(registers) => {
+                return registers.evaluate(object, budget, with_order);
+            }
             Algorithm::Object(search) => search,
         };
 

@@ -12,6 +12,7 @@
 mod argument;
 mod blame;
 mod budget;
+mod checker;
 mod collections;
 mod configuration;
 mod counts;
@@ -19,7 +20,6 @@ mod decision;
 mod delta_debugging;
 mod explain_counter;
 mod explain_lock;
-mod checker;
 mod linearizations;
 mod minimal;
 #[cfg(test)]
@@ -42,9 +42,9 @@ use rayon::prelude::*;
 
 pub use self::budget::Limits;
 use self::budget::{Budget, Exhausted};
+use self::checker::Checker;
 pub(crate) use self::decision::{Decision, Refutation};
 pub use self::delta_debugging::{Core, minimize};
-use self::checker::Checker;
 pub use self::register::explain_register;
 use self::summary::Summary;
 

@@ -330,7 +330,8 @@ mod tests {
         for chain in models.lines().flat_map(|line| line.split(';')) {
             let chain: Vec<_> = chain.split("─>").map(named).collect();
             for pair in chain.windows(2) {
-                sentences.extend(pair[0].iter().flat_map(|a| pair[1].iter().map(move |b| (*a, *b))));
+                sentences
+                    .extend(pair[0].iter().flat_map(|a| pair[1].iter().map(move |b| (*a, *b))));
             }
         }
         sentences.sort_unstable();

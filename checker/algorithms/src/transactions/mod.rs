@@ -48,7 +48,7 @@ use self::graph::Graph;
 use self::levels::{Contradiction, Decision};
 pub use self::micro::InvalidTransaction;
 pub(crate) use self::micro::Transactions;
-use self::polygraph::{Solution, Isolation};
+use self::polygraph::{Isolation, Solution};
 pub use self::registers::Assumptions;
 pub use self::scans::{has_scans, with_point_reads};
 use self::states::ListStates;

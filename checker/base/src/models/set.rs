@@ -49,7 +49,8 @@ impl SequentialSpecification for Set {
             "add" => Some(Add(element, result)),
             "remove" => Some(Remove(element, result)),
             "contains" if recorded.is_certain => {
-                let (element, result) = reported.ok_or(Unreadable("needs an element and a boolean"))?;
+                let (element, result) =
+                    reported.ok_or(Unreadable("needs an element and a boolean"))?;
                 Some(Contains(element, result))
             }
             "read" if recorded.is_certain => {

@@ -46,7 +46,7 @@ pub struct Report {
     pub excused_ns: Option<u64>,
     /// Whether it is unknown although its situation arose. Only a new report says that.
     #[serde(rename = "has_undecided_case")]
-pub has_unknown_case: bool,
+    pub has_unknown_case: bool,
     /// Of `nodes-alive`: the crashes that `node-logs` reports too.
     pub logged_crashes: BTreeSet<LoggedCrash>,
     /// What only this check reports.

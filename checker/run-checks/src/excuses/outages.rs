@@ -4,8 +4,8 @@ use checker_base::history::History;
 use checker_base::report::Report;
 use checker_base::text::last_error;
 use checker_base::verdict::Verdict;
-use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
+use checker_timeline::responses::is_served;
 
 use super::{refusals, shared_disks};
 

@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 use checker_base::history::{Event, History, View};
 use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::text::escaped;
-use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
+use checker_timeline::responses::is_served;
 use checker_timeline::service::completed_between;
 
 /// A process needs a moment to exit, in which its other threads still serve. In nanoseconds.

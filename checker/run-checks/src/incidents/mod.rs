@@ -13,11 +13,11 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{History, Outcome, Stage, View};
 use checker_base::sort::SharedSort;
-use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::leaders::Leaders;
+use checker_timeline::responses::is_served;
 use checker_timeline::shard_leaders::ShardLeaders;
 use checker_timeline::suite::is_single_test;
 use checker_timeline::symptoms::Processes;

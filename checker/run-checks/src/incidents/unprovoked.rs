@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use checker_base::history::{History, View};
 use checker_base::sort::SharedSort;
-use checker_timeline::responses::is_served;
 use checker_timeline::demands::Demands;
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::leaders::Leaders;
+use checker_timeline::responses::is_served;
 use checker_timeline::service::success_times;
 use checker_timeline::suite::Outline;
 

@@ -14,7 +14,8 @@ type Comparison<'a> = [&'a Digest<'a>; 2];
 /// The comparisons in which two replicas differed.
 #[derive(Default)]
 pub(super) struct Differences<'a> {
-    /// Those that the previous or the next comparison of these replicas confirms, by index and node.
+    /// Those that the previous or the next comparison of these replicas confirms, by index and
+    /// node.
     pub(super) confirmed: BTreeMap<(Option<u64>, &'a str), Comparison<'a>>,
     /// The number of the others.
     pub(super) unconfirmed: usize,

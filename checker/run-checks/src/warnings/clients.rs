@@ -3,12 +3,12 @@
 use checker_base::history::{History, Outcome, View};
 use checker_base::quantiles::duration;
 use checker_base::text::seconds;
-use checker_timeline::responses::is_served;
 use checker_timeline::conditions::{Premise, healthy_stretches};
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::faults::faults;
 use checker_timeline::gaps::{self, Gap};
 use checker_timeline::pauses::writes_held;
+use checker_timeline::responses::is_served;
 
 use super::super::evidence::ZERO_AS_MISSING;
 use super::super::throughput::Comparison;

@@ -5,10 +5,10 @@ mod faults;
 
 use checker_base::history::History;
 use checker_base::report::{Warning, WarningKind as Kind};
-use checker_timeline::responses::is_served;
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
+use checker_timeline::responses::is_served;
 use checker_timeline::suite::Outline;
 
 use super::commands::{Suite, warnings as suite};

@@ -3,9 +3,9 @@
 
 use std::cell::Cell;
 
+use checker::analysis::Limits;
 use checker::certificate::{ObjectProof, Proof, verify_all};
 use checker::history::History;
-use checker::analysis::Limits;
 use checker::linearizability::check_with_proofs;
 use checker::models::{Family, Model};
 use serde_json::{Value, json};

@@ -3,9 +3,9 @@
 
 use std::cell::RefCell;
 
+use checker::analysis::Limits;
 use checker::certificate::{Claim, ObjectProof, Proof, verify, verify_all};
 use checker::history::{Event, History, Outcome};
-use checker::analysis::Limits;
 use checker::linearizability::check_with_proofs;
 use checker::models::Model;
 use checker::verdict::Verdict;

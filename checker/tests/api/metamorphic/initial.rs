@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::certificate::{Certificate, Fingerprint};
 use checker::analysis::{AnalysisOptions, judge};
+use checker::certificate::{Certificate, Fingerprint};
 use checker::models::InitialValues;
 use checker::properties::Options;
 use checker::{History, Model, Verdict};
@@ -103,8 +103,12 @@ fn verdict(model: Model, operations: &[Operation], initial: &InitialValues) -> V
     let mut initial = initial.clone();
     initial.keys.retain(|key, _| is_used(key));
     let options = Options { initial, ..Options::default() };
-    let options =
-        AnalysisOptions { model: Some(model), options, certify: true, ..AnalysisOptions::default() };
+    let options = AnalysisOptions {
+        model: Some(model),
+        options,
+        certify: true,
+        ..AnalysisOptions::default()
+    };
     let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}: {operations:#?}"));
     let certificate = checked.certificate.unwrap();
     let verdict = certificate.verdict;

@@ -6,7 +6,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 use serde_json::Value;
 
-use super::support::{done, figure, history, evaluate};
+use super::support::{done, evaluate, figure, history};
 
 /// Numbers that look random (xorshift, Marsaglia 2003).
 pub(super) struct Random(pub(super) u64);

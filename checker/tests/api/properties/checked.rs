@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checker::analysis::{Error, AnalysisOptions, Judged, judge};
+use checker::analysis::{AnalysisOptions, Error, Judged, judge};
 use checker::models::Model;
 use checker::verdict::{CheckReport, Verdict};
 

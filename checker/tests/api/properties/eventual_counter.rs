@@ -4,7 +4,7 @@ use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, history, evaluate, read};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, history, read};
 
 fn add(process: u64, amount: i64) -> String {
     done(process, "add", &amount.to_string(), &amount.to_string(), "")

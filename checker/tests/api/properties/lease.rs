@@ -109,7 +109,11 @@ fn owner_may_ask_twice_and_get_the_same_lease() {
 fn token_that_does_not_grow_is_named() {
     let text = acquire(1, "a", "7") + &release(1, "a") + &acquire(2, "b", "7");
     let culprits = ["1 acquire -> 7 ok", "2 acquire -> 7 ok"];
-    is_invalid(&evaluate(100, &text), "token 7 is not greater than 7, which came before", &culprits);
+    is_invalid(
+        &evaluate(100, &text),
+        "token 7 is not greater than 7, which came before",
+        &culprits,
+    );
 }
 
 #[test]
@@ -196,7 +200,8 @@ fn storage_rejects_an_older_token_than_it_has_seen() {
 
 #[test]
 fn number_without_a_name_in_a_response_may_be_a_token() {
-    let check = |a, b| evaluate(100, &(acquire(1, "a", a) + &release(1, "a") + &acquire(2, "b", b)));
+    let check =
+        |a, b| evaluate(100, &(acquire(1, "a", a) + &release(1, "a") + &acquire(2, "b", b)));
     assert_eq!(check(r#"{"fence":41}"#, r#"{"fence":40}"#).verdict, Verdict::Invalid);
     assert_eq!(check(r#"{"id":41}"#, r#"{"id":40}"#).verdict, Verdict::Unknown);
     assert_eq!(check("[true,41]", "[true,40]").verdict, Verdict::Unknown);

@@ -3,7 +3,7 @@
 use checker::models::Model;
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
 
 fn txn(process: u64, steps: &str) -> String {
     done(process, "txn", steps, steps, "")

@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
 
 fn generate(process: u64, id: &str) -> String {
     done(process, "generate", "null", id, "")

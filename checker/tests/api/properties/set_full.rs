@@ -5,7 +5,8 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{
-    add, check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, evaluate, read,
+    add, check_invalid, check_unknown, check_valid, done, evaluate, figure, history, is_invalid,
+    read,
 };
 
 #[test]

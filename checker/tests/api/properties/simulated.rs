@@ -78,11 +78,7 @@ fn simulate(
 }
 
 /// Checks many histories, and counts the invalid ones.
-fn detected(
-    model: Model,
-    options: &Options,
-    mut record: impl FnMut(&mut Random) -> String,
-) -> u64 {
+fn detected(model: Model, options: &Options, mut record: impl FnMut(&mut Random) -> String) -> u64 {
     let mut random = Random(0x2545_f491_4f6c_dd1d);
     let is_invalid = |_: &u64| {
         let text = record(&mut random);

@@ -66,7 +66,12 @@ fn a_node_that_a_fault_isolates_permanently_may_be_behind() {
     assert!(report.detail.ends_with("a fault is still active: n3"), "{}", report.detail);
     let words = "n1 and n2 have different states";
     check_invalid(Model::StateDigests, &checked(around_n3, "cc"), words, &[]);
-    check_invalid(Model::StateDigests, &checked("[]", "aa"), "n1 and n3 have different states", &[]);
+    check_invalid(
+        Model::StateDigests,
+        &checked("[]", "aa"),
+        "n1 and n3 have different states",
+        &[],
+    );
 }
 
 /// A trace with digests at these indexes.

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use checker::history::{History, Tuples};
 use checker::analysis::{Settings, analyze};
+use checker::history::{History, Tuples};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
 use super::support::{
-    check_invalid, check_unknown, check_valid, done, figure, history, is_invalid, evaluate,
+    check_invalid, check_unknown, check_valid, done, evaluate, figure, history, is_invalid,
 };
 
 fn send(process: u64, value: u64, offset: u64) -> String {

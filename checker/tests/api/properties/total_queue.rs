@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure, evaluate};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
 
 fn enqueue(process: u64, element: &str) -> String {
     done(process, "enqueue", element, element, "")

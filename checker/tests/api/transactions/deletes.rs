@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use checker::analysis::{Judged, Limits, Settings, analyze};
 use checker::certificate::{Claim, verify};
 use checker::history::{Format, History};
-use checker::analysis::{Judged, Limits, Settings, analyze};
 use checker::models::Model::RwRegister;
 use checker::transactions::{Consistency, Findings, check};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};

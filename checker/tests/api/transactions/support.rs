@@ -1,7 +1,7 @@
 //! Histories of transactions from JSON.
 
-use checker::history::History;
 use checker::analysis::Limits;
+use checker::history::History;
 use checker::models::Model;
 use checker::transactions::{Assumptions, Consistency, Findings, check_assuming};
 use serde_json::{Value, json};

@@ -26,7 +26,7 @@ pub(super) struct Noise {
     pub(super) fsync: Spread,
     #[serde(default)]
     #[serde(rename = "processors")]
-cpus: Cpus,
+    cpus: Cpus,
 }
 
 /// The fractions of an interval for which threads waited for a CPU. Older histories lack them.

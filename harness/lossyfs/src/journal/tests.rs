@@ -201,7 +201,9 @@ impl Disks {
         });
         let content = |inode| self.reference.contents[inode].clone();
         let number = |name: &str| name.parse().unwrap();
-        names.map(|((directory, name), inode)| ((directory, number(name)), content(inode))).collect()
+        names
+            .map(|((directory, name), inode)| ((directory, number(name)), content(inode)))
+            .collect()
     }
 }
 

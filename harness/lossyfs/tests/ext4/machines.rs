@@ -134,7 +134,8 @@ fn mounted<T: Send>(image: &Path, directory: &Path, act: impl FnOnce() -> T + Se
     let inside = || {
         netns::leave_mounts().ok()?;
         let mut mount = Command::new("mount");
-        let result = succeeds(mount.args(["-o", MOUNT_OPTIONS]).args([image, directory])).then(act)?;
+        let result =
+            succeeds(mount.args(["-o", MOUNT_OPTIONS]).args([image, directory])).then(act)?;
         lossyfs::unmount(directory).unwrap();
         Some(result)
     };

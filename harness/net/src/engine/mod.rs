@@ -301,7 +301,8 @@ impl<T> Link<T> {
         let arrival = self.arrivals;
         let passage = Passage { times: 1, arrival, late_by: Vec::new(), ..original.clone() };
         let (decided_until, held_by) = (self.begun, Vec::new());
-        self.late.insert((due, arrival), Waiting { passage, item, decided_until, held_by, content });
+        self.late
+            .insert((due, arrival), Waiting { passage, item, decided_until, held_by, content });
     }
 
     /// Returns when the next delayed item is due.

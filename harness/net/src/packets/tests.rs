@@ -414,7 +414,10 @@ async fn rebound_dialer_sends_and_receives_through_a_new_port() {
     ends.b.send(before, b"lost").await;
     ends.b.send(after, b"answer").await;
     let response = ends.a.receive().await;
-    assert_eq!((response[0].text(), response[0].source), ("answer", ends.network.entrance("a", "b")));
+    assert_eq!(
+        (response[0].text(), response[0].source),
+        ("answer", ends.network.entrance("a", "b"))
+    );
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use faultline_spec::workload::MessageKind;
 
 use super::http::{Messages, Part};
 use super::protobuf::{Value, fields, put_bytes, put_number};
-use super::{Decoder, End, Entry, Message, Order, Piece, Content, Unreadable};
+use super::{Content, Decoder, End, Entry, Message, Order, Piece, Unreadable};
 
 /// The longest message, and the most bytes that wait for the rest of one.
 const MESSAGE_BYTES_MAX: u64 = 16 << 20;
@@ -381,7 +381,7 @@ impl From<RaftMessage> for Message {
         let kind = message.message_kind();
         let RaftMessage { kind: number, term, index, entries, commit, rejects, .. } = message;
         let (term, content) = match number {
-            17 | 18 => (0, Content::Nothing),        // Pre-votes name a term to come.
+            17 | 18 => (0, Content::Nothing), // Pre-votes name a term to come.
             _ if term == 0 => (0, Content::Nothing), // It is forwarded.
             APPEND | 7 | 8 => (term, Content::Leads { entries, commit }),
             4 if !rejects => (term, Content::Has(index)),

@@ -10,7 +10,7 @@ use rmpv::ValueRef;
 use rmpv::decode::read_value_ref;
 
 use super::message_pack::Pairs;
-use super::{Decoder, End, Entry, Message, Order, Piece, Content, Unreadable};
+use super::{Content, Decoder, End, Entry, Message, Order, Piece, Unreadable};
 
 /// The most bytes that wait for the rest of a request or a response.
 const WAITING_MAX: usize = 16 << 20;
@@ -313,7 +313,8 @@ mod tests {
         let responses =
             ["Granted", "Success", "Success", "Granted"].map(|name| response(name, true)).concat();
         let observed = read(&mut decoder, End::Listener, &responses);
-        let observed: Vec<_> = observed.into_iter().map(|message| (message.term, message.content)).collect();
+        let observed: Vec<_> =
+            observed.into_iter().map(|message| (message.term, message.content)).collect();
         let nothing = || (0, Content::Nothing);
         assert_eq!(observed, [(4, Content::Votes), nothing(), (4, Content::Has(7)), nothing()]);
     }

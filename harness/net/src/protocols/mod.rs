@@ -14,13 +14,13 @@ mod message_pack;
 mod protobuf;
 mod reader;
 mod relay;
-mod wire_trace;
 mod tcp;
 mod terms;
 #[cfg(test)]
 mod tests;
 mod transcript;
 mod voters;
+mod wire_trace;
 
 use faultline_spec::workload::{MessageKind, Protocol};
 use serde_json::Value;
@@ -96,7 +96,9 @@ impl Message {
                 vec![("entries", entries.len().into()), ("commit", (*commit).into())]
             }
             Content::Votes => vec![("granted", true.into())],
-            Content::Has(index) => vec![("accepted", true.into()), ("match_index", (*index).into())],
+            Content::Has(index) => {
+                vec![("accepted", true.into()), ("match_index", (*index).into())]
+            }
             Content::Leads { .. } | Content::Stands | Content::Nothing => Vec::new(),
         };
         let term = (self.term > 0).then_some(self.term);

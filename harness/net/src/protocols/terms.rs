@@ -6,7 +6,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
-use super::{End, Message, Order, Content};
+use super::{Content, End, Message, Order};
 use crate::LinkName;
 
 /// A term that a node has been in.

@@ -69,7 +69,7 @@ struct Sent {
     listener: u8,
     /// Whether the listener sent it.
     #[serde(rename = "answers")]
-responses: bool,
+    responses: bool,
     #[serde(deserialize_with = "base64")]
     data: Vec<u8>,
 }
@@ -267,7 +267,8 @@ fn term_that_goes_back_on_a_stream_is_found() {
 fn relayed(observed: &[(End, Vec<u8>)]) -> (Vec<Message>, Vec<(End, Vec<u8>)>) {
     let mut decoder = super::decoder(Protocol::EtcdRaft);
     let (mut messages, mut sent) = (Vec::new(), Vec::new());
-    let parts = observed.iter().flat_map(|(end, data)| data.chunks(7).map(move |part| (*end, part)));
+    let parts =
+        observed.iter().flat_map(|(end, data)| data.chunks(7).map(move |part| (*end, part)));
     for (end, piece) in parts.flat_map(|(end, part)| {
         decoder.read(end, part).into_iter().map(move |piece| (end, piece)).collect::<Vec<_>>()
     }) {

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use faultline_base::recorder::Recorder;
 
-use super::wire_trace::WireTrace;
 use super::terms::{Bounds, Regression, Terms};
+use super::wire_trace::WireTrace;
 use super::{Decoder, End, Message, Piece, Protocol};
 use crate::LinkName;
 

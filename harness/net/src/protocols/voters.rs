@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_spec::workload::MessageKind;
 
-use super::{Message, Protocol, Content};
+use super::{Content, Message, Protocol};
 use crate::LinkName;
 
 /// What the messages show of the members.

@@ -13,7 +13,7 @@ use checker::trace::{Event, Hash, Line, Position, TraceLine};
 
 use super::terms::Regression;
 use super::voters::Voters;
-use super::{Entry, Message, Protocol, Content};
+use super::{Content, Entry, Message, Protocol};
 use crate::LinkName;
 
 /// The most lines for each node. What it says afterwards is not taken down.

@@ -20,13 +20,13 @@ mod host;
 mod idle;
 mod outbox;
 mod port;
+mod probe;
 mod relayed;
 mod responses;
 mod sockets;
 mod tap;
 #[cfg(test)]
 mod tests;
-mod probe;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -47,10 +47,10 @@ use self::fabric::Fabric;
 pub(crate) use self::gates::{Gates, SocketKind};
 pub(crate) use self::host::bind_on_host;
 use self::port::Port;
+pub use self::probe::try_switch;
 use self::relayed::RelayedPort;
 pub use self::responses::{Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
-pub use self::probe::try_switch;
 use super::engine::{Delay, Impairment, Rule, Tally};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
 use super::{LinkName, Links, MessageLinks, Reading};
@@ -97,11 +97,7 @@ impl Switch {
 
     /// Does the same. If `relayed` is given, connections between nodes to this TCP port go through
     /// a relay, which [`Self::read`] starts.
-    pub fn with_proxies(
-        nodes: &[String],
-        relayed: Option<u16>,
-        seed: u64,
-    ) -> anyhow::Result<Self> {
+    pub fn with_proxies(nodes: &[String], relayed: Option<u16>, seed: u64) -> anyhow::Result<Self> {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
         ensure!(cabling::is_private()?, "the switch must not touch the host's network");
         let hub = Namespace::create().context("cannot create a network namespace")?;

@@ -145,7 +145,8 @@ impl Root {
     /// Moves the directory away before it is removed, because a client's command may be entering
     /// the root, and creating mount points in it.
     fn discard_layer(&self) -> io::Result<()> {
-        let removed_on_drop = tempfile::tempdir_in(self.directory.parent().unwrap_or(&self.directory))?;
+        let removed_on_drop =
+            tempfile::tempdir_in(self.directory.parent().unwrap_or(&self.directory))?;
         fs::rename(&self.directory, removed_on_drop.path().join(LAYER))
     }
 

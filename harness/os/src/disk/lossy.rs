@@ -93,7 +93,8 @@ impl LossyDisks {
         }
         let device = device.with_context(unmountable)?;
         self.has_namespace = true;
-        let mut disk = LossyDisk::start(device, &directory, self.entries).with_context(unmountable)?;
+        let mut disk =
+            LossyDisk::start(device, &directory, self.entries).with_context(unmountable)?;
         disk.report_to(self.unsupported.get(node).cloned().unwrap_or_default());
         if let Some(age) = self.writeback {
             disk.write_back_after(age);

@@ -30,7 +30,7 @@ pub struct FreeCommand {
     pub arguments: Vec<String>,
     /// Where it runs.
     #[serde(rename = "folder")]
-pub directory: PathBuf,
+    pub directory: PathBuf,
     /// How long it may take.
     pub limit: Duration,
 }

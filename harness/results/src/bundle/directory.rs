@@ -147,7 +147,9 @@ impl Directory {
         for name in names {
             let name = name.strip_suffix(".gz").unwrap_or(&name);
             match run.join(directory).join(name).is_dir() {
-                true => self.copy_all(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?,
+                true => {
+                    self.copy_all(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?
+                }
                 false => self.copy(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?,
             }
         }

@@ -185,7 +185,8 @@ impl Bundle {
         if system.exists() {
             copy_tree(&system, &self.directory.file(HISTORY).join(COPIES))?;
         }
-        let (info, run_verdict) = (serde_json::from_str(&info)?, serde_json::from_str(&run_verdict)?);
+        let (info, run_verdict) =
+            (serde_json::from_str(&info)?, serde_json::from_str(&run_verdict)?);
         let page = report::write(&self.directory.file(HISTORY), &info, &run_verdict);
         page.context("the history no longer parses after host details were redacted")?;
         Ok((info, run_verdict))
@@ -218,7 +219,8 @@ impl Bundle {
             .cloned()
             .collect();
         self.directory.write_script("reproduce.sh", &repetition.script(&self.needs))?;
-        let settings = self.directory.redactor.clean_configuration(&without_literals(&about.settings));
+        let settings =
+            self.directory.redactor.clean_configuration(&without_literals(&about.settings));
         let requests =
             about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
         let about = &About { settings, requests, ..about.clone() };

@@ -279,7 +279,8 @@ fn moved(path: &str, elsewhere: &str) -> String {
 /// Returns the directory of a path, for the list of what was replaced: one line for all files in
 /// it.
 fn directory_of(path: &str) -> String {
-    let directory = path.trim_end_matches('/').rsplit_once('/').map_or(path, |(directory, _)| directory);
+    let directory =
+        path.trim_end_matches('/').rsplit_once('/').map_or(path, |(directory, _)| directory);
     if directory.is_empty() { path.into() } else { format!("{directory}/…") }
 }
 

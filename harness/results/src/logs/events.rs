@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use checker::history::{self, History};
 use checker::analysis::RunVerdict;
+use checker::history::{self, History};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::trace::{Event, Trace};
 use serde_json::json;

@@ -14,8 +14,8 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::rc::Rc;
 
-use checker::history::History;
 use checker::analysis::RunVerdict;
+use checker::history::History;
 use checker::properties::demands::Demands;
 use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};

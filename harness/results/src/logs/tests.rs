@@ -48,7 +48,8 @@ fn short_excerpt_keeps_events_and_new_lines_among_noise() {
     let noise =
         |from: u64| (0..300).map(move |it| ("n2.1", from + it, "x".repeat(1 + it as usize)));
     let cause = [("n1.1", 2_010, "the cause".into())];
-    let log = read(&run(&directory, "a", &Vec::from_iter(noise(0).chain(noise(3_700)).chain(cause))));
+    let log =
+        read(&run(&directory, "a", &Vec::from_iter(noise(0).chain(noise(3_700)).chain(cause))));
     let excerpt = log.excerpt(&Selection::around(4_000 * MS)).within(10);
     assert_eq!((excerpt.rows.len(), excerpt.omitted), (10, 293));
     let text = String::from_iter(excerpt.lines());

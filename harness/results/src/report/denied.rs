@@ -1,4 +1,5 @@
-//! Shows `--deny-warnings` as one more check, so that every report has the verdict of the exit code.
+//! Shows `--deny-warnings` as one more check, so that every report has the verdict of the exit
+//! code.
 
 use checker::analysis::RunVerdict;
 use checker::report::Report;

@@ -90,7 +90,9 @@ impl GitHub {
 /// Returns the line of the workload that asked for what a run did not fulfil.
 fn line_of(run: &RunRecord) -> usize {
     let check = match &run.outcome {
-        Outcome::Checked { run_verdict, .. } => decisive(run_verdict).map(|check| check.name.as_str()),
+        Outcome::Checked { run_verdict, .. } => {
+            decisive(run_verdict).map(|check| check.name.as_str())
+        }
         Outcome::Failed(_) => None,
     };
     let keys: &[&str] = match check {

@@ -23,9 +23,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::analysis::{Class, RunVerdict, Unknown};
 use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
-use checker::analysis::{Class, RunVerdict, Unknown};
 use checker::properties::faults_effective;
 use checker::report::Report;
 use checker::verdict::{ExitCode, Verdict};
@@ -54,7 +54,8 @@ pub use terminal::{table, terminal};
 pub fn write(directory: &Path, info: &RunInfo, run_verdict: &RunVerdict) -> anyhow::Result<()> {
     let (info, run_verdict) = (&sanitize::texts(info), &sanitize::texts(run_verdict));
     let page = html::page(directory, Some(info), "", run_verdict, &ReadOptions::default())?;
-    for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, run_verdict))]
+    for (name, text) in
+        [("report.html", page), ("summary.md", markdown::summary(info, run_verdict))]
     {
         let path = directory.join(name);
         output_file::write_text(&path, &text)
@@ -149,7 +150,8 @@ pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyho
     let checked = |run| -> anyhow::Result<(_, RunVerdict)> {
         let run: &OldRun = run;
         let run_verdict = read_verdict(&run.path)?;
-        let run_verdict = run_verdict.with_context(|| format!("{} has no verdict yet", run.name()))?;
+        let run_verdict =
+            run_verdict.with_context(|| format!("{} has no verdict yet", run.name()))?;
         Ok((run, sanitize::texts(&run_verdict)))
     };
     let [first, second] = runs;
@@ -296,8 +298,9 @@ fn culprit(run_verdict: &RunVerdict) -> &'static str {
 /// Says what was checked of a history that stands alone. It may be any history of any system, so
 /// nothing is claimed about the system's other guarantees.
 fn finding(run_verdict: &RunVerdict) -> String {
-    let decisive =
-        |check: &&Report| check.verdict == run_verdict.verdict && Class::of(check).is_about_system();
+    let decisive = |check: &&Report| {
+        check.verdict == run_verdict.verdict && Class::of(check).is_about_system()
+    };
     let names: Vec<_> =
         run_verdict.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
     let names = names.join(", ");
@@ -442,7 +445,9 @@ mod tests {
     #[test]
     fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
         let mut run = run_record::tests::record(Some(Verdict::Valid));
-        let Outcome::Checked { run_verdict, info, .. } = &mut run.outcome else { panic!("{run:?}") };
+        let Outcome::Checked { run_verdict, info, .. } = &mut run.outcome else {
+            panic!("{run:?}")
+        };
         let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
         let (info, with_faults) = (info.clone(), run_verdict.clone());
         run_verdict.faults.clear();
@@ -453,7 +458,8 @@ mod tests {
         std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
         let reports = |run_verdict: &RunVerdict| {
             let limits = InputLimits::default();
-            let page = html::page(dir.path(), Some(&info), "", run_verdict, &limits.into()).unwrap();
+            let page =
+                html::page(dir.path(), Some(&info), "", run_verdict, &limits.into()).unwrap();
             let shown = terminal(Some(&info), None, run_verdict, &screen);
             [page, shown, markdown::summary(&info, run_verdict)]
         };
@@ -473,14 +479,20 @@ mod tests {
             cause(&checked)
         };
         assert_eq!(description(Verdict::Valid, &[]), "pass");
-        assert_eq!(description(Verdict::Invalid, &["recovery"]), "fail: the system was unavailable");
+        assert_eq!(
+            description(Verdict::Invalid, &["recovery"]),
+            "fail: the system was unavailable"
+        );
         assert_eq!(description(Verdict::Invalid, &["recovery", "bank"]), "fail");
         let died = description(Verdict::Invalid, &["nodes-alive", "recovery"]);
         assert_eq!(died, "fail: the system was unavailable (a node exited or did not restart)");
         let slow = description(Verdict::Unknown, &["operations", "host"]);
         assert_eq!(slow, "unknown: the host was too slow");
         assert_eq!(description(Verdict::Unknown, &["operations"]), "unknown");
-        assert_eq!(description(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
+        assert_eq!(
+            description(Verdict::Invalid, &["progress"]),
+            "fail: the system was unavailable"
+        );
     }
 
     #[test]

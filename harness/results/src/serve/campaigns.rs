@@ -62,7 +62,9 @@ mod tests {
         symlink(directory.join("no campaign"), directory.join("a/trials/w-2")).unwrap();
         assert_eq!(names(directory).unwrap(), ["a"]);
         assert_eq!(names(&directory.join("a")).unwrap(), ["a"]);
-        assert!(find(directory, "..").unwrap().is_none() && find(directory, "link").unwrap().is_none());
+        assert!(
+            find(directory, "..").unwrap().is_none() && find(directory, "link").unwrap().is_none()
+        );
         assert!(run(directory, "a", "w-1").unwrap().is_some());
         assert!(["w-2", "..", "."].iter().all(|name| run(directory, "a", name).unwrap().is_none()));
     }

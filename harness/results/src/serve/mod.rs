@@ -42,7 +42,8 @@ struct Server {
 
 /// Serves the runs of a directory until the process ends.
 pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> std::io::Result<()> {
-    let server = Arc::new(Server { directory, access, turn: Arc::default(), metrics: Arc::default() });
+    let server =
+        Arc::new(Server { directory, access, turn: Arc::default(), metrics: Arc::default() });
     let router = Router::new()
         .route("/", get(runs))
         .route("/compare", get(compare))

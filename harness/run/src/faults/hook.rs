@@ -51,7 +51,8 @@ impl Request for Hook {
             responses.push((node.clone(), response));
         }
         let action = format!("{} {}", self.name, roles.describe_all(&nodes));
-        let line = |(node, response): &(String, String)| NodeLine::new(node).detail("answer", response);
+        let line =
+            |(node, response): &(String, String)| NodeLine::new(node).detail("answer", response);
         let lines = responses.iter().map(line).collect();
         Ok(Injection::on_nodes(action, lines, HookResponses { name: self.name.clone(), responses }))
     }
@@ -61,7 +62,8 @@ impl Request for Hook {
 impl Injected for HookResponses {
     /// Reports the responses. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
-        let words = |(node, response): &(String, String)| format!("{node} responded with {response}");
+        let words =
+            |(node, response): &(String, String)| format!("{node} responded with {response}");
         let responses = self.responses.iter().map(words).collect::<Vec<_>>().join("; ");
         let effect = format!("{}: {responses}", self.name);
         Effect { effective: true, healed: true, effect, evidence: FaultLine::default() }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::analysis::{Expectations, CheckPlan, RUN_FORMAT, RuleExpectation};
+use checker::analysis::{CheckPlan, Expectations, RUN_FORMAT, RuleExpectation};
 use checker::properties;
 use checker::properties::demands::{Demands, ProgressOf};
 use checker::properties::progress::ProgressLimit;

@@ -14,7 +14,7 @@ use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::description::{demands, check_plan};
+use super::description::{check_plan, demands};
 use super::limits::slow_host_limit;
 use super::monitors::Monitors;
 use super::{Options, Run};
@@ -140,7 +140,8 @@ fn watch(
     }
 
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
-    let check_options = AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
+    let check_options =
+        AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
     let plan = check_plan(workload, options);
     let demands = demands(workload);
     let evaluate = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);

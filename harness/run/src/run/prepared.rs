@@ -125,8 +125,9 @@ impl Preparation<'_> {
     /// Returns a hash of everything that the data may depend on.
     fn key(&self, file: &SystemFile) -> anyhow::Result<String> {
         let SystemSection { with, version, versions, .. } = &self.workload.system;
-        let companions =
-            file.companions(&self.workload.system, &self.workload.text, &file.directory).into_iter();
+        let companions = file
+            .companions(&self.workload.system, &self.workload.text, &file.directory)
+            .into_iter();
         let companions: Vec<_> =
             companions.map(|name| fingerprint(&file.directory.join(name)).ok()).collect();
         // What remains names the nodes and their programs.

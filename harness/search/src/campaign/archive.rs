@@ -124,7 +124,8 @@ impl Archive {
     /// summary, and one run of each violation.
     pub fn copy_examples(&self, summary: &Summary, parts: &[PathBuf]) -> anyhow::Result<()> {
         let source = |record: &Record| {
-            let mut directories = [self.directory()].into_iter().chain(parts.iter().map(PathBuf::as_path));
+            let mut directories =
+                [self.directory()].into_iter().chain(parts.iter().map(PathBuf::as_path));
             directories.find_map(|directory| Some((directory, record.run_within(directory)?)))
         };
         let mut seen = BTreeSet::new();

@@ -102,12 +102,11 @@ type Input<'a> = (&'a Path, u64, &'a [String]);
 fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
     let input = |record: &'_ Record| -> bool { record.outcome == RunOutcome::Valid };
     let runs = results.runs().into_iter().filter(|record| input(record));
-    runs
-        .map(|record| {
-            let plan = &record.plan;
-            ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
-        })
-        .collect()
+    runs.map(|record| {
+        let plan = &record.plan;
+        ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
+    })
+    .collect()
 }
 
 /// Counts the runs of each violation. One that was renamed keeps the name that it had `before`.

@@ -55,8 +55,7 @@ impl Known {
     /// fixed.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
         let runs = results.runs().into_iter();
-        let seen =
-            runs.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
+        let seen = runs.flat_map(|it| it.violations.iter().chain(it.former_fingerprints.values()));
         self.not_among(&seen.map(String::as_str).collect())
     }
 

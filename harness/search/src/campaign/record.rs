@@ -13,7 +13,7 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Conclusion, Run, RunPlan, RunResult, RUNS, cause_of_old_reason};
+use crate::runner::{Attempt, Conclusion, RUNS, Run, RunPlan, RunResult, cause_of_old_reason};
 
 const SUCCEEDED: &str = "succeeded_operations";
 
@@ -70,7 +70,7 @@ pub struct Record {
     /// The run directory, if it was kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "recording")]
-pub run_directory: Option<PathBuf>,
+    pub run_directory: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
     /// The attempts before this one.
@@ -99,7 +99,9 @@ impl Record {
         let logged_crashes = run_verdict.into_iter().flat_map(RunVerdict::logged_crashes);
         Self {
             logged_crashes: logged_crashes.cloned().collect(),
-            former_fingerprints: run_verdict.map(RunVerdict::former_fingerprints).unwrap_or_default(),
+            former_fingerprints: run_verdict
+                .map(RunVerdict::former_fingerprints)
+                .unwrap_or_default(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,

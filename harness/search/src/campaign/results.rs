@@ -16,7 +16,7 @@ use crate::runner::RunPlan;
 pub(super) enum Line {
     Plan(Box<CampaignPlan>),
     #[serde(rename = "trial")]
-Run(Box<Record>),
+    Run(Box<Record>),
     /// The plan with this origin has run until its end.
     Ended(Box<Origin>),
     /// The results of these cases no longer count, because the directory now has another build. It

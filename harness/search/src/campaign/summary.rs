@@ -36,14 +36,14 @@ pub struct Summary {
     pub exit_code: ExitCode,
     /// The number of runs by result.
     #[serde(rename = "trials")]
-pub runs: Counts,
+    pub runs: Counts,
     /// The violations, by the fingerprint of the first one of each run.
     pub failures: Vec<Group>,
     /// Violations that the user knows already.
     pub known: Vec<Group>,
     /// Unknown runs, by the check that was unknown.
     #[serde(rename = "undecided")]
-pub unknown: Vec<Group>,
+    pub unknown: Vec<Group>,
     /// Runs that failed themselves, by the reason.
     pub errors: Vec<Group>,
     /// Runs that passed at a later attempt, by the check that was unknown in the first.
@@ -85,7 +85,7 @@ pub struct Counts {
     pub violation: u64,
     pub known: u64,
     #[serde(rename = "undecided")]
-pub unknown: u64,
+    pub unknown: u64,
     pub failed: u64,
     /// Planned runs without a result.
     pub missing: u64,
@@ -109,7 +109,7 @@ pub struct Group {
     pub cause: String,
     /// How many runs had it.
     #[serde(rename = "trials")]
-pub runs: u64,
+    pub runs: u64,
     /// The fingerprints of what was violated beside it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub also: BTreeSet<String>,
@@ -287,10 +287,7 @@ impl Counts {
         let codes = [
             (violation > 0, ExitCode::Violation),
             (failed > 0, ExitCode::RunFailed),
-            (
-                unknown > tolerated || missing > 0 || !has_pass || !is_complete,
-                ExitCode::Undecided,
-            ),
+            (unknown > tolerated || missing > 0 || !has_pass || !is_complete, ExitCode::Undecided),
         ];
         let codes = codes.into_iter().filter(|(applies, _)| *applies).map(|(_, code)| code);
         codes.fold(ExitCode::Valid, ExitCode::merge)

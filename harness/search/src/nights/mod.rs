@@ -85,8 +85,9 @@ impl Nights {
         let mut directories = BTreeSet::from_iter(found.flatten());
         let own = Vec::from_iter(shards.iter().filter_map(|shard| shard.canonicalize().ok()));
         directories.retain(|directory| *directory != tonight.directory && !own.contains(directory));
-        let nights =
-            directories.iter().flat_map(|directory| Night::read(directory, known).map_err(&mut note));
+        let nights = directories
+            .iter()
+            .flat_map(|directory| Night::read(directory, known).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
         nights.shared_sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
         Self { unreadable, ..Self::compare(&nights, tonight, known) }

@@ -77,7 +77,7 @@ pub struct RunResult {
     /// The run directory.
     pub directory: PathBuf,
     #[serde(rename = "judgement")]
-pub run_verdict: RunVerdict,
+    pub run_verdict: RunVerdict,
 }
 
 /// What it says of a run that failed.
@@ -196,8 +196,10 @@ impl Run {
     /// If it passed, notes its kinds of log lines in the `folder` of its campaign or search.
     pub(crate) fn note_logs(&self, directory: &Path) {
         let has_passed = self.exit_code == ExitCode::Valid && !self.plan.variant.simulated;
-        let noted =
-            self.directory().filter(|_| has_passed).map(|run| kinds::add_passing_run(directory, &run));
+        let noted = self
+            .directory()
+            .filter(|_| has_passed)
+            .map(|run| kinds::add_passing_run(directory, &run));
         if let Some(Err(error)) = noted {
             err!("faultline: warning: cannot compare logs with those of a passing run: {error}");
         }
@@ -220,7 +222,8 @@ pub(crate) fn remove_killed_run(directory: &Path) -> anyhow::Result<()> {
     let report = cleanup(directory)?;
     ensure!(report.running.is_empty(), "{} is still running", directory.display());
     ensure!(report.failed.is_empty(), "{}", report.failed.join("; "));
-    std::fs::remove_dir_all(directory).with_context(|| format!("cannot remove {}", directory.display()))
+    std::fs::remove_dir_all(directory)
+        .with_context(|| format!("cannot remove {}", directory.display()))
 }
 
 /// Waits for a process, and interrupts it once when `stop` is cancelled.

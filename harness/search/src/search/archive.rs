@@ -9,7 +9,7 @@ use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
 use super::state::State;
-use crate::runner::{self, Contents, DATA, Owner, Run, RUNS, Variant, copy_runs};
+use crate::runner::{self, Contents, DATA, Owner, RUNS, Run, Variant, copy_runs};
 
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;

@@ -28,7 +28,10 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
             is_replicated && !file.reports_leader() && !file.has_no_leaders(),
             "no `leader`: faults cannot aim at the leader, and the swarm cannot run",
         ),
-        (is_replicated && !file.has_digest_probe(), "no `digest`: diverging replicas are invisible"),
+        (
+            is_replicated && !file.has_digest_probe(),
+            "no `digest`: diverging replicas are invisible",
+        ),
         (
             !detects_lost_updates,
             "no `cas`, `counter`, `list-append` or `bank` client: lost updates are invisible",

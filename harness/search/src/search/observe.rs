@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::analysis::{RunVerdict, Unknown};
+use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::{
     commands, convergence, durable_copies, evidence, invariants, node_logs, nodes_alive, progress,

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker::history::History;
 use checker::analysis::RunVerdict;
+use checker::history::History;
 use checker::properties::{convergence, progress, recovery};
 use checker::report::{Report, Violation};
 use checker::verdict::Verdict;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use checker::history::{History, Stage};
 use checker::analysis::RunVerdict;
+use checker::history::{History, Stage};
 use checker::nemesis::Note;
 use faultline_spec::workload::{When, duration_words};
 use serde_json::{Value, json};

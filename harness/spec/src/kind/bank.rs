@@ -4,7 +4,7 @@ use checker::models::Model;
 use checker::properties::Options;
 
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Initial, Kind, Operation, Problems, Profile, Work, on, once,
 };
 use crate::check::Check;
 

@@ -6,7 +6,7 @@ use checker::models::Model;
 use checker::properties::Options;
 
 use super::{
-    Action, FinalStep, Generator, Kind, LeaseStep, Problems, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Kind, LeaseStep, Operation, Problems, Profile, Work, on, once,
 };
 use crate::check::Check;
 

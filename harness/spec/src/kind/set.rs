@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::set_full::{add, read};
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, on, once,
+    Action, FinalStep, Generator, Initial, Kind, Operation, Problems, Profile, Work, on, once,
 };
 use crate::check::Check;
 
@@ -43,8 +43,10 @@ impl Kind for Set {
     }
 
     fn examples(&self, key: &str) -> Vec<Operation> {
-        let (read, add) =
-            (Action::Read { missing: Value::Null }, Action::Insert { element: 1, reports_change: true });
+        let (read, add) = (
+            Action::Read { missing: Value::Null },
+            Action::Insert { element: 1, reports_change: true },
+        );
         on(key, [read, add, Action::Remove(1), Action::Contains(1)])
     }
 

@@ -5,7 +5,7 @@ use checker::properties::Options;
 use serde_json::{Value, json};
 
 use super::{
-    Action, FinalStep, Generator, Initial, Kind, Problems, Operation, Profile, Work, once,
+    Action, FinalStep, Generator, Initial, Kind, Operation, Problems, Profile, Work, once,
 };
 use crate::check::Check;
 

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::generator::key_name;
 use super::{
-    Action, FinalStep, Generator, Kind, Problems, Operation, Profile, SessionAction, StreamStep,
+    Action, FinalStep, Generator, Kind, Operation, Problems, Profile, SessionAction, StreamStep,
     Work, on, once,
 };
 use crate::check::Check;

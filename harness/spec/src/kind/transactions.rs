@@ -4,7 +4,7 @@ use checker::models::Model;
 
 use super::generator::key_name;
 use super::{
-    Action, FinalStep, Generator, Kind, Micro, Problems, Operation, Profile, Scan, Work, once,
+    Action, FinalStep, Generator, Kind, Micro, Operation, Problems, Profile, Scan, Work, once,
 };
 use crate::check::Check;
 

@@ -168,7 +168,8 @@ fn file_may_ask_for_sequential_consistency_only() {
         history.write(checker::history::Format::Json, &mut file).unwrap();
         let object = Some(Arc::new(object(&text)).for_checker());
         let model = Some(Model::Described);
-        let options = AnalysisOptions { model, object, certify: true, ..AnalysisOptions::default() };
+        let options =
+            AnalysisOptions { model, object, certify: true, ..AnalysisOptions::default() };
         let checked = evaluate(&path, &options).unwrap();
         (checked.judgement.checks[0].name.clone(), checked.judgement.checks[0].verdict)
     };

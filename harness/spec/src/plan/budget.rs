@@ -28,7 +28,8 @@ impl Damage {
             Harm::Nothing | Harm::Unknown => Self::default(),
             Harm::NodesDown => {
                 let affected = fault.targets().into_iter();
-                let down = affected.flat_map(|(_, target)| targets(target, view).unwrap_or_default());
+                let down =
+                    affected.flat_map(|(_, target)| targets(target, view).unwrap_or_default());
                 Self { down: down.collect(), ..Self::default() }
             }
             Harm::LinksImpaired { from, to } => {

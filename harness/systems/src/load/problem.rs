@@ -58,7 +58,8 @@ faults:
         let problems = |whole: Option<&str>, kind: &str| -> Vec<String> {
             let against = |fault: &Fault| (fault.kind() == kind).then(|| "no".to_string());
             let diagnostics = object(&path, &workload, whole.map(str::to_string), against);
-            let description = diagnostics.map(|diagnostics| diagnostics.to_string()).unwrap_or_default();
+            let description =
+                diagnostics.map(|diagnostics| diagnostics.to_string()).unwrap_or_default();
             let places = description.lines().filter_map(|line| line.split_once("w.yaml:"));
             places.map(|(_, place)| place.to_string()).collect()
         };

@@ -349,7 +349,13 @@ mod tests {
             (Value::Null, json!("null")),
         ] {
             let response = json!({ "type": "generate_ok", "id": id });
-            check(of(ObjectKind::UniqueIds), Action::Generate, generate.clone(), response, expected);
+            check(
+                of(ObjectKind::UniqueIds),
+                Action::Generate,
+                generate.clone(),
+                response,
+                expected,
+            );
         }
     }
 

@@ -63,7 +63,8 @@ impl SystemFile {
         // Older runs do not record their omissions.
         let originals = self.companions(system, text, &self.directory).into_iter();
         let originals = originals.filter(|name| !from.join(name).exists());
-        let reason = |name: &Path| filter.omission(&self.directory, name).unwrap_or(Omission::Absent);
+        let reason =
+            |name: &Path| filter.omission(&self.directory, name).unwrap_or(Omission::Absent);
         let mut omitted: Omissions = originals.map(|it| (text_of(&it), reason(&it))).collect();
         omitted.extend(self.copy(workload, &filter, from, to)?);
         if let Ok(recorded) = read_text(&run.join(OMITTED), 1) {
@@ -94,7 +95,8 @@ impl SystemFile {
         let scopes: Vec<_> = self.node_scopes(system).into_iter().map(|(_, it)| it).collect();
         let names = [self.text.as_str(), workload].into_iter().flat_map(|it| named(it, &scopes));
         let files = names.map(|name| directory.join(name)).filter(|file| file.is_file());
-        let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, directory));
+        let files =
+            files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, directory));
         let files = files.chain(self.suite_files(workload, directory));
         files.filter_map(|file| Some(plain(file.strip_prefix(directory).ok()?))).collect()
     }

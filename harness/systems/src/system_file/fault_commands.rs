@@ -15,7 +15,7 @@ use super::hooks::CommandHook;
 use super::program::{Launcher, find_program};
 use super::request::Request;
 use super::requester::Requester;
-use super::{RESPONSE_LIMIT, READY_PAUSE, response};
+use super::{READY_PAUSE, RESPONSE_LIMIT, response};
 
 /// How long a command may take to report whether a fault shows.
 const COMMAND_RESPONSE_LIMIT: Duration = Duration::from_secs(5);

@@ -155,7 +155,8 @@ impl Installation<'_> {
     /// Returns the files of its image and its mounts, if it has an image.
     pub(super) fn files(&self) -> anyhow::Result<Option<Files>> {
         let Some(blueprint) = self.blueprint() else { return Ok(None) };
-        let (root, container) = blueprint.build(&self.node_directory, &self.directory.file("hosts"))?;
+        let (root, container) =
+            blueprint.build(&self.node_directory, &self.directory.file("hosts"))?;
         Ok(Some(Files { image: Some(root.image), binds: container.binds }))
     }
 
@@ -222,7 +223,9 @@ impl Installation<'_> {
             return Ok(None);
         };
         let user = User::find(name).with_context(|| format!("the system runs as user {name}"))?;
-        if let Some(directory) = user.barred_from(&std::path::absolute(self.directory.file("data"))?) {
+        if let Some(directory) =
+            user.barred_from(&std::path::absolute(self.directory.file("data"))?)
+        {
             bail!(
                 "the system runs as user {name}, who cannot access {}: choose another directory \
                  with `--out`, or run `faultline` as an unprivileged user",

@@ -258,10 +258,11 @@ impl System for SystemFromFile {
 
     fn ready_hint(&self) -> String {
         let description = self.unready_response(None).unwrap_or_else(|| "none".into());
-        let advice = match description.contains("Connection refused") && !self.file.is_existing_cluster() {
-            true => ". Does the node listen on this port, and not only on 127.0.0.1?",
-            false => "",
-        };
+        let advice =
+            match description.contains("Connection refused") && !self.file.is_existing_cluster() {
+                true => ". Does the node listen on this port, and not only on 127.0.0.1?",
+                false => "",
+            };
         format!(
             "`ready` in the system file defines when a node is ready (docs/probes.md). The \
              last response was: {description}{advice}{}",
@@ -356,7 +357,8 @@ impl System for SystemFromFile {
                 let limit =
                     source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
                 let response = self.requester().ask(&source.request, scope, limit).await;
-                let response = response.map_or_else(|error| error.to_string(), |description| description.response());
+                let response = response
+                    .map_or_else(|error| error.to_string(), |description| description.response());
                 words.push(format!("{node} responded: {response}"));
             }
         }

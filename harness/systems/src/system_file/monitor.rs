@@ -47,8 +47,9 @@ impl Monitor for SystemFileMonitor {
                     self.requester.ask_for(&source.request, &self.scope, limit, has_term).await;
                 let Ok(response) = response else { continue };
                 let leads = source.rules.leads.as_ref();
-                let leads = leads
-                    .is_some_and(|leads| response::applies(leads, &response) && leads.holds(&response));
+                let leads = leads.is_some_and(|leads| {
+                    response::applies(leads, &response) && leads.holds(&response)
+                });
                 let term = source.rules.term.as_ref().and_then(|term| number(term, &response));
                 (leads, term, source.request.kind())
             };

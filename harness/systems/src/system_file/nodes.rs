@@ -75,8 +75,11 @@ impl Nodes {
             let root = std::path::absolute(setup.directory.data(name))?;
             let scope = |observer: &str| {
                 let scope = topology::scope(system, file, links, name, observer);
-                let scope =
-                    if file.is_existing_cluster() { scope } else { with_directories(&scope, &root) };
+                let scope = if file.is_existing_cluster() {
+                    scope
+                } else {
+                    with_directories(&scope, &root)
+                };
                 scope
                     .with("with", &versions[0])
                     .with_kept(&kept)

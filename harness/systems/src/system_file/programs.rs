@@ -68,8 +68,10 @@ impl SystemFile {
             std::thread::sleep(Duration::from_millis(10));
         }
         let printed = std::fs::read(printed).ok()?;
-        let printed: String = String::from_utf8_lossy(&printed).chars().take(VERSION_CHARS_MAX).collect();
-        let printed: Vec<_> = printed.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        let printed: String =
+            String::from_utf8_lossy(&printed).chars().take(VERSION_CHARS_MAX).collect();
+        let printed: Vec<_> =
+            printed.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         Some(printed.join("; ")).filter(|printed| !printed.is_empty())
     }
 

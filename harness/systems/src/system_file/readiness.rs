@@ -17,7 +17,7 @@ use super::file::{ReadyRules, SystemFile};
 use super::nodes::Nodes;
 use super::output::Output;
 use super::request::{Asked, Request};
-use super::requester::{Requester, NoResponse, asked};
+use super::requester::{NoResponse, Requester, asked};
 use super::steps::RETRY_PAUSE;
 use super::{READY_PAUSE, default_timeout, response};
 

@@ -169,7 +169,9 @@ pub struct HookRules {
 impl HookRules {
     /// Whether a response means that it was done. Without `when`, any does that is no error.
     pub(super) fn hold(&self, response: &Scope) -> bool {
-        self.when.as_ref().map_or_else(|| !response::is_error(response), |when| when.holds(response))
+        self.when
+            .as_ref()
+            .map_or_else(|| !response::is_error(response), |when| when.holds(response))
     }
 
     /// Returns the response as evidence, or says that it means something else.

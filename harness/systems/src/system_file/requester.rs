@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use faultline_http::NoResponse::{NoAnswer, NotSent, TimedOut};
 use faultline_http::{self as http, HttpClient, within};
-pub(crate) use faultline_http::{ANSWER_BYTES_MAX, Received, NoResponse};
+pub(crate) use faultline_http::{ANSWER_BYTES_MAX, NoResponse, Received};
 use faultline_os::container::ENTER_FAILED;
 pub(super) use faultline_spec::template::NODE_ADDRESS;
 use faultline_spec::template::{Scope, arguments};

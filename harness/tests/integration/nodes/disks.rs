@@ -37,7 +37,10 @@ fn a_damaged_node_gets_back_what_it_lost_and_has_no_vote_meanwhile() {
     let refused = cluster.command(1, &[]).output().unwrap();
     assert_eq!(refused.status.code(), Some(4));
     let printed = text(&refused);
-    assert!(printed.contains("damaged at byte") && printed.contains("must not take part"), "{printed}");
+    assert!(
+        printed.contains("damaged at byte") && printed.contains("must not take part"),
+        "{printed}"
+    );
 
     // With n1's vote n2 would win. It asks, and asks again.
     cluster.launch(1, &["--on-corruption", "repair", "--trace", "n1.trace"]);

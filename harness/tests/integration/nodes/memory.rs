@@ -60,7 +60,10 @@ fn client_that_asks_for_many_copies_of_a_large_list_does_not_exhaust_the_memory_
         }
         requests.extend(vec![query.clone(); 100]);
         let responses = cluster.ask_many(leader, requests, || {});
-        responses.iter().any(|response| matches!(response, Ok(Response::Outcome(Ok(_))))).then_some(())
+        responses
+            .iter()
+            .any(|response| matches!(response, Ok(Response::Outcome(Ok(_)))))
+            .then_some(())
     });
     for node in 1..=3 {
         let peak = cluster.peak_memory(node);

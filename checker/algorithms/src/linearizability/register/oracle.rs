@@ -345,7 +345,9 @@ fn a_mismatch_may_need_another_order_of_the_writes() {
         ]);
         let objects = Objects::of(&history);
         let register = Register::prepare(&history, &calls::functions(&history), &objects.get(0));
-        let Solution::Valid(order) = blocks(&register) else { panic!("no order without {refuted}") };
+        let Solution::Valid(order) = blocks(&register) else {
+            panic!("no order without {refuted}")
+        };
         assert!(is_witness(&register, &order), "{order:?}");
     }
 }

@@ -100,7 +100,9 @@ fn decide<S: SequentialSpecification>(
         }
         SearchResult::NotLinearizable { at, possible } => {
             let core = shrink::shrink(&whole, at, budget);
-            Decision::Invalid(Box::new(convict(evaluate, object, &whole, at, &possible, core, budget)))
+            Decision::Invalid(Box::new(convict(
+                evaluate, object, &whole, at, &possible, core, budget,
+            )))
         }
     })
 }

@@ -33,10 +33,10 @@
 //! fills the beam. So a long history first gets a *greedy* beam, which keeps only the cheapest way.
 
 mod calls;
+mod checker;
 mod custom;
 mod explain;
 mod frontier;
-mod checker;
 mod moves;
 mod object;
 mod passes;
@@ -47,5 +47,5 @@ mod window;
 #[cfg(test)]
 mod oracle;
 
-pub(super) use self::custom::CustomSearch;
 pub(super) use self::checker::ObjectChecker;
+pub(super) use self::custom::CustomSearch;

@@ -27,10 +27,10 @@ pub use self::error::Error;
 pub use self::error::reason;
 use self::events::collector::Collector;
 use self::formats::chunk::{Chunk, Source};
-use self::formats::form::Form;
 use self::formats::decompress::Input;
 pub use self::formats::decompress::read as read_decompressed;
-use self::formats::{csv, edn_events, log, objects, decompress};
+use self::formats::form::Form;
+use self::formats::{csv, decompress, edn_events, log, objects};
 pub use self::interpretation::column::is_read;
 pub use self::interpretation::{outputs, status, wrapper};
 pub use self::options::field_map::FieldMap;
@@ -77,8 +77,8 @@ impl History {
 
     /// Like [`History::read_with`], from bytes in memory. Error messages show the name.
     pub fn from_bytes(bytes: &[u8], tuples: Tuples, name: &Path) -> Result<Self, Error> {
-        let (form, input) =
-            decompress::of_bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
+        let (form, input) = decompress::of_bytes(bytes)
+            .map_err(|source| Error::Io { path: name.into(), source })?;
         read_form(form, input, &ReadOptions { tuples, ..ReadOptions::default() }, name)
     }
 }

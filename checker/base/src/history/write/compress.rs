@@ -51,7 +51,9 @@ impl<W: Write> Compressor<W> {
     pub fn new(out: W, compression: Compression) -> Self {
         Self(match compression {
             Compression::None => Compressor::None(out),
-            Compression::Gzip => Compressor::Gzip(GzEncoder::new(out, flate2::Compression::default())),
+            Compression::Gzip => {
+                Compressor::Gzip(GzEncoder::new(out, flate2::Compression::default()))
+            }
             Compression::Zstd => Compressor::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
         })
     }

@@ -86,8 +86,7 @@ impl Run {
                 (u64::from(second) * 1_000_000_000, u64::from(second + 1) * 1_000_000_000);
             let spread = json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": 0 });
             let nodes = json!({ "ran": ran, "waited": 3.0 - ran });
-            let cpus =
-                json!({ "waited": 0, "longest": 0.9, "nodes": nodes, "others": others });
+            let cpus = json!({ "waited": 0, "longest": 0.9, "nodes": nodes, "others": others });
             let value = json!({ "from": from, "to": to, "phase": "drive", "scheduling": spread,
                                 "fsync": spread, "processors": cpus });
             run.note(f64::from(second + 1), "host-noise", "", value)

@@ -72,7 +72,8 @@ fn member_that_is_added_leaves_quorums_unknown() {
     let change = bytes(7, &[field(1, 1), entry((2, 3, "add n2"))].concat());
     let by_entry = [message(APPEND, 2, 2, 3, None), change].concat();
     for added in [by_entry, message(SNAPSHOT, 2, 0, 0, None)] {
-        let reports = checked(&[(1, 2, added), (1, 2, message(APPEND, 2, 3, 4, Some((2, 4, "a"))))]);
+        let reports =
+            checked(&[(1, 2, added), (1, 2, message(APPEND, 2, 3, 4, Some((2, 4, "a"))))]);
         assert_eq!(invalid(&reports), [""; 0]);
         assert_eq!(valid(&reports), ["term-monotone", "wire-leaders"]);
     }

@@ -111,7 +111,8 @@ fn requests_wait_for_a_held_one_and_end_with_a_lost_one() {
         assert!(has_ended(&mut n1) && has_ended(&mut n2));
         assert_eq!(pair.messages.end("lost")[&link("n1", "n2")].counters.dropped, 1);
         pair.messages.finish();
-        let journal = std::fs::read_to_string(pair.directory.path().join("messages.jsonl")).unwrap();
+        let journal =
+            std::fs::read_to_string(pair.directory.path().join("messages.jsonl")).unwrap();
         assert!(journal.contains(r#""type":"request_vote_reply","term":4,"granted":true"#));
     });
 }

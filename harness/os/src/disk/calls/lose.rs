@@ -4,7 +4,7 @@
 //! for a node without that disk (`undo.rs`).
 
 use faultline_spec::workload::DiskError;
-use seccomp::{Reply, Call, Group, Notification};
+use seccomp::{Call, Group, Notification, Reply};
 
 use super::write::Write;
 use super::{FileCalls, errno, process};

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 
 use rustix::io::{Errno, ReadWriteFlags};
-use seccomp::{Reply, Call, Group, Notification};
+use seccomp::{Call, Group, Notification, Reply};
 
 use super::{FileCalls, process};
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use faultline_spec::workload::{Disturbance, FileOperation};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use seccomp::{Reply, Call, Group, Listener, Notification};
+use seccomp::{Call, Group, Listener, Notification, Reply};
 
 use super::returning::Returning;
 use super::write::Write;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use lossyfs::DiskControl;
 use rustix::io::Errno;
-use seccomp::{Reply, Listener, Notification};
+use seccomp::{Listener, Notification, Reply};
 
 use super::process;
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{FallocateFlags, Mode, OFlags, ResolveFlags, openat2};
 use rustix::io::Errno;
-use seccomp::{Reply, Call, Group, Notification};
+use seccomp::{Call, Group, Notification, Reply};
 
 use super::{FileCalls, process};
 

@@ -184,7 +184,9 @@ mod tests {
                         .iter()
                         .any(|place| (place.offset..place.offset + place.bytes).contains(&at))
                 };
-                for (at, byte) in before.iter().enumerate().filter(|(at, _)| !description(*at as u64)) {
+                for (at, byte) in
+                    before.iter().enumerate().filter(|(at, _)| !description(*at as u64))
+                {
                     assert_eq!(after.get(at), Some(byte), "{change:?} at {at}");
                 }
                 assert!(places.iter().all(|place| place.offset + place.bytes <= 10_000));

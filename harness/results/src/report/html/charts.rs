@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use checker::history::Outcome;
 use checker::analysis::RunVerdict;
+use checker::history::Outcome;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
 use super::copies;
-use super::run_data::{Point, RunData};
 use super::roles::{Role, Segment};
+use super::run_data::{Point, RunData};
 use super::svg::{TOP, TimeScale, chart, paths, round_up};
 
 const LATENCY_HEIGHT: f64 = 230.0;
@@ -105,8 +105,7 @@ fn strokes(operations: &[Point], scale: &TimeScale) -> String {
 fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
     let width = bucket_width(run_data);
     let mut latencies = vec![Vec::new(); BUCKETS as usize];
-    for operation in
-        run_data.operations.iter().filter(|operation| operation.outcome == Outcome::Ok)
+    for operation in run_data.operations.iter().filter(|operation| operation.outcome == Outcome::Ok)
     {
         latencies[bucket(operation.invoked, width)].extend(operation.latency());
     }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use checker::input::InputLimits;
 use checker::analysis::RunVerdict;
+use checker::input::InputLimits;
 use checker::properties::availability;
 use checker::report::Report;
 use checker::verdict::Verdict;

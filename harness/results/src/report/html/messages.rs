@@ -65,7 +65,8 @@ mod tests {
 {"time":8,"fr"#;
         std::fs::write(&path, text).unwrap();
         let messages = read(&path);
-        let description: Vec<_> = messages.iter().map(|m| (m.sent, m.time, m.fate.as_str())).collect();
+        let description: Vec<_> =
+            messages.iter().map(|m| (m.sent, m.time, m.fate.as_str())).collect();
         assert_eq!(description, [(2, 7, "held"), (9, 9, "")]);
         let numbers = [("granted".to_string(), 1), ("term".to_string(), 3)];
         assert_eq!(messages[1].numbers, numbers);

@@ -11,8 +11,8 @@ use std::ops::Range;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use checker::history::{Outcome, ValueId};
 use checker::analysis::{Class, RunVerdict};
+use checker::history::{Outcome, ValueId};
 use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;

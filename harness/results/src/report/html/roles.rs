@@ -151,7 +151,8 @@ mod tests {
                 { "index": 1, "time": 5, "process": "nemesis", "type": "info", "f": fault,
                   "fault": "f1", "stage": "done", "value": { "nodes": [{ "node": "n1" }] } },
             ]);
-            let lanes = reported(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
+            let lanes =
+                reported(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
             assert_eq!(
                 lanes[0].segments,
                 [Segment { from: 1, to: 5, role: Role::Leader, term: 1 }]

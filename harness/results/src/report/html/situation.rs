@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::history::History;
 use checker::analysis::RunVerdict;
+use checker::history::History;
 use checker::verdict::FaultReport;
 
 use super::super::seconds;
-use super::run_data::RunData;
 use super::roles::{Lane, Role};
+use super::run_data::RunData;
 use super::tables::duration;
 
 /// The most faults that are named.

@@ -1,7 +1,7 @@
 //! The tables of the page.
 
-use checker::history::Outcome;
 use checker::analysis::RunVerdict;
+use checker::history::Outcome;
 use checker::mutation::{self, Mutation, Noticed};
 use checker::verdict::{FailureReason, FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;

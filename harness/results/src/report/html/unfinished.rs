@@ -1,7 +1,7 @@
 //! The page of a run without a verdict: it goes on, or it failed.
 
-use checker::input::InputLimits;
 use checker::analysis::RunVerdict;
+use checker::input::InputLimits;
 use checker::properties::faults_effective;
 use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};

@@ -88,7 +88,8 @@ fn last_line(log: &FinalLog<'_>) -> Option<String> {
     of_errors.filter(has_words).into_iter().chain(of_log).find(is_new)
 }
 
-/// Masks numbers, dates and directories. Quoted text stays, because structured logs quote their message.
+/// Masks numbers, dates and directories. Quoted text stays, because structured logs quote their
+/// message.
 fn masked(line: &str) -> String {
     let data = pattern!(
         r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b

@@ -142,8 +142,7 @@ impl DisturbedNodes {
     /// process has taken its place.
     fn may_end_yet(&self) -> bool {
         let may_end = |node: &Node| {
-            node.calls.is_active(&self.id)
-                && node.calls.counts(&self.id).disturbed_since_start > 0
+            node.calls.is_active(&self.id) && node.calls.counts(&self.id).disturbed_since_start > 0
         };
         // A disk that is only full need not end a node.
         self.fault.error == Some(DiskError::Io)

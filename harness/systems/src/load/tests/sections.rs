@@ -325,7 +325,8 @@ fn rules_of_raft_can_be_named_where_messages_show_them() {
     assert!(description("kind: redis", "vote-once").contains("its system file names no protocol"));
     assert!(description("kind: etcd, links: proxy", "vote-once").contains("not `links: proxy`"));
     assert!(
-        description("kind: etcd, links: relay", "vote-once").contains("`links: relay` applies only to")
+        description("kind: etcd, links: relay", "vote-once")
+            .contains("`links: relay` applies only to")
     );
 }
 

@@ -226,9 +226,10 @@ impl Adapter {
         let [response] = responses.map(Option::unwrap_or_default);
         match &response["type"] {
             Value::String(kind) if kind == "init_ok" => Ok(adapter),
-            _ => {
-                Err(format!("the adapter responded to `init` with {}", quoted(&response.to_string())))
-            }
+            _ => Err(format!(
+                "the adapter responded to `init` with {}",
+                quoted(&response.to_string())
+            )),
         }
     }
 

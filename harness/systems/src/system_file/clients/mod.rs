@@ -4,13 +4,13 @@
 //! is *info*.
 
 mod adapter;
-mod response;
 pub(crate) mod bodies;
 mod failed_starts;
 mod mysql;
 mod postgres;
 mod redis;
 mod requests;
+mod response;
 mod session;
 mod sql;
 #[cfg(test)]

@@ -147,7 +147,8 @@ impl Rules {
 
     fn error(&self, scope: &Scope) -> String {
         let reported = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
-        let reported = reported.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
+        let reported =
+            reported.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
         reported.unwrap_or_else(|| scope.response())
     }
 }
@@ -206,7 +207,8 @@ impl<'a> RevisionRead<'a> {
         };
         let Asked { request, rules } = self.read;
         let response = client.requester.receive(request, scope, deadline, rules.needs_body()).await;
-        let response = response.map_err(|error| not_sent(error.to_string()).because(error.cause()))?;
+        let response =
+            response.map_err(|error| not_sent(error.to_string()).because(error.cause()))?;
         let action = Action::Read { missing: Value::Null };
         let read = Operation { key: self.cas.key.clone(), action };
         let outcome = rules.outcome(&read, &response, &client.bounds);

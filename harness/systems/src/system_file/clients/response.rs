@@ -261,7 +261,11 @@ mod tests {
         check(Action::Write(7), json!("OK"), Some(json!(7)));
         check(Action::Cas { old: None, new: 2 }, Value::Null, Some(json!([null, 2])));
         check(Action::Insert { element: 3, reports_change: false }, json!(1), Some(json!(3)));
-        check(Action::Insert { element: 3, reports_change: true }, json!(false), Some(json!([3, false])));
+        check(
+            Action::Insert { element: 3, reports_change: true },
+            json!(false),
+            Some(json!([3, false])),
+        );
         check(Action::Remove(3), Value::Null, Some(json!(3)));
         check(Action::Contains(3), json!(true), Some(json!([3, true])));
         check(Action::Dequeue, Value::Null, Some(Value::Null));

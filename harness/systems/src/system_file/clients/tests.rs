@@ -1,9 +1,9 @@
 //! Performs operations on small servers and adapters that misbehave, and compares the outcomes.
 
 mod adapters;
+mod built_in;
 mod framing;
 mod https;
-mod built_in;
 pub(super) mod real_server;
 mod revisions;
 mod services;

@@ -41,7 +41,10 @@ impl SystemFile {
         // Each machine may have its own secrets, and the hash of a password can be guessed.
         let filter = Filter::new(self, system);
         let is_secret = |name: &PathBuf| {
-            matches!(filter.omission(directory, name), Some(Omission::Secret | Omission::PrivateKey))
+            matches!(
+                filter.omission(directory, name),
+                Some(Omission::Secret | Omission::PrivateKey)
+            )
         };
         let named = self.companions(system, "", directory).into_iter().chain(above);
         files.extend(named.filter(|name| !is_secret(name)).map(|name| directory.join(name)));

@@ -43,7 +43,9 @@ use std::fmt::Write;
 
 use goldenscript::{Command, Context};
 
-use self::words::{Result, response_words, body_words, event_words, name, nodes, parse, state_words};
+use self::words::{
+    Result, body_words, event_words, name, nodes, parse, response_words, state_words,
+};
 use super::disk::Disk;
 use crate::id::{LogIndex, NodeId, RequestId};
 use crate::raft::effects::{Apply, Commit, Effects, Input};

@@ -17,8 +17,8 @@ mod faults;
 
 use std::collections::BTreeMap;
 
-use checker::history::History;
 use checker::analysis::Limits;
+use checker::history::History;
 use checker::linearizability;
 use checker::models::Model;
 use checker::properties::raft;

@@ -140,7 +140,11 @@ impl<'a> ElementActions<'a> {
         let mut steps = vec![format!("{}.", description(culprit))];
         steps.push(match later {
             Some(later) if end.is_some() => {
-                format!("The element was in the set since {}, until {}.", description(proof), description(later))
+                format!(
+                    "The element was in the set since {}, until {}.",
+                    description(proof),
+                    description(later)
+                )
             }
             _ => format!(
                 "The element was in the set since {}. No operation removed it.",

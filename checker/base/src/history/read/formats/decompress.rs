@@ -145,7 +145,8 @@ impl<R: Read> Read for Expansion<R> {
         let length = self.inner.read(buffer).map_err(cut_off)?;
         self.bytes += length as u64;
         let compressed_bytes = self.compressed_bytes.load(Ordering::Relaxed);
-        let bytes_max = compressed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
+        let bytes_max =
+            compressed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
         if self.bytes > bytes_max {
             let what =
                 format!("it decompresses to more than {} times its size", self.expansion_max);

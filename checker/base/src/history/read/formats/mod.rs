@@ -2,6 +2,7 @@
 
 pub(super) mod chunk;
 pub(super) mod csv;
+pub(super) mod decompress;
 pub(super) mod edn_events;
 mod foreign;
 pub(super) mod form;
@@ -9,4 +10,3 @@ pub(super) mod log;
 pub(super) mod objects;
 mod quotes;
 mod thousands;
-pub(super) mod decompress;

@@ -21,7 +21,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use self::connection::{Response, Connection};
+use self::connection::{Connection, Response};
 use self::login::{Account, log_in};
 use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;

@@ -30,7 +30,8 @@ fn nats(mut responses: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
                         false => vec![r#"{"config":{}}"#.to_string()],
                     };
                     for response in responses {
-                        write!(stream, "MSG {reply} 1 {}\r\n{response}\r\n", response.len()).unwrap();
+                        write!(stream, "MSG {reply} 1 {}\r\n{response}\r\n", response.len())
+                            .unwrap();
                     }
                 }
                 line.clear();

@@ -18,8 +18,8 @@ use self::sample::{RECORDS_MAX, Sample};
 use crate::escape::{describe_value, escaped};
 use crate::history::field_name;
 use crate::history::read::error::Error;
-use crate::history::read::formats::form::Form;
 use crate::history::read::formats::decompress;
+use crate::history::read::formats::form::Form;
 use crate::history::read::options::field_map::FieldMap;
 use crate::input::InputLimits;
 

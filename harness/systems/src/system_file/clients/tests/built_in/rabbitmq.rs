@@ -80,7 +80,11 @@ async fn zero_is_a_message(client: &mut Bed) {
     assert_eq!(delivery[1], 0);
     check(&client.perform(Action::Ack(delivery[0].clone()), LONG).await, Success, "");
     for element in [0, -1] {
-        check(&client.perform(Action::Insert { element, reports_change: false }, LONG).await, Success, "");
+        check(
+            &client.perform(Action::Insert { element, reports_change: false }, LONG).await,
+            Success,
+            "",
+        );
     }
     let elements = client.perform(Action::Read { missing: json!([]) }, LONG).await;
     assert_eq!(elements.value, json!([0, -1]), "{elements:?}");

@@ -133,7 +133,8 @@ struct Timeline {
 impl Timeline {
     /// Goes through an incarnation of the node, and reports steps and states with their times.
     fn follow(&mut self, trace: &Trace, mut report: impl FnMut(u64, &'static str)) {
-        let (mut last, mut has_truncated) = (0, false);
+        let mut last = 0;
+        let mut has_truncated = false;
         for line in &trace.lines {
             let was = self.roles.last().map_or("follower", |(_, _, role)| *role);
             let mut role = was;

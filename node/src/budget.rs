@@ -57,7 +57,8 @@ mod tests {
     #[test]
     fn exhausted_budget_refuses_large_reservations_until_others_are_dropped() {
         let budget = Budget::new(10_000);
-        let (mut first, mut second) = (budget.reservation(), budget.reservation());
+        let mut first = budget.reservation();
+        let mut second = budget.reservation();
         assert!(first.cover(FREE_BYTES + 6_000) && first.cover(FREE_BYTES + 6_000));
         assert!(!second.cover(FREE_BYTES + 4_001));
         assert!(second.cover(FREE_BYTES) && second.cover(FREE_BYTES + 4_000));

@@ -104,7 +104,8 @@ impl Listener {
     async fn serve(self, connection: Connection) {
         match protocol(&connection).as_deref() {
             Some(PEER_ALPN) => {
-                let (inputs, refused) = (self.inputs.clone(), trace_connection(&self.inputs));
+                let inputs = self.inputs.clone();
+                let refused = trace_connection(&self.inputs);
                 let deliver = move |from, message| {
                     let _ = inputs.try_send(NodeInput::Peer { from, message });
                 };

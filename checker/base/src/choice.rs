@@ -195,7 +195,8 @@ fn times_to_live(history: &History) -> Vec<String> {
 fn may_have_expired(history: &History, names: &[Option<&str>]) -> bool {
     let owners = history.field("owner");
     let mut holders: FxHashMap<ValueId, (ValueId, u64)> = FxHashMap::default();
-    let (mut expired, mut has_expired) = (FxHashSet::default(), false);
+    let mut expired = FxHashSet::default();
+    let mut has_expired = false;
     for (place, view) in
         history.views().enumerate().filter(|(_, view)| view.outcome() != Outcome::Fail)
     {

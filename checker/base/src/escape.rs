@@ -21,7 +21,8 @@ pub fn describe_value(value: &Value) -> String {
         Value::Array(list) if list.len() > ELEMENTS_MAX => {
             let shown =
                 |part: &[Value]| part.iter().map(Value::to_string).collect::<Vec<_>>().join(",");
-            let (first, last) = (&list[..ELEMENTS_MAX / 2], &list[list.len() - 3..]);
+            let first = &list[..ELEMENTS_MAX / 2];
+            let last = &list[list.len() - 3..];
             let missing = list.len() - first.len() - last.len();
             format!("[{},… {missing} more …,{}]", shown(first), shown(last))
         }

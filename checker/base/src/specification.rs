@@ -213,7 +213,9 @@ impl CustomObject {
         let mut operations = history.views();
         let unknown = operations.find(|view| !is_known[view.operation().function as usize]);
         unknown.map_or(Ok(()), |view| {
-            let (line, f, own) = (view.line(), name(view.f()), self.operations.join(", "));
+            let line = view.line();
+            let f = name(view.f());
+            let own = self.operations.join(", ");
             Err(format!("line {line}: the object file defines no operation `{f}`, only {own}"))
         })
     }

@@ -54,7 +54,8 @@ pub fn key_name(values: &Values, key: ValueId, unkeyed: &str) -> String {
 
 /// Formats an operation: `read -> 7`, `write 7`, `cas 3 -> 7`, `release`.
 pub fn describe_operation(operation: View<'_>) -> String {
-    let (value, f) = (operation.value(), name(operation.f()));
+    let value = operation.value();
+    let f = name(operation.f());
     let shown = describe_value(&value);
     let pair = || format!("{} -> {}", describe_value(&value[0]), describe_value(&value[1]));
     match (operation.f(), operation.outcome()) {
@@ -95,7 +96,8 @@ pub fn describe_process(operation: View<'_>) -> String {
 
 /// Describes an operation in full: `process 3 on n2: read -> 7, from 3.120 s to 3.180 s`.
 pub fn describe(operation: View<'_>) -> String {
-    let (process, interval) = (describe_process(operation), describe_interval(operation));
+    let process = describe_process(operation);
+    let interval = describe_interval(operation);
     format!("{process}: {}, {interval}", describe_operation(operation))
 }
 

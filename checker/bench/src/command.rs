@@ -69,7 +69,8 @@ pub fn time_here(program: &Path, arguments: &[String]) -> Result<Timing, Box<dyn
 /// Formats the row of a case.
 pub fn row(case: &Case, [new, old]: &[Timing; 2]) -> String {
     let cells = |Timing { verdict, seconds, cpu_seconds, peak_bytes }: &Timing| {
-        let (verdict, megabytes) = (case.marked(verdict), *peak_bytes as f64 / 1e6);
+        let verdict = case.marked(verdict);
+        let megabytes = *peak_bytes as f64 / 1e6;
         format!("{verdict} | {seconds:.3} | {cpu_seconds:.3} | {megabytes:.0}")
     };
     let ratio = new.seconds / old.seconds;

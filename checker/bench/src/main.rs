@@ -221,7 +221,8 @@ fn stream() -> Result<()> {
         let lines = text.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         let events: Vec<Event> =
             lines.map(serde_json::from_slice).collect::<std::result::Result<_, _>>()?;
-        let (mut best, mut live) = (f64::MAX, 0);
+        let mut best = f64::MAX;
+        let mut live = 0;
         for _ in 0..3 {
             let mut run_checker = online::Registers::new();
             let began = Instant::now();

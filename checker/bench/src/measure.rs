@@ -64,7 +64,8 @@ pub fn check_here(
             let limit = rustix::process::Rlimit { current: limit, maximum: limit };
             rustix::process::setrlimit(rustix::process::Resource::As, limit)?;
             let (verdict, check) = peer::run_checker(path)?;
-            let (cpu, peak_bytes) = (cpu_seconds(), peak_bytes());
+            let cpu = cpu_seconds();
+            let peak_bytes = peak_bytes();
             Ok(Measured { verdict: verdict.into(), check, cpu, peak_bytes, ..Measured::default() })
         }
     }
@@ -74,7 +75,8 @@ fn ours(case: &Case, path: &Path) -> Result<Measured, Box<dyn std::error::Error>
     let began = Instant::now();
     let history = checker::history::History::read(path)?;
     let read = began.elapsed().as_secs_f64();
-    let (began, before) = (Instant::now(), cpu_seconds());
+    let began = Instant::now();
+    let before = cpu_seconds();
     let report = match case.model.family() {
         Family::Property => {
             let options = serde_json::from_value(case.options())?;
@@ -89,6 +91,7 @@ fn ours(case: &Case, path: &Path) -> Result<Measured, Box<dyn std::error::Error>
         Verdict::Invalid => "invalid",
     };
     let cpu = cpu_seconds();
-    let (check_cpu, peak_bytes) = (cpu - before, peak_bytes());
+    let check_cpu = cpu - before;
+    let peak_bytes = peak_bytes();
     Ok(Measured { verdict: verdict.into(), read, check, check_cpu, cpu, peak_bytes })
 }

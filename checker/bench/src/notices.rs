@@ -17,7 +17,7 @@ use crate::plot::{HEIGHT, MARGIN, WIDTH, axes};
 #[derive(Deserialize)]
 struct Line {
     #[serde(rename = "trial")]
-run: Option<Run>,
+    run: Option<Run>,
 }
 
 #[derive(Deserialize)]
@@ -99,7 +99,8 @@ fn power(runs: &[Run]) -> f64 {
 fn correlation(points: &[(f64, f64)]) -> f64 {
     let count = points.len() as f64;
     let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / count;
-    let (x, y) = (mean(|point| point.0), mean(|point| point.1));
+    let x = mean(|point| point.0);
+    let y = mean(|point| point.1);
     let sum = |of: &dyn Fn(f64, f64) -> f64| -> f64 {
         points.iter().map(|point| of(point.0 - x, point.1 - y)).sum()
     };

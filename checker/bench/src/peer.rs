@@ -87,7 +87,8 @@ fn operation_of(
         Step::Read(value.number())
     } else if function == cas {
         let (old, new) = history.values().pair(value)?;
-        let (old, new) = (old.number(), new.number());
+        let old = old.number();
+        let new = new.number();
         if known { Step::Cas(old, new) } else { Step::MaybeCas(old, new) }
     } else {
         Step::Write(value.number())

@@ -179,7 +179,8 @@ impl<O: Clone> Simulation<O> {
         operation: &O,
         done: bool,
     ) -> io::Result<()> {
-        let (index, process) = (self.index, self.processes[client]);
+        let index = self.index;
+        let process = self.processes[client];
         self.index += 1;
         write!(out, r#"{{"index":{index},"time":{time},"process":{process},"type":"{name}","#)?;
         system.write(out, operation, done)?;

@@ -124,7 +124,8 @@ impl<'a> Banks<'a> {
         balances: Balances<'a>,
         accounts: &mut Accounts<'a>,
     ) -> Option<i128> {
-        let (mut sum, mut whole) = (0, true);
+        let mut sum = 0;
+        let mut whole = true;
         for (name, balance) in balances {
             if name.is_some_and(|name| accounts.is_unexpected(name)) {
                 let name = self.account(name);
@@ -217,7 +218,8 @@ struct Accounts<'a> {
 
 impl<'a> Accounts<'a> {
     fn of(history: &'a History, object: &Object<'_>) -> Self {
-        let (values, transfer) = (history.values(), history.function("transfer"));
+        let values = history.values();
+        let transfer = history.function("transfer");
         let transfers = object.iter().filter(|(_, it)| Some(it.function) == transfer);
         let fields = transfers.filter_map(|(_, it)| balances(history, it.value)).flatten();
         let is_account = |name: ValueId| matches!(values.as_text(name), Some("from" | "to"));

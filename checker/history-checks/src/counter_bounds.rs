@@ -26,8 +26,11 @@ const LISTED_ADDS_MAX: usize = 8;
 /// Checks every counter of a history.
 pub fn check(history: &History) -> Report {
     let objects = Objects::of(history);
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
-    let (mut reads, mut adds, mut widest) = (0, 0, 0);
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
+    let mut reads = 0;
+    let mut adds = 0;
+    let mut widest = 0;
     for number in 0..objects.len() {
         let object = objects.get(number);
         let counter = Counter::of(history, &object);
@@ -110,7 +113,8 @@ impl Counter {
     /// when it ends.
     fn sweep(&mut self, history: &History, object: &Object<'_>) {
         let add = history.function("add");
-        let (mut certain, mut possible) = (Sums::default(), Sums::default());
+        let mut certain = Sums::default();
+        let mut possible = Sums::default();
         let mut is_sum_known = true;
         let mut begun: HashMap<u32, Sums, FxBuildHasher> = HashMap::default();
         for (event, place) in steps(object, add) {

@@ -81,7 +81,8 @@ impl Rules {
 
     /// Returns the report of the best reading, if all have its verdict.
     fn check_all(self, readings: &[Reading<'_>]) -> Result<Report, String> {
-        let (best, others) = (&readings[0], &readings[1..]);
+        let best = &readings[0];
+        let others = &readings[1..];
         let report = self.check_traffic(&best.traffic);
         match others.iter().find(|it| self.check_traffic(&it.traffic).verdict != report.verdict) {
             None => Ok(report),
@@ -90,7 +91,8 @@ impl Rules {
     }
 
     fn check_traffic(self, traffic: &Traffic<'_>) -> Report {
-        let (messages, mut replies) = (ByMessage::of(traffic), Replies::of(traffic));
+        let messages = ByMessage::of(traffic);
+        let mut replies = Replies::of(traffic);
         cumulative::apply(traffic, &mut replies);
         let mut totals = Totals { strays: replies.strays.len(), ..Totals::default() };
         for (queue, _) in (0..).zip(&traffic.queues).filter(|(_, queue)| queue.is_nameless) {

@@ -29,9 +29,13 @@ pub fn check(history: &History) -> Report {
 
 /// Checks every counter of a history as the options say.
 pub fn check_with(history: &History, options: &Options) -> Report {
-    let (objects, quiet) = (Objects::of(history), QuietTime::of(history, options.slow_host));
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
-    let (mut adds, mut uncertain, mut reads) = (0, 0, 0);
+    let objects = Objects::of(history);
+    let quiet = QuietTime::of(history, options.slow_host);
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
+    let mut adds = 0;
+    let mut uncertain = 0;
+    let mut reads = 0;
     for number in 0..objects.len() {
         let counter = Counter::of(history, &objects.get(number), &quiet);
         adds += counter.adds;

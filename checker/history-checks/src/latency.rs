@@ -21,9 +21,11 @@ type Limits = BTreeMap<String, BTreeMap<String, u64>>;
 
 /// Measures a history. Reports a violation where a quantile exceeds its limit.
 pub fn check(history: &History, limits: &Limits) -> Report {
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
     let measured = measure(history);
-    let (mut each, mut figures) = (Vec::new(), BTreeMap::new());
+    let mut each = Vec::new();
+    let mut figures = BTreeMap::new();
     for (f, quantiles) in &measured {
         if let (Some(median), Some(p99), Some(longest)) =
             (quantiles.named("p50"), quantiles.named("p99"), quantiles.named("max"))
@@ -66,7 +68,8 @@ fn measure(history: &History) -> BTreeMap<&str, Quantiles> {
     let mut times = history.by_function(Vec::new(), |_| Vec::new());
     for operation in history.operations() {
         if operation.outcome == Outcome::Ok {
-            let (begin, end) = (operation.invoked as usize, operation.completed as usize);
+            let begin = operation.invoked as usize;
+            let end = operation.completed as usize;
             times[operation.function as usize].push(history.time(end) - history.time(begin));
         }
     }

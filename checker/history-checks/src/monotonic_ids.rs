@@ -17,8 +17,10 @@ pub const NAME: &str = "monotonic-ids";
 
 /// Checks a history of `generate`. With keys, identifiers must grow within each key.
 pub fn check(history: &History) -> Report {
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
-    let (mut acknowledged, mut is_ordered) = (0, false);
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
+    let mut acknowledged = 0;
+    let mut is_ordered = false;
     let generate = history.function("generate");
     let objects = Objects::of(history);
     for number in 0..objects.len() {

@@ -204,7 +204,9 @@ impl<'a> Queue<'a> {
 
     /// Adds the findings on this queue.
     fn evaluate(&self, end: bool, totals: &mut Totals) {
-        let (mut lost, mut copies, mut unseen) = (Vec::new(), 0, 0);
+        let mut lost = Vec::new();
+        let mut copies = 0;
+        let mut unseen = 0;
         for (number, element) in self.elements.iter().enumerate() {
             totals.attempts += element.attempts as usize;
             totals.acknowledged += element.acknowledged as usize;
@@ -279,7 +281,8 @@ impl<'a> Queue<'a> {
     }
 
     fn lost(&self, number: usize) -> Violation {
-        let (element, words) = (&self.elements[number], self.numbers.words(number));
+        let element = &self.elements[number];
+        let words = self.numbers.words(number);
         let put = self.view(element.put);
         let look = self
             .view(self.found_empty.expect("an element is lost only if the queue was found empty"));
@@ -289,7 +292,8 @@ impl<'a> Queue<'a> {
             describe_interval(put)
         )];
         if element.acknowledged > 1 {
-            let (times, out) = (element.acknowledged, element.out);
+            let times = element.acknowledged;
+            let out = element.out;
             steps.push(format!("In total it was enqueued {times} times and dequeued {out} times."));
         } else {
             steps.push("It was never dequeued.".into());
@@ -343,8 +347,9 @@ impl<'a> Queue<'a> {
 
     /// One line for the detail: duplicates are not violations.
     fn duplicated(&self, number: usize, element: &Element) -> String {
-        let (words, first, last) =
-            (self.numbers.words(number), self.view(element.taken), self.view(element.taken_last));
+        let words = self.numbers.words(number);
+        let first = self.view(element.taken);
+        let last = self.view(element.taken_last);
         let key = at_key(&self.key);
         format!(
             "{key}{words} came out of {} and again of {}, {}",

@@ -16,8 +16,10 @@ pub const NAME: &str = "unique-ids";
 
 /// Checks a history of `generate`. With keys, identifiers must be unique within each key.
 pub fn check(history: &History) -> Report {
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
-    let (mut attempted, mut acknowledged) = (0, 0);
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
+    let mut attempted = 0;
+    let mut acknowledged = 0;
     let generate = history.function("generate");
     let objects = Objects::of(history);
     for number in 0..objects.len() {
@@ -70,7 +72,8 @@ fn duplicate(
     first: u32,
     again: u32,
 ) -> checker_base::report::Violation {
-    let (a, b) = (history.view(first as usize), history.view(again as usize));
+    let a = history.view(first as usize);
+    let b = history.view(again as usize);
     let later = if a.completed() > b.completed() { a } else { b };
     let steps = vec![
         format!("{} got {id}, {}.", describe_process(a), describe_interval(a)),

@@ -211,7 +211,9 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         None if gap.to < end_time(history) => format!("No {name} succeeded until it gave up."),
         None => format!("No {name} succeeded until the history ended."),
     });
-    let (length, from, to) = (duration(gap.length()), seconds(gap.from), seconds(gap.to));
+    let length = duration(gap.length());
+    let from = seconds(gap.from);
+    let to = seconds(gap.to);
     let limit = duration(limit);
     Violation {
         fingerprint: fingerprint!("no {name} succeeded for {N}, from {N} to {N}; the limit is {N}"),
@@ -236,7 +238,8 @@ struct Gaps<'a> {
 
 impl<'a> Gaps<'a> {
     fn of(history: &'a History, options: &Options) -> Self {
-        let (all, writes_held) = (GapTracker::new(options.gap_max), writes_held(history));
+        let all = GapTracker::new(options.gap_max);
+        let writes_held = writes_held(history);
         let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new(), writes_held };
         let ends = history.ends();
         for (event, place) in steps(history, &ends) {
@@ -289,7 +292,8 @@ impl<'a> Gaps<'a> {
         let Some(longest) = self.all.longest else {
             return "no client invoked an operation".into();
         };
-        let (length, from) = (duration(longest.length()), seconds(longest.from));
+        let length = duration(longest.length());
+        let from = seconds(longest.from);
         let mut text = format!("longest time without a success: {length}, from {from}");
         let each =
             |(name, tracker): &(&str, GapTracker)| format!("{name} {}", duration(tracker.length()));

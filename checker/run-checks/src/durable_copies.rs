@@ -88,8 +88,10 @@ struct Disks<'a> {
 pub fn check(history: &History, expected: u64) -> Report {
     let disks = Disks::of(history);
     let writes = disks.writes(history);
-    let (mut findings, mut by_copies) = (Findings::default(), BTreeMap::new());
-    let (mut hidden, mut unproved) = (0, 0);
+    let mut findings = Findings::default();
+    let mut by_copies = BTreeMap::new();
+    let mut hidden = 0;
+    let mut unproved = 0;
     for copies in &writes {
         match copies.unseen == disks.nodes.len() {
             true => hidden += 1,
@@ -269,7 +271,8 @@ mod tests {
     fn part_of_run(delays: &[[Option<i64>; 3]], is_seen: impl Fn(&str, u64) -> bool) -> History {
         let mut events = Vec::new();
         for (place, delays) in delays.iter().enumerate() {
-            let (at, number) = (10 * (place as i64 + 1), FIRST + place as i64);
+            let at = 10 * (place as i64 + 1);
+            let number = FIRST + place as i64;
             let client = |kind, time| {
                 (time, json!({ "process": 1, "type": kind, "f": "write", "value": number }))
             };

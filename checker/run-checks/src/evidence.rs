@@ -37,7 +37,8 @@ pub fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
 
 /// Names the kinds of operations that were served before the heal, and only refused after it.
 fn not_serving(history: &History) -> Option<String> {
-    let (drive, heal) = (history.phase("drive")?.time, history.phase("heal")?.time);
+    let drive = history.phase("drive")?.time;
+    let heal = history.phase("heal")?.time;
     let after = || history.views().filter(|operation| operation.invoked_time() >= heal);
     let mut kinds: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
     for operation in after().filter(is_served) {
@@ -76,7 +77,8 @@ fn state_elsewhere(history: &History) -> Option<String> {
 fn not_understood(history: &History) -> Option<String> {
     let spans = damaging_spans(history);
     let is_damaged = |operation: &View<'_>| {
-        let (began, ended) = (operation.invoked_time(), operation.completed_time());
+        let began = operation.invoked_time();
+        let ended = operation.completed_time();
         spans.iter().any(|(from, to)| began <= *to && ended.is_none_or(|ended| *from <= ended))
     };
     let mut errors = history.views().filter_map(|operation| {

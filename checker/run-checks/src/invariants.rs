@@ -97,7 +97,8 @@ fn report(
 ) -> Report {
     let (excused, found): (Vec<_>, Vec<_>) =
         found.into_iter().partition(|it| it.is_excused(history));
-    let (mut names, mut violations) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut violations = Vec::new();
     for counterexample in found {
         if !names.contains(&name(&counterexample.name)) {
             names.push(name(&counterexample.name));
@@ -108,7 +109,8 @@ fn report(
         _ if !names.is_empty() => (Verdict::Invalid, format!("violated: {}", names.join(", "))),
         None | Some(0) => (Verdict::Unknown, "not all were evaluated".into()),
         Some(least) => {
-            let (all, least) = (counted(totals.len(), "invariant"), counted(least, "sample"));
+            let all = counted(totals.len(), "invariant");
+            let least = counted(least, "sample");
             let nodes: BTreeSet<_> = totals.values().flat_map(|it| &it.nodes).collect();
             let nodes = counted(nodes.len(), "node");
             (Verdict::Valid, format!("{all} held on {nodes}, each in at least {least}"))
@@ -155,7 +157,8 @@ impl Counterexample {
     }
 
     fn violation(&self) -> Violation {
-        let (time, node) = (self.sample.time, name(&self.sample.node));
+        let time = self.sample.time;
+        let node = name(&self.sample.node);
         let samples = self.earlier.iter().chain([&self.sample]).map(|it| self.describe(it));
         let response = format!("The response was: {}", escaped(&self.response));
         Violation {
@@ -194,7 +197,8 @@ mod tests {
 
     fn violated(name: &str, peer: &str, time: u64) -> Event {
         let sample = Sample { time, ..Sample::default() };
-        let (name, peer) = (name.into(), Some(peer.into()));
+        let name = name.into();
+        let peer = Some(peer.into());
         let found = Counterexample { name, peer, sample, ..Counterexample::default() };
         nemesis("invariant-violated", &json!(found).to_string())
     }

@@ -21,7 +21,8 @@ const STORM: f64 = 1_000.0;
 pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
     let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();
-    let (clients, servers) = (count("clients"), count("nodes") + count("services"));
+    let clients = count("clients");
+    let servers = count("nodes") + count("services");
     let operations = before_final_reads(history).len();
     if counted.is_none() && limit.is_none() {
         return None;
@@ -39,7 +40,8 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
     if each(servers) > STORM {
         scope += "; do the nodes forward the same messages forever?";
     }
-    let (mut findings, mut doubts) = (Findings::default(), Vec::new());
+    let mut findings = Findings::default();
+    let mut doubts = Vec::new();
     match limit {
         Some(_) if counted.is_none() => doubts.push("the messages were not counted".to_string()),
         Some(_) if operations == 0 => doubts.push("there were no operations".to_string()),

@@ -98,7 +98,8 @@ mod tests {
     #[test]
     fn panic_of_a_node_with_a_damaged_disk_is_no_proof() {
         let fault = r#"{"nodes":[{"node":"n2","pid":7,"damaged":[{"file":"1.wal","bytes":3}]}]}"#;
-        let (id, stage) = (Some("f1".into()), Some(Stage::Done));
+        let id = Some("f1".into());
+        let stage = Some(Stage::Done);
         let damage = Event { fault: id, stage, ..nemesis("damage-files", fault) };
         let printed = |node: &str, line: &str| {
             let line = format!(r#"{{"incarnation":2,"pattern":"x","line":"{line}"}}"#);

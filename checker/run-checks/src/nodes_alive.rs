@@ -86,9 +86,11 @@ fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<S
 
 /// Returns the starts that failed, and those that were only late.
 fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Symptom<'a>>) {
-    let (mut failed, mut late) = (Blamed::default(), Vec::new());
+    let mut failed = Blamed::default();
+    let mut late = Vec::new();
     for start in excuses.processes.failed_starts(history) {
-        let (symptom, blame) = (start.symptom, excuses.blame(&start.symptom));
+        let symptom = start.symptom;
+        let blame = excuses.blame(&start.symptom);
         if may_fail(&start) || blame == Blame::Fault {
             continue;
         }
@@ -114,7 +116,8 @@ fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
 
 /// Reports the exits and failed starts that no fault excuses, if there are any.
 fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
-    let (mut details, mut violations) = (Vec::new(), Vec::new());
+    let mut details = Vec::new();
+    let mut violations = Vec::new();
     for (found, what) in [(exits, "terminated unexpectedly"), (starts, "did not start again")] {
         if !found.violations.is_empty() {
             details.push(format!("{} {what}", counted(found.violations.len(), "node")));
@@ -161,7 +164,8 @@ fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
 fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     let Symptom { node, time, evidence, .. } = symptom;
     let status = evidence.status().unwrap_or("for an unknown reason");
-    let (end, message) = (evidence.end(), evidence.crash().and_then(|crash| crash.what()));
+    let end = evidence.end();
+    let message = evidence.crash().and_then(|crash| crash.what());
     let mut signature = Vec::from_iter(end.iter().map(ProcessEnd::name));
     signature.extend(message.map(String::from));
     let detail = evidence.crash_detail().map(|detail| format!("{BEFORE_DETAIL}{detail}"));

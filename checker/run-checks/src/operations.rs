@@ -59,7 +59,8 @@ pub fn check_with_writes(
     let Some(count) = writes.all_in_vain() else {
         return report;
     };
-    let (tried, error) = (counted(count, "write"), commonest_error(history));
+    let tried = counted(count, "write");
+    let error = commonest_error(history);
     let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
     Report::new(NAME, Verdict::Unknown, detail)
 }

@@ -92,7 +92,9 @@ fn conclude(
     scope: String,
     figures: BTreeMap<String, Value>,
 ) -> Report {
-    let (mut violations, mut doubt, mut excused_ns) = (Vec::new(), None, None);
+    let mut violations = Vec::new();
+    let mut doubt = None;
+    let mut excused_ns = None;
     for stall in too_long {
         match host.excuse_outage(stall.from, stall.to, within) {
             None if operator::was_needed(history, stall.from, stall.to) => {
@@ -224,7 +226,8 @@ struct Asked<'a> {
 
 impl<'a> Asked<'a> {
     fn of(history: &'a History, goal: &Goal) -> Self {
-        let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+        let leaders = Leaders::of(history);
+        let shards = ShardLeaders::of(history);
         let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders, shards };
         for operation in history.views().filter(|it| goal.includes(it)) {
             let times = match operation.node() {
@@ -254,7 +257,8 @@ impl<'a> Asked<'a> {
     /// Sums how long each leader during a stall waited for its first request. An operation without
     /// a node found no leader, and so counts as a request.
     fn time_to_reach_leaders(&self, stall: &Stall<'_>) -> u64 {
-        let (mut from, mut waited) = (stall.from, 0);
+        let mut from = stall.from;
+        let mut waited = 0;
         while from < stall.to {
             let to = self.leaders.next_change(from).unwrap_or(stall.to).min(stall.to);
             let own = self.leaders_at(from).into_iter().filter_map(|node| self.by_node.get(node));
@@ -296,7 +300,8 @@ impl Stall<'_> {
 
     fn violation(&self, history: &History, within: u64) -> Violation {
         let voters = self.stretch.voters.join(", ");
-        let (from, to) = (seconds(self.from), seconds(self.to));
+        let from = seconds(self.from);
+        let to = seconds(self.to);
         let during =
             |operation: &View<'_>| (self.from..self.to).contains(&operation.invoked_time());
         let asked: Vec<_> =
@@ -334,7 +339,8 @@ impl Stall<'_> {
 
 /// The time that the stretches cover together.
 fn healthy_time(stretches: &[HealthyStretch]) -> u64 {
-    let (mut total, mut covered) = (0, 0);
+    let mut total = 0;
+    let mut covered = 0;
     for stretch in stretches {
         total += stretch.to.saturating_sub(stretch.from.max(covered));
         covered = stretch.to.max(covered);

@@ -149,7 +149,8 @@ impl<'a> Wait<'a> {
             reads().any(|it| is_served(&it))
                 && history.views().any(|it| has_key(&it) && is_served(&it))
         };
-        let (kind, end) = (Some(READ), end(history));
+        let kind = Some(READ);
+        let end = end(history);
         let is_destroyed = is_unreadable && has_worked();
         if !is_destroyed {
             return None;

@@ -40,7 +40,8 @@ impl Comparison {
     /// Returns nothing for a run that did not get as far.
     pub fn of(history: &History, demands: &Demands, host: &Host) -> Option<Self> {
         let (time, throughput) = Throughput::of(history)?;
-        let (share, percent) = (demands.share_of_baseline(), percent(demands));
+        let share = demands.share_of_baseline();
+        let percent = percent(demands);
         let (text, outcome) = match throughput {
             Throughput::NoBaseline => (NO_BASELINE.into(), Outcome::NotCompared),
             Throughput::NotComparable => (NOT_COMPARABLE.into(), Outcome::NotCompared),
@@ -49,8 +50,8 @@ impl Comparison {
                 Outcome::Reached,
             ),
             Throughput::Below { of, baseline, successes, waited_ns } => {
-                let (from, waited) =
-                    (time.saturating_sub(waited_ns), Duration::from_nanos(waited_ns));
+                let from = time.saturating_sub(waited_ns);
+                let waited = Duration::from_nanos(waited_ns);
                 let text = format!(
                     "after the heal, {:.1} {} succeeded per second for {}; the baseline \
                      before the first fault was {:.1}",

@@ -47,7 +47,8 @@ impl Writes<'_> {
         if let Some(CustomObject { specification, .. }) = self.object {
             let place =
                 self.history.operations().partition_point(|other| other.invoked < read.invoked);
-            let (view, recorded) = (self.history.view(place), self.history.recorded()[place]);
+            let view = self.history.view(place);
+            let recorded = self.history.recorded()[place];
             let [argument, result] =
                 [recorded.argument, recorded.response].map(|id| values.json(id));
             let call =

@@ -15,7 +15,8 @@ pub(super) fn samples(history: &History) -> Vec<String> {
     }
     let mut shapes = FxHashSet::default();
     let mut firsts = (0..history.operations().len()).filter(|place| {
-        let (operation, recorded) = (history.operations()[*place], history.recorded()[*place]);
+        let operation = history.operations()[*place];
+        let recorded = history.recorded()[*place];
         let types = [operation.key, recorded.argument, recorded.response]
             .map(|value| discriminant(&history.values().shape(value)));
         shapes.insert((operation.function, operation.outcome as u8, types))
@@ -31,7 +32,8 @@ pub(super) fn samples(history: &History) -> Vec<String> {
 
 /// Describes an operation in the terms of a map.
 fn describe(history: &History, place: usize) -> String {
-    let (view, Recorded { argument, response }) = (history.view(place), history.recorded()[place]);
+    let view = history.view(place);
+    let Recorded { argument, response } = history.recorded()[place];
     let mut text = format!("line {}: {}", view.line(), name(view.f()));
     let is_repeated =
         !is_read(&view.f().to_lowercase()) && history.values().same(argument, response);
@@ -44,6 +46,7 @@ fn describe(history: &History, place: usize) -> String {
         }
     }
     let error = view.error().map(|error| format!(" ({})", name(error))).unwrap_or_default();
-    let (outcome, process) = (view.outcome().name(), view.process());
+    let outcome = view.outcome().name();
+    let process = view.process();
     format!("{text}, {outcome}{error}, process {process}, {}", describe_interval(view))
 }

@@ -407,6 +407,7 @@ fn edge_from_document(history: &History, edge: &EdgeDocument) -> Result<Edge, Re
         let reason = format!("transactions {} and {} do not contain {json}", edge.from, edge.to);
         Err(Refusal::Unproved(reason))
     };
-    let (key, value) = (id(&edge.key)?, id(&edge.value)?);
+    let key = id(&edge.key)?;
+    let value = id(&edge.value)?;
     Ok(Edge { from: edge.from, to: edge.to, kind: edge.kind, key, value })
 }

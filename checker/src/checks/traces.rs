@@ -63,7 +63,8 @@ pub(super) struct StateDigests;
 
 impl Check for StateDigests {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
-        let (history, slow_host) = (input.history, input.settings.options.slow_host);
+        let history = input.history;
+        let slow_host = input.settings.options.slow_host;
         let host = Host::of(history, slow_host);
         with_second_reading(input, |traces| Some(state_digests::check_on(history, traces, &host)))
     }

@@ -35,7 +35,8 @@ pub(crate) struct Spent {
 impl Budget {
     /// Grants the whole time limit. The same mutants are tried on every host, unless it is reached.
     pub(crate) fn full(limits: &Limits) -> Self {
-        let (begun, time) = (Instant::now(), limits.time);
+        let begun = Instant::now();
+        let time = limits.time;
         Self { begun, time, affordable: f64::INFINITY, search: *limits }
     }
 

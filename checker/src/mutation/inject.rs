@@ -114,7 +114,10 @@ impl<'a> Replay<'a> {
         if let Some(write) = failed {
             faulty.respond(&Request::of(witness.history, write));
         }
-        let (delayed, has_diverged, changed, last_event) = (None, false, BTreeMap::new(), 0);
+        let delayed = None;
+        let has_diverged = false;
+        let changed = BTreeMap::new();
+        let last_event = 0;
         Self {
             witness,
             anomaly,
@@ -283,7 +286,8 @@ impl<'a> Replay<'a> {
 /// Grants a held lock to the next client that requests it. The mutant ends there, because that
 /// client would have gone on differently.
 fn grant_held_lock(witness: &Witness<'_>, model: Model, position: usize) -> Mutant {
-    let (history, grant) = (witness.history, witness.operation(position));
+    let history = witness.history;
+    let grant = witness.operation(position);
     let release = (position + 1 < witness.order.len()).then(|| witness.operation(position + 1));
     let held_until = release.map_or(NEVER, |release| release.invoked);
     let Some(contender) = witness.asked_between(grant.completed, held_until) else {

@@ -82,7 +82,8 @@ pub(super) fn series<'a>(
             sites(witness, subject.model, anomaly).into_iter().map(move |place| (witness, place))
         };
         let all: Vec<_> = witnesses.iter().flat_map(of_object).collect();
-        let (mut work, mut has_any) = (0, false);
+        let mut work = 0;
+        let mut has_any = false;
         spread(&all, MUTANTS).into_iter().map_while(move |(witness, place)| {
             if work > WORK_MAX && has_any {
                 return None;

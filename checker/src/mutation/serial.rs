@@ -36,7 +36,8 @@ pub(super) fn first(history: &History, count: usize) -> Option<History> {
 fn replay_whole(history: &History, model: Model) -> Option<(History, Vec<State>)> {
     let mut room = ELEMENTS_MAX * (history.operations().len() + history.values().size());
     let mut responses: Vec<_> = vec![None; history.operations().len()];
-    let (objects, mut beginnings) = (Objects::of(history), Vec::new());
+    let objects = Objects::of(history);
+    let mut beginnings = Vec::new();
     for number in 0..objects.len() {
         let object = objects.get(number);
         let mut state = State::beginning(history, model, &object)?;

@@ -75,7 +75,8 @@ struct Planned {
 
 /// Records a system that serves four clients.
 fn recorded(model: Model, operations: u64, seed: u64) -> History {
-    let (mut draw, mut free) = (Draw(seed), [0; 4]);
+    let mut draw = Draw(seed);
+    let mut free = [0; 4];
     let mut planned: Vec<_> = (0..operations)
         .map(|number| {
             let process = draw.below(4);
@@ -221,7 +222,8 @@ fn anomaly_is_checked_from_a_checkpoint_as_from_the_beginning() {
         let places: Vec<_> = (0..history.operations().len() as u32).collect();
         let state = State::new(model).unwrap();
         let witness = || Witness::new(&history, state.clone(), places.clone(), order.clone());
-        let (short, mut whole) = (witness(), witness());
+        let short = witness();
+        let mut whole = witness();
         whole.forget_checkpoints();
         let consistency = Consistency::default();
         for anomaly in Anomaly::ALL {
@@ -310,8 +312,8 @@ fn money_that_appears_and_identifiers_that_are_given_twice_are_noticed() {
 
 #[test]
 fn each_consistency_notices_what_it_forbids() {
-    let (lists, registers) =
-        (recorded(Model::ListAppend, 40, 6), recorded(Model::RwRegister, 40, 6));
+    let lists = recorded(Model::ListAppend, 40, 6);
+    let registers = recorded(Model::RwRegister, 40, 6);
     let check = |consistency, torn, lost_update, old| {
         let found = noticed_without_an_order(&registers, Model::RwRegister, consistency);
         let kinds = [Anomaly::TornSnapshot, Anomaly::LostUpdate, Anomaly::OldRead(100)];
@@ -349,7 +351,8 @@ fn history_that_no_serial_order_explains_is_measured() {
         r#"0 ok txn [["r","x",3],["w","x",4]]"#,
     ];
     let events: Vec<_> = (0..).zip(events).collect();
-    let (history, model) = (history(&events), Model::RwRegister);
+    let history = history(&events);
+    let model = Model::RwRegister;
     assert_eq!(verdict(&history, model), Verdict::Invalid);
     let found = noticed_without_an_order(&history, model, Consistency::SnapshotIsolation);
     assert!(found[&Anomaly::LostUpdate].noticed > 0, "{found:?}");

@@ -87,7 +87,10 @@ impl<'a> Witness<'a> {
     /// together take not much more memory than the history.
     fn set_checkpoints(&mut self, positions: &[u32]) {
         let mut state = self.checkpoints[0].state.clone();
-        let (mut open, mut begun, mut event, mut next) = (Vec::new(), 0, 0, STRIDE);
+        let mut open = Vec::new();
+        let mut begun = 0;
+        let mut event = 0;
+        let mut next = STRIDE;
         for position in 0..self.order.len() {
             if position >= next && state.can_begin() {
                 let before = self.places.partition_point(|place| self.invoked(*place) < event);
@@ -172,7 +175,8 @@ impl<'a> Witness<'a> {
 
     /// Returns the position of the last change that an operation could read.
     pub(super) fn last_change(&self, position: usize) -> Option<usize> {
-        let (earliest, request) = (position.saturating_sub(STRIDE), self.request(position));
+        let earliest = position.saturating_sub(STRIDE);
+        let request = self.request(position);
         (earliest..position).rev().find(|earlier| self.request(*earlier).is_read_by(&request))
     }
 

@@ -26,7 +26,8 @@ fn operations(events: &[Event]) -> Vec<Operation> {
     for (place, event) in events.iter().enumerate() {
         let f = ["read", "write", "cas"].into_iter().find(|f| *f == event.f).unwrap();
         if event.event_type == EventType::Invoke {
-            let (value, never) = (event.value.clone(), usize::MAX);
+            let value = event.value.clone();
+            let never = usize::MAX;
             let operation =
                 Operation { f, value, certain: false, invoked: place, completed: never };
             operations.push((event.process, true, operation));
@@ -136,8 +137,11 @@ struct Running {
 
 /// Runs a real register, and replaces some results by wrong ones.
 fn history(random: &mut Random, shape: &Shape) -> Vec<Event> {
-    let (mut events, mut running) = (Vec::new(), Vec::<Running>::new());
-    let (mut begun, mut process, mut register) = (0, 0, Value::Null);
+    let mut events = Vec::new();
+    let mut running = Vec::<Running>::new();
+    let mut begun = 0;
+    let mut process = 0;
+    let mut register = Value::Null;
     while begun < shape.operations || !running.is_empty() {
         let begins = begun < shape.operations && (running.len() as u64) < shape.processes;
         if begins && (running.is_empty() || random.in_hundred(50)) {

@@ -343,7 +343,8 @@ mod tests {
         let value = words.get(3).map_or("null", |value| *value);
         let process: u64 = words[0].parse().unwrap();
         let value: Value = serde_json::from_str(value).unwrap();
-        let (index, time) = (evaluate.events, evaluate.events * 1_000_000);
+        let index = evaluate.events;
+        let time = evaluate.events * 1_000_000;
         let event = json!({
             "index": index, "time": time, "process": process, "type": words[1], "f": words[2], "key": "k", "value": value, "node": "n1",
         });
@@ -359,7 +360,8 @@ mod tests {
         let mut evaluate = Registers::remembering(0);
         for number in 0..3_000_u64 {
             // Writes and cas alternate, with an unobserved info write from time to time.
-            let (a, b) = (3 * number + 1, 3 * number + 2);
+            let a = 3 * number + 1;
+            let b = 3 * number + 2;
             let text = format!(
                 "0 invoke write \"{a}\"\n1 invoke read\n0 ok write \"{a}\"\n0 invoke cas [\"{a}\",{b}]\n1 ok read \"{a}\"\n\
                  0 ok cas [\"{a}\",{b}]\n0 invoke write \"x{a}\"\n0 fail write \"x{a}\""

@@ -32,7 +32,8 @@ impl Traces {
     pub(super) fn new(directory: &Path, checks: &[String]) -> Self {
         let is_of_raft = |name: &&String| raft::INVARIANTS.iter().any(|(known, _)| known == *name);
         let checks = checks.iter().filter(is_of_raft).cloned().collect();
-        let (throttle, suspected) = (Throttle::default(), Vec::new());
+        let throttle = Throttle::default();
+        let suspected = Vec::new();
         Self { directory: directory.to_path_buf(), checks, throttle, suspected }
     }
 

@@ -169,7 +169,8 @@ impl<'a> LateValues<'a> {
             !implies_value(model, f) && matches!(own_name(model, f), Some("write" | "put"))
         });
         let json = |value| history.values().json(value).to_string();
-        let (mut arguments, mut unexplained) = (Vec::new(), FxHashSet::default());
+        let mut arguments = Vec::new();
+        let mut unexplained = FxHashSet::default();
         for (operation, recorded) in history.operations().iter().zip(history.recorded()) {
             if is_write[operation.function as usize] {
                 arguments.push(recorded.argument);
@@ -187,7 +188,8 @@ impl<'a> LateValues<'a> {
     /// Whether an operation wrote the value of its completion. It did if a client read that value,
     /// or if all writes are recorded this way and the value is no status such as `"OK"`.
     fn is_written_value(&self, place: usize) -> bool {
-        let (operation, values) = (&self.history.operations()[place], self.history.values());
+        let operation = &self.history.operations()[place];
+        let values = self.history.values();
         let is_status =
             operation.value != ValueId::FALSE && outcome(values, operation.value).is_some();
         let was_read = || self.unexplained.contains(&values.json(operation.value).to_string());
@@ -224,7 +226,8 @@ fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
     let values = history.values();
     let [began, ended] =
         [argument, operation.id()].map(|value| describe_value(&values.json(value)));
-    let (f, line) = (name(operation.f()), operation.line());
+    let f = name(operation.f());
+    let line = operation.line();
     let end = operation.completed().map_or(line, |event| history.line(event));
     let remedy = match history.origin.is_mapped {
         true => ": in the map, put `result` under the `operations` that have one",
@@ -247,7 +250,8 @@ mod tests {
     fn check(model: Model, operation: &str, agrees: bool) {
         let words: Vec<_> = operation.split(' ').collect();
         let [f, argument, completion] = words[..] else { panic!("{operation}") };
-        let (begin, end) = (format!("0 invoke {f} {argument}"), format!("0 ok {f} {completion}"));
+        let begin = format!("0 invoke {f} {argument}");
+        let end = format!("0 ok {f} {completion}");
         let found = validate(&history(&[(0, &begin), (1, &end)]), model);
         assert_eq!(found.is_ok(), agrees, "{model}: {operation}: {found:?}");
         if let Err(reason) = found {

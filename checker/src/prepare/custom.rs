@@ -32,7 +32,8 @@ pub(crate) fn read_results<'a, S: Specification + ?Sized>(
     let rows = history.take_rows();
     let arguments = arguments(&mut history, &rows);
     let probe = Probe::new(specification, operations, history.values(), &rows, &arguments);
-    let (functions, names) = (Function::all(&probe), probe.names);
+    let functions = Function::all(&probe);
+    let names = probe.names;
     let is_unclear =
         |row: &&Row| functions[row.function()].is_unclear(history.values(), &rows.layout, row);
     if let Some(row) = rows.all.iter().find(is_unclear) {

@@ -40,7 +40,8 @@ fn is_key(value: ValueId) -> bool {
 /// Takes the key out of each cas, and out of `[key, value]` where a line has no other key.
 fn split_keys(history: &mut History, names: &[&str]) {
     for place in 0..history.operations().len() {
-        let (operation, recorded) = (history.operations()[place], history.recorded()[place]);
+        let operation = history.operations()[place];
+        let recorded = history.recorded()[place];
         let is_cas = names[operation.function as usize] == "cas";
         let first =
             |value| history.values().list(value)?.first().copied().filter(|key| is_key(*key));

@@ -48,8 +48,8 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
     };
     let named: Vec<_> =
         fields.iter().take(NAMED_MAX).map(|field| format!("`{}`", name(field))).collect();
-    let (subject, named) =
-        (if fields.len() == 1 { "the field" } else { "the fields" }, named.join(", "));
+    let subject = if fields.len() == 1 { "the field" } else { "the fields" };
+    let named = named.join(", ");
     (!fields.is_empty()).then(|| {
         format!("{model} does not check {subject} {named}{more}; --field MEANING=NAME gives a field a meaning")
     })

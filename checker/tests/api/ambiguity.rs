@@ -14,8 +14,8 @@ fn json(operations: &[&str]) -> String {
 
 /// Writes 7 and 5, swaps 7 or 5 for 6 with a response, and reads.
 fn swap(old: u64, response: &str, read: u64) -> String {
-    let (cas, get) =
-        (format!("'op':'cas','value':[{old},6],{response}"), format!("'op':'get','output':{read}"));
+    let cas = format!("'op':'cas','value':[{old},6],{response}");
+    let get = format!("'op':'get','output':{read}");
     json(&["'op':'put','value':7", "'op':'put','value':5", &cas, &get])
 }
 
@@ -190,7 +190,8 @@ fn response_that_contradicts_its_outcome_is_asked_for() {
 
 #[test]
 fn zero_values_of_go_are_not_taken_literally() {
-    let (put, cas) = ("'op':'put','value':1,'output':{}", "'op':'cas','value':[2,3],'output':{}");
+    let put = "'op':'put','value':1,'output':{}";
+    let cas = "'op':'cas','value':[2,3],'output':{}";
     check_rejected(&json(&[put, cas]), &[], "whether this cas succeeded");
     let swapped = cas.replace("[2,3]", "[1,4]");
     check(
@@ -540,7 +541,8 @@ fn identifier_of_an_operation_is_not_its_name() {
 #[test]
 fn cas_that_expects_a_zero_value_may_also_be_refused_or_time_out() {
     let swap = |new, rest| format!("'op':'cas','expect':0,'value':{new},{rest}");
-    let (won, lost) = (swap(1, "'swapped':true"), swap(2, "'swapped':false"));
+    let won = swap(1, "'swapped':true");
+    let lost = swap(2, "'swapped':false");
     for first in ["'op':'put','value':1", &won] {
         check_rejected(&json(&[first, &lost, "'op':'get','output':1"]), &[], "`swapped`");
     }

@@ -10,7 +10,9 @@ use checker::history::{Compression, Compressor, History, Tuples};
 fn read(text: &[u8]) -> Option<(Vec<String>, bool)> {
     let history = History::from_bytes(text, Tuples::Detect, Path::new("history")).ok()?;
     let view = |operation: checker::history::View<'_>| {
-        let (f, value, error) = (operation.f(), operation.value(), operation.error());
+        let f = operation.f();
+        let value = operation.value();
+        let error = operation.error();
         format!("{f} {value} {} {:?}", operation.outcome().name(), error)
     };
     Some((history.views().map(view).collect(), history.cut_off().is_some()))

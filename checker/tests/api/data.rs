@@ -35,7 +35,8 @@ fn every_history_is_read_and_has_the_operations_that_its_index_counts() {
     assert!(recordings.len() >= 101);
     for Sample { path, name, row } in recordings {
         let history = History::read(&path).unwrap_or_else(|error| panic!("{error}"));
-        let (mut ok, mut fail) = (0, 0);
+        let mut ok = 0;
+        let mut fail = 0;
         for count in history.counts().values() {
             (ok, fail) = (ok + count.ok, fail + count.fail);
         }
@@ -115,7 +116,8 @@ const DIFFERENT: [(&str, Verdict, &str); 5] = [
 #[test]
 fn every_history_of_a_model_that_is_checked_has_its_verdict() {
     let Some(data) = shared_data("peers") else { return };
-    let (mut checked, mut skipped) = (BTreeMap::<_, usize>::new(), Vec::new());
+    let mut checked = BTreeMap::<_, usize>::new();
+    let mut skipped = Vec::new();
     let mut wrong = Vec::new();
     for Sample { path, name, row } in index(&data) {
         let Some(expected) = row["expect"].as_bool() else {

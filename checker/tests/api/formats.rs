@@ -527,8 +527,10 @@ fn values_that_differ_are_never_taken_for_equal_in_any_form() {
 fn sets_of_large_integers_have_one_order() {
     let text = |value| format!("{{:process 0 :type :invoke :f :write :value {value}}}\n");
     let value = |text: String| read(text.as_bytes()).unwrap().view(0).value();
-    let (large, larger) = ("18446744073709551614", "18446744073709551615");
-    let (one, other) = (format!("#{{{large} {larger}}}"), format!("#{{{larger} {large}}}"));
+    let large = "18446744073709551614";
+    let larger = "18446744073709551615";
+    let one = format!("#{{{large} {larger}}}");
+    let other = format!("#{{{larger} {large}}}");
     assert_eq!(value(text(&one)), value(text(&other)));
 }
 
@@ -593,7 +595,8 @@ fn packed_histories_are_read_from_frames_one_after_another_and_torn_ones_are_err
 fn a_long_packed_history_reads_like_the_plain_one() {
     let mut text = String::new();
     for number in 0..120_000_u64 {
-        let (process, begins) = (number / 2 % 7, number % 2 == 0);
+        let process = number / 2 % 7;
+        let begins = number % 2 == 0;
         let event_type = if begins { "invoke" } else { "ok" };
         let event = json!({"index": number, "time": number * 10, "process": process, "type": event_type, "f": "write", "value": format!("value {}", number / 2)});
         text += &format!("{event}\n");

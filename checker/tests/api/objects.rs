@@ -165,7 +165,8 @@ fn check_kind(model: &str, text: &str, kind: &str) {
 #[test]
 fn counter_that_is_too_high_was_counted_twice_or_never_added() {
     let too_high = |adds: String| adds + &alone(2, "read", "null", "9");
-    let (one, two) = (alone(0, "add", "1", "1"), alone(1, "add", "2", "2"));
+    let one = alone(0, "add", "1", "1");
+    let two = alone(1, "add", "2", "2");
     // Equal steps and different ones are checked by different algorithms.
     check_kind("counter", &too_high(one.clone()), "counted twice or never added (at most 1)");
     check_kind(

@@ -38,9 +38,11 @@ fn read(text: impl AsRef<[u8]>) -> Result<Vec<String>, String> {
     let history = history.map_err(|error| error.to_string())?;
     let view = |operation: checker::history::View<'_>| {
         let key = operation.key().map_or_else(|| "-".into(), |key| key.to_string());
-        let (value, outcome) = (operation.value(), operation.outcome().name());
+        let value = operation.value();
+        let outcome = operation.outcome().name();
         let end = operation.completed_time().map_or_else(|| "-".into(), |time| time.to_string());
-        let (process, f) = (operation.process(), operation.f());
+        let process = operation.process();
+        let f = operation.f();
         format!("{process} {f} {key} {value} {outcome} {} {end}", operation.invoked_time())
     };
     Ok(history.views().map(view).collect())

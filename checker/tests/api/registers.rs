@@ -128,7 +128,8 @@ fn stale_cas_is_a_stale_read_also_if_it_timed_out() {
 #[test]
 fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     let replaced = "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n";
-    let (old, new) = ("1 invoke read null\n1 ok read 1\n", "2 invoke read null\n2 ok read 2\n");
+    let old = "1 invoke read null\n1 ok read 1\n";
+    let new = "2 invoke read null\n2 ok read 2\n";
     let hint = "No operation after the acknowledged `write 2` observed it: it may be lost.";
     check_invalid(&format!("{replaced}{old}{old}"), "stale read", hint);
     for text in [format!("{replaced}{old}{new}"), format!("{replaced}{new}{old}")] {

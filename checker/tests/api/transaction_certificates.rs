@@ -272,7 +272,8 @@ fn guesses(count: u64, random: &mut Random) -> Vec<Proof> {
         |name: &str| Proof::Anomaly { name: name.into(), transactions: transactions.clone() };
     let mut proofs: Vec<_> = ANOMALIES.map(anomaly).into();
     proofs.extend((0..GUESSES).map(|_| {
-        let (a, b) = (random.below(count) as u32, random.below(count) as u32);
+        let a = random.below(count) as u32;
+        let b = random.below(count) as u32;
         Proof::Cycle(vec![edge(a, b, random), edge(b, a, random)])
     }));
     proofs.extend((0..GUESSES).map(|_| {
@@ -284,7 +285,8 @@ fn guesses(count: u64, random: &mut Random) -> Vec<Proof> {
 fn edge(from: u32, to: u32, random: &mut Random) -> Edge {
     let kind = random.of(&KINDS);
     let integer = |number| ValueId::integer(number).unwrap();
-    let (key, value) = (integer(random.below(2)), random.below(5));
+    let key = integer(random.below(2));
+    let value = random.below(5);
     let value = if value == 0 { ValueId::NIL } else { integer(value) };
     Edge { from, to, kind, key, value }
 }

@@ -33,7 +33,9 @@ pub(crate) fn check(subject: &dyn Subject) {
     if subject.model().family() == Family::Property {
         return;
     }
-    let (file, mut accepted, mut rejected) = (File::new(), 0, 0);
+    let file = File::new();
+    let mut accepted = 0;
+    let mut rejected = 0;
     for Sample { seed, reference, mutant } in samples(subject, cases(200).div_ceil(4)) {
         let mut random = Random::new(seed);
         let cases = [(reference, true)].into_iter().chain(mutant);
@@ -84,7 +86,8 @@ impl Certified {
     }
 
     fn verify(&self, certificate: &Certificate) -> Result<(), Refusal> {
-        let (file, object) = (&self.certificate.history.file, self.settings.object.as_ref());
+        let file = &self.certificate.history.file;
+        let object = self.settings.object.as_ref();
         let limits = VerifyLimits::of(&self.history);
         certificate.verify_within(&self.history, file, object, limits).map(drop)
     }
@@ -157,7 +160,8 @@ impl Certified {
 /// Claims that two transactions depend on each other, by keys and values of their steps.
 fn cycle(operations: &[(u32, &Op)], random: &mut Random) -> ProofDocument {
     use Dependency::{Process, ReadWrite, RealTime, WriteRead, WriteWrite};
-    let (a, b) = (random.pick(operations), random.pick(operations));
+    let a = random.pick(operations);
+    let b = random.pick(operations);
     let edge = |((from, earlier), (to, later)): ((u32, &Op), (u32, &Op))| {
         let kind = random.pick(&[WriteWrite, WriteRead, ReadWrite, Process, RealTime]);
         let writer = if kind == ReadWrite { later } else { earlier };

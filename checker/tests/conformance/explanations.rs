@@ -14,7 +14,8 @@ use crate::subject::{File, Sample, Subject, cases, describe, samples};
 const INITIAL_PROCESS: u64 = u32::MAX as u64;
 
 pub(crate) fn check(subject: &dyn Subject) {
-    let (file, mut explained) = (File::new(), 0);
+    let file = File::new();
+    let mut explained = 0;
     // For each kind of error, its number and the shortest example.
     let mut mistakes: BTreeMap<&str, (u64, String)> = BTreeMap::new();
     for Sample { seed, reference, mutant } in samples(subject, cases(120)) {
@@ -25,8 +26,8 @@ pub(crate) fn check(subject: &dyn Subject) {
         explained += u64::from(!explanations.violations.is_empty());
         let changed = changed_response(&reference, case);
         if let Err(mistake) = explanations.verify(changed) {
-            let (found, shown) =
-                (report.violations.iter().map(brief), describe(subject, seed, case));
+            let found = report.violations.iter().map(brief);
+            let shown = describe(subject, seed, case);
             let changed =
                 changed.map(|op| format!("changed: process {} at {}\n", op.process, op.start));
             let example = found.chain(changed).chain([shown]).collect::<String>();
@@ -76,7 +77,8 @@ impl<'a> Explanations<'a> {
     }
 
     fn excerpt(&self, violation: &Violation) -> Case {
-        let (listed, mut excerpt) = (self.listed(violation), self.case.clone());
+        let listed = self.listed(violation);
+        let mut excerpt = self.case.clone();
         excerpt.ops.retain(|op| listed.contains(&op) || self.subject.is_context(op, &listed));
         excerpt
     }

@@ -44,7 +44,8 @@ fn change_response(op: &mut Op, other: &Op, random: &mut Random) {
 pub(crate) fn change_value(value: &mut Value, donor: &Value, random: &mut Random) {
     match value {
         Value::Array(elements) if !elements.is_empty() => {
-            let (place, other) = (random.below(elements.len()), random.below(elements.len()));
+            let place = random.below(elements.len());
+            let other = random.below(elements.len());
             match random.below(6) {
                 0 => drop(elements.remove(place)),
                 1 => elements.insert(other, elements[place].clone()),

@@ -92,7 +92,9 @@ pub(crate) fn settings(subject: &dyn Subject, case: &Case) -> Settings {
 
 /// Shows a case so that `faultline check` can repeat it.
 pub(crate) fn describe(subject: &dyn Subject, seed: u64, case: &Case) -> String {
-    let (name, model, options) = (subject.name(), subject.model(), &case.options);
+    let name = subject.name();
+    let model = subject.model();
+    let options = &case.options;
     format!("{name}, seed {seed}: --model {model} --options '{options}'\n{}", json_lines(case))
 }
 

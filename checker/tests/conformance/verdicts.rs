@@ -10,7 +10,8 @@ use crate::subject::{File, Sample, Subject, cases, describe, samples};
 const UNKNOWN_PERCENT_MAX: u64 = 5;
 
 pub(crate) fn check(subject: &dyn Subject) {
-    let (file, mut totals) = (File::new(), Totals::default());
+    let file = File::new();
+    let mut totals = Totals::default();
     for Sample { seed, reference, mutant } in samples(subject, cases(400)) {
         let shown = |case: &Case| describe(subject, seed, case);
         assert_ne!(subject.is_valid(&reference), Some(false), "oracle: {}", shown(&reference));

@@ -102,7 +102,8 @@ pub fn periods(history: &History) -> Vec<Period> {
 /// The same without the starts after the heal, which end by themselves.
 fn periods_of_faults(history: &History) -> Vec<Period> {
     let plans = by_fault(history, Stage::Plan);
-    let (mut stated, mut outages) = (None, BTreeMap::new());
+    let mut stated = None;
+    let mut outages = BTreeMap::new();
     let mut periods: Vec<Period> = Vec::new();
     for event in history.nemesis() {
         match (event.f.as_str(), event.stage, event.fault.as_deref()) {
@@ -159,7 +160,8 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
     let begin = |place: usize| periods.get(place).map_or(end, |period| period.from);
     let mut stretches: Vec<HealthyStretch> = Vec::new();
     // A stretch never ends before the one that began earlier. So no period is added twice.
-    let (mut touched, mut next) = (LastTouched::default(), 0);
+    let mut touched = LastTouched::default();
+    let mut next = 0;
     for (first, Period { from, conditions }) in periods.iter().enumerate() {
         if next == first {
             touched.add(next, conditions);

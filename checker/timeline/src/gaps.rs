@@ -53,7 +53,8 @@ fn track(
     is_included: impl Fn(&View<'_>) -> bool,
     is_success: impl Fn(&View<'_>) -> bool,
 ) -> Vec<Gap> {
-    let (ends, mut time) = (history.ends(), 0);
+    let ends = history.ends();
+    let mut time = 0;
     for (event, place) in steps(history, &ends) {
         let operation = history.view(place as usize);
         if !is_included(&operation) {

@@ -135,7 +135,8 @@ impl Host {
 
     /// Builds the report. `excused` names the checks that the host has made unknown.
     pub fn report(&self, excused: Vec<String>, is_violated: bool) -> Option<Report> {
-        let (first, last) = (self.noise.first()?, self.noise.last()?);
+        let first = self.noise.first()?;
+        let last = self.noise.last()?;
         let slow = self.slow(first.from, last.to);
         let of = duration(last.to.saturating_sub(first.from));
         let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
@@ -158,8 +159,8 @@ impl Host {
 
     fn worst(&self) -> String {
         let worst = |of: fn(&Noise) -> u64| duration(self.noise.iter().map(of).max().unwrap_or(0));
-        let (late, synced) =
-            (worst(|noise| noise.scheduling.max_ns), worst(|noise| noise.fsync.max_ns));
+        let late = worst(|noise| noise.scheduling.max_ns);
+        let synced = worst(|noise| noise.fsync.max_ns);
         let waited = 100.0 * self.longest_waits();
         format!(
             "a thread woke at most {late} late, a sync took at most {synced}, threads waited for a \

@@ -70,7 +70,8 @@ pub struct LastRead {
 impl QuietTime {
     /// Finds the last change. The host is slow beyond the limit `slow_host`.
     pub fn of(history: &History, slow_host: Option<u64>) -> Self {
-        let (operations, host) = (history.operations(), Host::of(history, slow_host));
+        let operations = history.operations();
+        let host = Host::of(history, slow_host);
         if let Some(phase) = history.phase("final-reads") {
             // A run that found a node behind after the heal has not written since.
             let begin = phase.value["quiet_since"].as_u64().unwrap_or(phase.time);
@@ -107,11 +108,14 @@ impl QuietTime {
 
     /// Finds the last read of each node that has a final one. Returns nothing if none has.
     pub fn marked_reads(&self, history: &History, object: &Object<'_>) -> Option<LastReads> {
-        let (marks, read) = (self.marks.as_ref()?, history.function("read"));
-        let (mut readers, mut last, mut marked) = (BTreeSet::new(), BTreeMap::new(), Vec::new());
+        let marks = self.marks.as_ref()?;
+        let read = history.function("read");
+        let mut readers = BTreeSet::new();
+        let mut last = BTreeMap::new();
+        let mut marked = Vec::new();
         for (place, operation) in object.iter().filter(|(_, it)| Some(it.function) == read) {
-            let (reader, is_marked) =
-                (reader(history.view(place as usize)), marks.is_set(place as usize));
+            let reader = reader(history.view(place as usize));
+            let is_marked = marks.is_set(place as usize);
             if is_marked {
                 readers.insert(reader);
             }
@@ -136,7 +140,9 @@ impl QuietTime {
     /// Finds the last read of each node after the last change.
     fn quiet_reads(&self, history: &History, object: &Object<'_>) -> LastReads {
         let read = history.function("read");
-        let (mut last, mut responses, mut changed) = (BTreeMap::new(), BTreeMap::new(), self.begin);
+        let mut last = BTreeMap::new();
+        let mut responses = BTreeMap::new();
+        let mut changed = self.begin;
         for (place, operation) in object.iter() {
             if Some(operation.function) == read && operation.invoked >= self.since {
                 let reader = reader(history.view(place as usize));

@@ -11,7 +11,9 @@ pub struct Leaders<'a>(Vec<(u64, &'a String)>);
 impl<'a> Leaders<'a> {
     pub fn of(history: &'a History) -> Self {
         let mut leaders = Vec::new();
-        let (mut claims, mut current_term, mut has_restart) = (BTreeSet::new(), None, false);
+        let mut claims = BTreeSet::new();
+        let mut current_term = None;
+        let mut has_restart = false;
         for line in history.nemesis() {
             has_restart |= FaultLine::of(line).nodes().any(|node| node.new_pid().is_some());
             if line.f != "leader" {

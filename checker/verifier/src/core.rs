@@ -106,7 +106,8 @@ impl Verifier<'_> {
             return Ok(None);
         }
         let items = self.items(core)?;
-        let (count, (certain, windows)) = (items.len(), with_repeats(items));
+        let count = items.len();
+        let (certain, windows) = with_repeats(items);
         if count - certain.len() <= FEW_OPTIONAL {
             return Ok(None);
         }

@@ -118,7 +118,8 @@ pub(super) struct CustomCalls<'a> {
 
 impl<'a> CustomCalls<'a> {
     pub(super) fn new(history: &'a History, object: &Arc<CustomObject>, budget: Budget) -> Self {
-        let (object, approximation) = (object.clone(), Approximation::Exact);
+        let object = object.clone();
+        let approximation = Approximation::Exact;
         let context = Context { object, approximation, budget, trouble: OnceLock::new() };
         Self { history, exchanges: Exchanges::of(history), context: Arc::new(context) }
     }
@@ -143,7 +144,8 @@ impl<'a> CustomCalls<'a> {
     }
 
     fn restart(&mut self, approximation: Approximation) {
-        let (object, budget) = (self.context.object.clone(), self.context.budget);
+        let object = self.context.object.clone();
+        let budget = self.context.budget;
         let trouble = OnceLock::new();
         self.context = Arc::new(Context { object, approximation, budget, trouble });
     }
@@ -168,7 +170,8 @@ impl<'a> CustomCalls<'a> {
             Ending::Forbidden => (None, true),
             Ending::Failed => return None,
         };
-        let (context, argument) = (self.context.clone(), json(exchange.argument));
+        let context = self.context.clone();
+        let argument = json(exchange.argument);
         Some(CustomCall { context, f: f.into(), argument, result, is_forbidden })
     }
 }

@@ -172,7 +172,8 @@ fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Acc
         }
     }
     let invalid = violated.values().filter(|is_violated| **is_violated).count();
-    let (valid, unproved) = (violated.len() - invalid, verifier.places.len() - violated.len());
+    let valid = violated.len() - invalid;
+    let unproved = verifier.places.len() - violated.len();
     Ok(Accepted { valid, invalid, unproved })
 }
 

@@ -189,7 +189,8 @@ fn is_quiet<'a>(
     changes: impl Iterator<Item = &'a CoreOperation>,
 ) -> bool {
     let begins = core.map(|item| item.invoked).min().unwrap_or(NEVER);
-    let (mut taken, mut given_back) = (0, 0);
+    let mut taken = 0;
+    let mut given_back = 0;
     for change in changes {
         match change.action {
             Action::Add(_, Some(true)) => taken += 1,

@@ -68,7 +68,8 @@ pub(super) fn stuck_at(
     events.retain(|(event, _)| *event != NEVER);
     events.sort_unstable();
     let configurations = initial.into_iter().map(|state| (Rc::new(state), 0)).collect();
-    let (places, open) = (Vec::new(), Vec::new());
+    let places = Vec::new();
+    let open = Vec::new();
     let mut search = Search { items, windows, places, open, configurations, steps: 0, budget };
     for (event, what) in events {
         match what {
@@ -304,7 +305,8 @@ mod tests {
     #[test]
     fn omitted_operations_take_effect_within_their_window() {
         let acquire = |from, until| item(Action::Acquire(None), from, until);
-        let (first, second) = (acquire(0, 1), acquire(6, 9));
+        let first = acquire(0, 1);
+        let second = acquire(6, 9);
         let stuck = |from, until| {
             let windows = [Window { action: Action::Release, from, until }];
             let initial = vec![State::initial(Model::Mutex)];

@@ -44,14 +44,16 @@ struct Clients(Vec<Vec<CoreOperation>>);
 impl Clients {
     fn search(&self, initial: State, budget: &Budget) -> Result<bool, GaveUp> {
         let mut pending = vec![self.settle(initial.clone(), vec![0; self.0.len()])];
-        let (mut seen, mut bytes) = (FxHashSet::default(), 0);
+        let mut seen = FxHashSet::default();
+        let mut bytes = 0;
         while let Some((state, done)) = pending.pop() {
             if self.next(&done).all(|(_, item)| item.completed == NEVER) {
                 return Ok(true);
             }
             for (client, item) in self.next(&done) {
                 budget.check(seen.len() as u64, bytes)?;
-                let (mut state, mut done) = (state.clone(), done.clone());
+                let mut state = state.clone();
+                let mut done = done.clone();
                 if !state.apply(&item.action) {
                     continue;
                 }
@@ -75,8 +77,10 @@ impl Clients {
     fn has_impossible_result(&self, initial: &State, budget: &Budget) -> bool {
         let all = || self.0.iter().flatten();
         let actions: FxHashSet<_> = all().map(|item| &item.action).collect();
-        let (mut seen, mut fitting) = (FxHashSet::default(), FxHashSet::default());
-        let (mut pending, mut bytes) = (vec![initial.clone()], 0);
+        let mut seen = FxHashSet::default();
+        let mut fitting = FxHashSet::default();
+        let mut pending = vec![initial.clone()];
+        let mut bytes = 0;
         while let Some(state) = pending.pop() {
             if seen.len() * actions.len() > CLOSURE_STEPS_MAX || budget.check(0, bytes).is_err() {
                 return false;

@@ -353,7 +353,8 @@ impl<'a> ActionReader<'a> {
 
     fn cas(&mut self, value: ValueId, outcome: Outcome) -> Result<Option<Action>, &'static str> {
         let (old, new) = self.history.values().pair(value).ok_or("is not a pair [old, new]")?;
-        let (old, new) = (self.value(old), self.value(new));
+        let old = self.value(old);
+        let new = self.value(new);
         Ok(match outcome {
             Outcome::Fail => Some(Action::SeeNot(old)),
             Outcome::Ok if old == new => Some(Action::See(old)),
@@ -368,7 +369,8 @@ impl<'a> ActionReader<'a> {
         let certain = operation.outcome == Outcome::Ok;
         let mut steps = Vec::new();
         for step in micro_operations(self.history, operation)? {
-            let (key, value) = (self.value(step.key), self.value(step.value));
+            let key = self.value(step.key);
+            let value = self.value(step.value);
             match step.f {
                 "r" | "read" if certain => steps.push(Access::Read(key, value)),
                 "r" | "read" => {}

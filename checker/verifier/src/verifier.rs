@@ -114,7 +114,8 @@ impl<'a> Verifier<'a> {
     ) -> Self {
         let named = vec![false; history.operations().len()];
         let actions = ActionReader::new(history, model);
-        let (custom, steps_max) = (None, STEPS_MAX);
+        let custom = None;
+        let steps_max = STEPS_MAX;
         let budget = Budget::new(VerifyLimits::of(history));
         Self { history, model, consistency, actions, custom, places, named, steps_max, budget }
     }

@@ -167,7 +167,8 @@ mod tests {
     #[test]
     fn replaced_file_keeps_its_permissions_and_files_beside_it_are_left_alone() {
         let place = tempfile::tempdir().unwrap();
-        let (path, partial) = (place.path().join("out"), place.path().join("out.partial"));
+        let path = place.path().join("out");
+        let partial = place.path().join("out.partial");
         std::fs::write(&path, "old").unwrap();
         std::fs::write(&partial, "mine").unwrap();
         std::fs::set_permissions(&path, Permissions::from_mode(0o640)).unwrap();
@@ -180,7 +181,8 @@ mod tests {
     #[test]
     fn links_are_followed_and_stay_links() {
         let place = tempfile::tempdir().unwrap();
-        let (file, link) = (place.path().join("file"), place.path().join("link"));
+        let file = place.path().join("file");
+        let link = place.path().join("link");
         std::os::unix::fs::symlink("file", &link).unwrap();
         for text in ["into a new file", "into an old file"] {
             write_text(&link, text).unwrap();

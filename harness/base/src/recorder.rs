@@ -180,7 +180,8 @@ impl Recorder {
             sabotage: None,
             stop: None,
         };
-        let (epoch, start) = (monotonic(), Instant::now());
+        let epoch = monotonic();
+        let start = Instant::now();
         Ok(Self {
             epoch,
             start,
@@ -211,7 +212,8 @@ impl Recorder {
         secrets::mask_json(&mut line.value);
         let mut state = self.lock();
         let time = state.recorded_time(self.now());
-        let (is_client, kind) = (line.process != Process::Nemesis, line.event_type);
+        let is_client = line.process != Process::Nemesis;
+        let kind = line.event_type;
         if is_client && kind != EventType::Invoke {
             let before = self.completed.fetch_add(1, Ordering::Relaxed);
             if kind == EventType::Ok && state.loses(before) {

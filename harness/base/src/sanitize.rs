@@ -51,7 +51,8 @@ pub fn shortened_within(text: &str, chars_max: usize) -> String {
         return escaped(text, chars_max);
     }
     let first = chars_max / 4;
-    let (mut beginning, mut end) = (String::new(), String::new());
+    let mut beginning = String::new();
+    let mut end = String::new();
     text.chars().take(first).for_each(|c| push(&mut beginning, c));
     text.chars().skip(count - (chars_max - first)).for_each(|c| push(&mut end, c));
     format!("{beginning}… ({} more characters) …{end}", count - chars_max)

@@ -16,7 +16,8 @@ const IMPORTS: [&str; 5] = ["import", "from", "require", "require_relative", "so
 
 /// Returns a script and what it imports from its directory, directly or not.
 pub fn with_imports(script: &Path) -> BTreeSet<PathBuf> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![script.to_path_buf()]);
+    let mut found = BTreeSet::new();
+    let mut open = vec![script.to_path_buf()];
     while let Some(file) = open.pop().filter(|_| found.len() < FILES_MAX) {
         if !found.contains(&file) {
             open.extend(imports(&file, script));

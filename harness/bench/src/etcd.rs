@@ -53,7 +53,8 @@ impl System for Cluster {
         let url = |address: SocketAddr| format!("http://{address}");
         let members = self.peers.iter().enumerate();
         let members: Vec<_> = members.map(|(n, at)| format!("m{n}={}", url(*at))).collect();
-        let (own, peer) = (url(self.clients[place]), url(self.peers[place]));
+        let own = url(self.clients[place]);
+        let peer = url(self.peers[place]);
         let mut command = guarded(Path::new("etcd"), vec![]);
         command.args(["--name", &name, "--data-dir"]).arg(self.dir.join(&name));
         command.args(["--listen-client-urls", &own, "--advertise-client-urls", &own]);

@@ -98,7 +98,8 @@ trait System: Sized {
         self.processes()[place] = self.launch(place)?;
         let leader = self.leader().await?;
         for _ in 0..POLLS_MAX {
-            let (own, of_leader) = (self.state(place).await, self.state(leader).await);
+            let own = self.state(place).await;
+            let of_leader = self.state(leader).await;
             if let (Some(own), Some(of_leader)) = (own, of_leader)
                 && own.index >= of_leader.index
             {

@@ -123,7 +123,8 @@ fn socket() -> anyhow::Result<UdpSocket> {
 }
 
 fn ping(route: Route, count: usize) -> anyhow::Result<Vec<Duration>> {
-    let (client, server) = (socket()?, socket()?);
+    let client = socket()?;
+    let server = socket()?;
     let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
     let times = round_trips(route.name(), client, server, forwarder.entrance, count);
     forwarder.stop()?;
@@ -172,11 +173,14 @@ fn echo(server: &UdpSocket, stop: &AtomicBool) -> anyhow::Result<()> {
 /// Floods a route, and returns the number of delivered datagrams per second of CPU time of the
 /// forwarder. Client and server run on the other core.
 fn flood(route: Route, duration: Duration, batch: usize) -> anyhow::Result<f64> {
-    let (client, server) = (socket()?, socket()?);
+    let client = socket()?;
+    let server = socket()?;
     let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
-    let (arrived, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
+    let arrived = Arc::new(AtomicU64::new(0));
+    let stop = Arc::new(AtomicBool::new(false));
     let sink = std::thread::spawn({
-        let (arrived, stop) = (arrived.clone(), stop.clone());
+        let arrived = arrived.clone();
+        let stop = stop.clone();
         move || {
             pin(1);
             count_arrivals(&server, &arrived, &stop);
@@ -219,7 +223,9 @@ pub(super) fn send_window(
     let segment_size = (batch > 1).then_some(DATAGRAM_BYTES);
     let ecn = Some(EcnCodepoint::Ect0);
     let transmit = Transmit { destination: to, ecn, contents: &bytes, segment_size, src_ip: None };
-    let (begin, mut sent, mut progress) = (Instant::now(), 0, (Instant::now(), 0));
+    let begin = Instant::now();
+    let mut sent = 0;
+    let mut progress = (Instant::now(), 0);
     while begin.elapsed() < duration {
         let there = arrived.load(Ordering::Relaxed);
         if there != progress.1 {

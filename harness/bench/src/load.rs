@@ -68,7 +68,8 @@ pub(super) async fn load<S: System>(
     let before = used(system);
     tokio::time::sleep_until(end.into()).await;
     let after = used(system);
-    let (mut latencies, mut failed) = (Vec::new(), 0);
+    let mut latencies = Vec::new();
+    let mut failed = 0;
     for client in running {
         let (own, own_failed) = client.await?;
         latencies.extend(own);
@@ -98,7 +99,8 @@ async fn ask(
     begin: Instant,
     end: Instant,
 ) -> (Vec<Duration>, usize) {
-    let (mut latencies, mut failed) = (Vec::new(), 0);
+    let mut latencies = Vec::new();
+    let mut failed = 0;
     for turn in 0.. {
         let key = format!("key-{}", (number * 7_919 + turn) % KEYS);
         let asked = Instant::now();

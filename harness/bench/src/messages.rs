@@ -140,7 +140,8 @@ impl NodePair {
         for _ in 0..WINDOW {
             send(&self.there.0, &frame).await?;
         }
-        let (begin, mut count) = (Instant::now(), 0);
+        let begin = Instant::now();
+        let mut count = 0;
         while begin.elapsed() < duration {
             receive(&self.there.1).await?;
             count += 1;
@@ -165,7 +166,8 @@ async fn receive(connection: &Connection) -> anyhow::Result<()> {
 fn message() -> Message {
     let payload = Payload::Command(vec![7; ENTRY_BYTES]);
     let entry = Entry { index: LogIndex(8), term: Term(3), payload };
-    let (prev_index, prev_term) = (LogIndex(7), Term(3));
+    let prev_index = LogIndex(7);
+    let prev_term = Term(3);
     let body = Body::AppendEntries {
         prev_index,
         prev_term,

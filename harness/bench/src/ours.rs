@@ -90,7 +90,9 @@ impl Cluster {
         let addresses: Vec<_> =
             sockets.iter().map(UdpSocket::local_addr).collect::<Result<_, _>>()?;
         let client = node::client::Client::open(dir, "client")?;
-        let (network, options, processes) = (None, Vec::new(), Vec::new());
+        let network = None;
+        let options = Vec::new();
+        let processes = Vec::new();
         Ok(Self { dir: dir.into(), addresses, network, options, processes, client })
     }
 

@@ -88,7 +88,8 @@ async fn measure_rejoins(dir: &Path, times: usize) -> anyhow::Result<Vec<Duratio
 /// leader has caught up.
 async fn rejoin(system: &Cluster) -> anyhow::Result<Duration> {
     let isolated = system.leader().await?;
-    let (mut clients, begin) = (Vec::new(), Instant::now());
+    let mut clients = Vec::new();
+    let begin = Instant::now();
     system.isolate(isolated);
     for place in (0..NODES).filter(|place| *place != isolated) {
         clients.push(system.connect(place).await?);

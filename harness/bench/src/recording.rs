@@ -95,7 +95,8 @@ fn rate(
         let stop = CancellationToken::new();
         let measured = async {
             tokio::time::sleep(duration / 4).await; // Handshakes.
-            let (begin, before) = (recorder.now(), answered(&recorder));
+            let begin = recorder.now();
+            let before = answered(&recorder);
             tokio::time::sleep(duration).await;
             let done = answered(&recorder) - before;
             let rate = done as f64 / (recorder.now() - begin).as_secs_f64();

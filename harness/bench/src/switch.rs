@@ -157,13 +157,15 @@ fn stream(joined: &Joined, duration: Duration) -> anyhow::Result<f64> {
     let mut client = joined.client.0.within(|| TcpStream::connect(to))?;
     let (mut server, _) = listener.accept()?;
     let sink = std::thread::spawn(move || {
-        let (mut buffer, mut arrived) = (vec![0; WRITE_BYTES], 0);
+        let mut buffer = vec![0; WRITE_BYTES];
+        let mut arrived = 0;
         while let Ok(length @ 1..) = server.read(&mut buffer) {
             arrived += length;
         }
         arrived
     });
-    let (begin, bytes) = (Instant::now(), vec![0; WRITE_BYTES]);
+    let begin = Instant::now();
+    let bytes = vec![0; WRITE_BYTES];
     while begin.elapsed() < duration {
         client.write_all(&bytes)?;
     }
@@ -180,9 +182,11 @@ fn flood(path: Path, duration: Duration) -> anyhow::Result<Option<f64>> {
     let joined = Joined::open(path)?;
     let (client, server) = joined.sockets()?;
     let to: SocketAddr = server.local_addr()?;
-    let (arrived, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
+    let arrived = Arc::new(AtomicU64::new(0));
+    let stop = Arc::new(AtomicBool::new(false));
     let sink = std::thread::spawn({
-        let (arrived, stop) = (arrived.clone(), stop.clone());
+        let arrived = arrived.clone();
+        let stop = stop.clone();
         move || count_arrivals(&server, &arrived, &stop)
     });
     let before = cpu_time_of_ports()?;

@@ -74,7 +74,8 @@ fn convert_with(
     purpose: Purpose,
 ) -> Result<Conversion> {
     let first = files.first().context("no Compose file")?;
-    let (usage, secrets) = (Usage::default(), Secrets::default());
+    let usage = Usage::default();
+    let secrets = Secrets::default();
     let load = |usage: &Usage| {
         let budget = Budget::default();
         Project::load(files, &Variables::new(environment.clone(), &budget, usage, &secrets))

@@ -114,7 +114,8 @@ fn go_duration(text: &str) -> Option<Duration> {
     let is_digit = |c: char| c.is_ascii_digit();
     let padded = text.trim_start_matches('+').split('.').map(String::from).reduce(|left, right| {
         let zero = |has_digit| if has_digit { "" } else { "0" };
-        let (before, after) = (zero(left.ends_with(is_digit)), zero(right.starts_with(is_digit)));
+        let before = zero(left.ends_with(is_digit));
+        let after = zero(right.starts_with(is_digit));
         left + before + "." + after + &right
     });
     humantime::parse_duration(&padded?).ok()

@@ -82,7 +82,8 @@ impl HttpClient {
     ) -> Result<Received, NoResponse> {
         let (server, message) = rendered(request, scope).map_err(NotSent)?;
         let (connection, response) = self.send(&server, message, deadline).await?;
-        let (is_unframed, has_tls) = (is_unframed(&response), server.tls.is_some());
+        let is_unframed = is_unframed(&response);
+        let has_tls = server.tls.is_some();
         let reply = timeout_at(deadline, received(response, scope)).await;
         let reply = reply.map_err(|_| TimedOut)?.map_err(|error| {
             NoAnswer(if is_unframed && has_tls {

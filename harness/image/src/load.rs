@@ -153,7 +153,8 @@ impl Loader<'_> {
     ) -> Result<Image> {
         self.check_wanted(Digest::of(configuration).as_str())?;
         let diff_ids = Configuration::parse(configuration)?.diff_ids;
-        let (count, listed) = (layers.len(), diff_ids.len());
+        let count = layers.len();
+        let listed = diff_ids.len();
         ensure!(count == listed, "its manifest lists {count} layers, its configuration {listed}");
         ensure!(count <= LAYERS_MAX, "it has {count} layers, and the limit is {LAYERS_MAX}");
         self.store.image_or_add(configuration, |root| {

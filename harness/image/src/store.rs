@@ -124,7 +124,8 @@ impl Store {
     }
 
     pub(crate) fn remember(&self, name: &str, image: &Image) -> Result<()> {
-        let (path, digest) = (self.note(name), image.digest.as_bytes());
+        let path = self.note(name);
+        let digest = image.digest.as_bytes();
         if fs::read(&path).is_ok_and(|old| old == digest) {
             return Ok(());
         }

@@ -126,7 +126,8 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Adds a file, directory or link that has no name yet.
     pub(crate) fn node(&mut self, kind: Kind, target: PathBuf) -> Inode {
-        let (inode, now) = (self.next, self.now());
+        let inode = self.next;
+        let now = self.now();
         self.next += 1;
         let is_directory = kind.kind == FileType::Directory;
         let attributes = FileAttr {
@@ -162,7 +163,8 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Returns the time for the attributes of files.
     pub(crate) fn now(&self) -> SystemTime {
-        let (real, ahead) = (SystemTime::now(), (self.skew.0)());
+        let real = SystemTime::now();
+        let ahead = (self.skew.0)();
         let by = Duration::from_nanos(ahead.unsigned_abs());
         if ahead < 0 { real - by } else { real + by }
     }
@@ -326,7 +328,8 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn resize(&mut self, inode: Inode, to: u64) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         self.update_cached(inode, &(to..u64::MAX), &[]);
-        let (objects, range) = (&mut self.objects, to..u64::MAX);
+        let objects = &mut self.objects;
+        let range = to..u64::MAX;
         let old =
             self.journal.keep(inode, size, &range, |at, old| objects.read_at(inode, at, old))?;
         objects.set_len(inode, to)?;
@@ -345,7 +348,8 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn punch(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         self.update_cached(inode, &range, &[]);
-        let (objects, range) = (&mut self.objects, range.start..range.end.min(size));
+        let objects = &mut self.objects;
+        let range = range.start..range.end.min(size);
         if range.is_empty() {
             return Ok(());
         }
@@ -467,7 +471,8 @@ impl<S: ObjectStore> Disk<S> {
     }
 
     fn touch(&mut self, inode: Inode) -> io::Result<()> {
-        let (now, attributes) = (self.now(), &mut self.get(inode)?.attributes);
+        let now = self.now();
+        let attributes = &mut self.get(inode)?.attributes;
         (attributes.mtime, attributes.ctime) = (now, now);
         self.changes += 1;
         Ok(())

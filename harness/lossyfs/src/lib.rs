@@ -63,7 +63,8 @@ const UNMOUNT_PAUSE: Duration = Duration::from_millis(5);
 pub fn mount(directory: &Path) -> io::Result<OwnedFd> {
     let device = open("/dev/fuse", OFlags::RDWR | OFlags::CLOEXEC, Mode::empty())
         .map_err(|error| io::Error::other(format!("cannot open /dev/fuse: {error}")))?;
-    let (user, group) = (geteuid().as_raw(), getegid().as_raw());
+    let user = geteuid().as_raw();
+    let group = getegid().as_raw();
     let options = format!(
         "fd={},rootmode=40000,user_id={user},group_id={group},allow_other,default_permissions",
         device.as_raw_fd()

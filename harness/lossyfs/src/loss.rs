@@ -76,7 +76,8 @@ impl<S: ObjectStore> Disk<S> {
         if torn.is_some() {
             self.journal.before_tearing();
         }
-        let (mut paths, before) = (self.paths(), self.files());
+        let mut paths = self.paths();
+        let before = self.files();
         let lost = self.journal.changed().map(|(inode, old)| (inode, old.written));
         let mut lost: Vec<_> = lost.filter(|(_, bytes)| *bytes > 0).collect();
         let mut undone = self.journal.lose_power();
@@ -112,7 +113,8 @@ impl<S: ObjectStore> Disk<S> {
             };
             let survived = parts.iter().map(within).sum();
             if survived > 0 && loss.torn.len() < FILES_MAX {
-                let (file, bytes) = (paths[inode].clone(), write.end - write.start);
+                let file = paths[inode].clone();
+                let bytes = write.end - write.start;
                 loss.torn.push(Torn { file, bytes, survived });
             }
         }

@@ -134,7 +134,8 @@ impl MemoryDisk {
 
     /// Gives a file or directory another path.
     pub fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
-        let (from, to) = (self.place(from)?, self.place(to)?);
+        let from = self.place(from)?;
+        let to = self.place(to)?;
         self.disk.rename(from, to)
     }
 
@@ -167,7 +168,8 @@ impl MemoryDisk {
         while let Some((from, path)) = open.pop() {
             for entry in std::fs::read_dir(&from)? {
                 let entry = entry?;
-                let (from, path) = (entry.path(), path.join(entry.file_name()));
+                let from = entry.path();
+                let path = path.join(entry.file_name());
                 if entry.file_type()?.is_dir() {
                     open.push((from, path));
                 } else {
@@ -313,7 +315,8 @@ mod tests {
 
     #[test]
     fn directory_round_trips_through_the_real_disk() {
-        let (real, mut disk) = (tempfile::tempdir().unwrap(), MemoryDisk::default());
+        let real = tempfile::tempdir().unwrap();
+        let mut disk = MemoryDisk::default();
         disk.create_directory(Path::new("data/inner")).unwrap();
         for (path, text) in [("data/a", "1"), ("data/inner/b", "2"), ("beside", "3")] {
             let file = disk.create(Path::new(path)).unwrap();

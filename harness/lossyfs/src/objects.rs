@@ -67,7 +67,8 @@ impl ObjectStore for MemoryObjects {
 
     fn write_at(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let content = self.0.entry(inode).or_default();
-        let (from, to) = (offset as usize, offset as usize + bytes.len());
+        let from = offset as usize;
+        let to = offset as usize + bytes.len();
         if content.len() < to {
             content.resize(to, 0);
         }
@@ -117,7 +118,8 @@ impl Objects {
 
     /// Reserves blocks, if the real file system can.
     pub(crate) fn reserve(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
-        let (length, reserved) = (range.end - range.start, self.reserved.entry(inode).or_default());
+        let length = range.end - range.start;
+        let reserved = self.reserved.entry(inode).or_default();
         match reserved.iter_mut().rfind(|it| (it.start..=it.end).contains(&range.start)) {
             Some(earlier) => earlier.end = earlier.end.max(range.end),
             None => reserved.push(range.clone()),

@@ -62,7 +62,8 @@ pub(crate) fn tear(
 /// Returns the pages up to a boundary within a write, if it has one. A file with `size` bytes on
 /// the disk grows without a gap.
 fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u64>> {
-    let (first, last) = (write.start / PAGE, write.end / PAGE);
+    let first = write.start / PAGE;
+    let last = write.end / PAGE;
     (first < last).then(|| size.min(first * PAGE)..(first + 1 + draw(last - first)) * PAGE)
 }
 
@@ -163,8 +164,8 @@ mod tests {
         assert_eq!(torn(TornWrite::Last, &writes), Some(9..12));
         assert_eq!(torn(TornWrite::Random, &writes), Some(0..9));
         assert_eq!(torn(TornWrite::Last, &VecDeque::new()), None);
-        let (split, sizes) =
-            (VecDeque::from([0..4000, 4000..4096, 4096..4100]), Sizes { durable: 0, now: 4100 });
+        let split = VecDeque::from([0..4000, 4000..4096, 4096..4100]);
+        let sizes = Sizes { durable: 0, now: 4100 };
         assert_eq!(
             tear(TornWrite::Pages, &split, sizes, |_| true, &mut |_| 0).unwrap().1[0],
             0..4096

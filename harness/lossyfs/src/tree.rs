@@ -27,13 +27,15 @@ impl Disk {
         let root = kind(&directory.metadata()?)?;
         let mut disk = Self::new(rule, root, Objects::create(objects(directory))?);
         disk.take_xattrs(ROOT, directory)?;
-        let (mut open, mut directories) = (vec![(ROOT, directory.to_path_buf())], Vec::new());
+        let mut open = vec![(ROOT, directory.to_path_buf())];
+        let mut directories = Vec::new();
         // Inodes of files with several names.
         let mut known = BTreeMap::new();
         while let Some((parent, path)) = open.pop() {
             for entry in std::fs::read_dir(&path)? {
                 let entry = entry?;
-                let (path, found) = (entry.path(), entry.metadata()?);
+                let path = entry.path();
+                let found = entry.metadata()?;
                 let inode = match known.get(&found.ino()) {
                     Some(inode) => *inode,
                     None => disk.take(&path, &found)?,
@@ -61,8 +63,8 @@ impl Disk {
 
     /// Puts the directory together again, with the names that files have now.
     pub(crate) fn store(&mut self, directory: &Path) -> io::Result<()> {
-        let (mut placed, mut directories) =
-            (BTreeMap::new(), vec![(ROOT, directory.to_path_buf())]);
+        let mut placed = BTreeMap::new();
+        let mut directories = vec![(ROOT, directory.to_path_buf())];
         self.walk(|inode, path| {
             let path = directory.join(path);
             if let Some(first) = placed.get(&inode) {
@@ -101,7 +103,8 @@ impl Disk {
 
     /// Moves the extended attributes of a file to the disk, except for those of the host.
     fn take_xattrs(&mut self, inode: Inode, path: &Path) -> io::Result<()> {
-        let (mut names, mut value) = (vec![0; XATTR_MAX], vec![0; XATTR_MAX]);
+        let mut names = vec![0; XATTR_MAX];
+        let mut value = vec![0; XATTR_MAX];
         // The real file system may have none.
         let length = llistxattr(path, &mut names[..]).unwrap_or(0);
         let is_ours = |name: &&[u8]| {
@@ -144,7 +147,8 @@ impl Disk {
     /// Sets owner, extended attributes and permissions.
     fn permit(&self, inode: Inode, path: &Path) -> io::Result<()> {
         let Some(node) = self.nodes.get(&inode) else { return Ok(()) };
-        let (attributes, found) = (&node.attributes, path.symlink_metadata()?);
+        let attributes = &node.attributes;
+        let found = path.symlink_metadata()?;
         if (found.uid(), found.gid()) != (attributes.uid, attributes.gid) {
             lchown(path, Some(attributes.uid), Some(attributes.gid))?;
         }
@@ -206,7 +210,8 @@ mod tests {
     #[test]
     fn disk_has_the_extended_attributes_of_its_directory() {
         let place = tempfile::tempdir().unwrap();
-        let (directory, name) = (place.path().join("data"), OsStr::new("user.term"));
+        let directory = place.path().join("data");
+        let name = OsStr::new("user.term");
         std::fs::create_dir(&directory).unwrap();
         std::fs::write(directory.join("state"), "").unwrap();
         if lsetxattr(directory.join("state"), name, b"7", XattrFlags::empty()).is_err() {

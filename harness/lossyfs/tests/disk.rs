@@ -98,7 +98,8 @@ fn what_was_synced_survives_a_thousand_power_failures_and_nothing_else() {
         let place = directory();
         let mut synced = String::new();
         for round in 0..1_000 {
-            let (line, size) = (format!("{round}\n"), synced.len());
+            let line = format!("{round}\n");
+            let size = synced.len();
             let disk = run(place.path(), |disk| {
                 let log = disk.join("log");
                 assert_eq!(std::fs::read_to_string(&log).unwrap_or_default().len(), size);
@@ -183,7 +184,8 @@ fn memory_maps_reach_the_disk_when_they_are_synced() {
 #[test]
 fn a_disk_that_is_kept_is_the_directory_that_programs_made_of_it() {
     isolated("a_disk_that_is_kept_is_the_folder_that_programs_made_of_it", || {
-        let (place, model) = (directory(), directory());
+        let place = directory();
+        let model = directory();
         let script = "set -e; cd \"$0\"; umask 027\n\
              mkdir -p a/b/c d; echo one > a/one; echo two > a/b/two; ln a/one a/b/same\n\
              ln -s ../one a/b/link; chmod 400 a/b/two; mkfifo d/pipe; mv a/b d/moved\n\
@@ -204,7 +206,8 @@ fn a_disk_that_is_kept_is_the_directory_that_programs_made_of_it() {
 
 /// Describes everything in a directory, with contents.
 fn listing(directory: &Path) -> Vec<String> {
-    let (mut found, mut open) = (Vec::new(), vec![directory.to_path_buf()]);
+    let mut found = Vec::new();
+    let mut open = vec![directory.to_path_buf()];
     while let Some(path) = open.pop() {
         let attributes = path.symlink_metadata().unwrap();
         let name = path.strip_prefix(directory).unwrap().display().to_string();
@@ -214,7 +217,8 @@ fn listing(directory: &Path) -> Vec<String> {
             () => String::new(),
         };
         let links = if attributes.is_dir() { 0 } else { attributes.nlink() };
-        let (mode, user) = (attributes.mode(), attributes.uid());
+        let mode = attributes.mode();
+        let user = attributes.uid();
         found.push(format!("{name} {mode:o} {user} {links} {} {content}", content.len()));
         if attributes.is_dir() {
             open.extend(std::fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
@@ -261,7 +265,8 @@ impl Follower for Digits {
 #[test]
 fn follower_hears_when_a_write_is_durable_and_when_it_never_was() {
     isolated("follower_hears_when_a_write_is_durable_and_when_it_never_was", || {
-        let (place, (news, heard)) = (directory(), channel());
+        let place = directory();
+        let (news, heard) = channel();
         let heard = Mutex::new(heard);
         let heard_now = || heard.lock().unwrap().try_iter().collect::<Vec<_>>();
         let follow = |disk: &mut LossyDisk| disk.follow(Box::new(Digits(news)));

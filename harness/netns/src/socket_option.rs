@@ -13,7 +13,8 @@ pub(crate) fn set(
     option: c_int,
     value: &[u8],
 ) -> io::Result<()> {
-    let (pointer, length) = (value.as_ptr().cast(), value.len() as socklen_t);
+    let pointer = value.as_ptr().cast();
+    let length = value.len() as socklen_t;
     // SAFETY: The descriptor is open for as long as `socket` is borrowed. The kernel only reads
     // `length` bytes, which is the size of `value`, and keeps no pointer.
     let result = unsafe { libc::setsockopt(socket.as_raw_fd(), level, option, pointer, length) };
@@ -24,7 +25,8 @@ pub(crate) fn set(
 pub(crate) fn memory_counter(socket: BorrowedFd<'_>, counter: c_int) -> io::Result<u32> {
     let mut all = [0_u32; libc::SK_MEMINFO_DROPS as usize + 1];
     let mut length = size_of_val(&all) as socklen_t;
-    let (socket, pointer) = (socket.as_raw_fd(), all.as_mut_ptr().cast());
+    let socket = socket.as_raw_fd();
+    let pointer = all.as_mut_ptr().cast();
     // SAFETY: The descriptor is open for as long as it is borrowed. The kernel writes at most
     // `length` bytes, which is the size of `all`, and any bytes are valid numbers.
     let result = unsafe {

@@ -85,7 +85,8 @@ impl Kept {
         command.stdout(OwnedFd::from(theirs)).stderr(Stdio::piped());
         let mut keeper = spawner.spawn_at(placement, command)?;
         let mut errors = keeper.stderr.take().expect("it is piped");
-        let (family, ledger) = (family.clone(), spawner.ledger().clone());
+        let family = family.clone();
+        let ledger = spawner.ledger().clone();
         let mut kept = Self { pid: keeper.id(), keeper, socket, family, ledger };
         if let Err(error) = block_in_place(|| kept.start_program(invocation)) {
             drop(kept);

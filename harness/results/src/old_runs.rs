@@ -166,7 +166,8 @@ pub fn compress(directory: &Path) -> io::Result<()> {
 /// Replaces a file by its compressed form. One of both is whole at any moment.
 fn compress_file(file: &Path) -> io::Result<()> {
     let name = file.as_os_str().to_string_lossy();
-    let (compressed, partial) = (format!("{name}.gz"), format!("{name}.gz.partial"));
+    let compressed = format!("{name}.gz");
+    let partial = format!("{name}.gz.partial");
     let mut compressor = Compressor::new(File::create(&partial)?, Compression::Gzip);
     io::copy(&mut File::open(file)?, &mut compressor)?;
     compressor.finish()?.flush()?;

@@ -90,7 +90,8 @@ fn incident_of<'a>(
     proof: &Violation,
     incidents: &'a [Incident],
 ) -> Option<(usize, &'a Incident)> {
-    let (from, all) = (group.from?, (1..).zip(incidents));
+    let from = group.from?;
+    let all = (1..).zip(incidents);
     let next = all.clone().find(|(_, it)| group.is_loss && from <= it.end());
     let next = next.filter(|(_, it)| Some(it.began) <= proof.time);
     next.or_else(|| all.take_while(|(_, it)| it.began <= from).last())

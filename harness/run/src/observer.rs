@@ -297,7 +297,8 @@ impl Poll {
     async fn run(mut self) {
         let mut last_term = None;
         loop {
-            let (asked, wanted) = (self.recorder.now(), self.bulletin.wanted.notified());
+            let asked = self.recorder.now();
+            let wanted = self.bulletin.wanted.notified();
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
                 let (before, claimed) = board
@@ -414,7 +415,8 @@ mod tests {
 
     #[tokio::test]
     async fn polled_term_that_was_seen_before_is_recorded_if_it_is_a_decrease() {
-        let (place, done) = (tempfile::tempdir().unwrap(), Arc::new(Notify::new()));
+        let place = tempfile::tempdir().unwrap();
+        let done = Arc::new(Notify::new());
         let path = place.path().join("history.jsonl");
         let recorder = Arc::new(Recorder::create(&path).unwrap());
         let poll = Poll {

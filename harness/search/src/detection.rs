@@ -228,7 +228,9 @@ mod tests {
             let detection = Detection { bugs, sound, ..Detection::default() };
             assert_eq!(detection.exit_code(), expected, "{detection:?}");
         };
-        let (found, missed, unknown) = (tally(1, 0), tally(0, 0), tally(0, 1));
+        let found = tally(1, 0);
+        let missed = tally(0, 0);
+        let unknown = tally(0, 1);
         check(found.clone(), missed.clone(), missed.clone(), ExitCode::Valid);
         check(missed.clone(), found.clone(), missed.clone(), ExitCode::Violation);
         check(unknown.clone(), found.clone(), missed.clone(), ExitCode::Violation);
@@ -244,7 +246,8 @@ mod tests {
 
     #[test]
     fn documentation_has_the_figures_of_the_shipped_audit() {
-        let (audit, page) = (Detection::shipped(), include_str!("../../../docs/detection.md"));
+        let audit = Detection::shipped();
+        let page = include_str!("../../../docs/detection.md");
         for kind in Kind::ALL {
             let found = audit.bugs.values().filter(|bug| bug.of(kind).found > 0).count();
             let Tally { runs, found: wrong, unknown, .. } = audit.sound.of(kind);

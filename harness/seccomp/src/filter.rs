@@ -60,7 +60,8 @@ mod tests {
 
     /// Runs a filter as the kernel does.
     fn run(program: &[sock_filter], architecture: u32, number: u32) -> u32 {
-        let (mut at, mut value) = (0, 0);
+        let mut at = 0;
+        let mut value = 0;
         loop {
             let sock_filter { code, jt, jf, k } = program[at];
             let code = u32::from(code);

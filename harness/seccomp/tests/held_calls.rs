@@ -44,7 +44,8 @@ fn held_calls_follow_their_responses() {
 #[test]
 fn calls_of_other_groups_and_threads_pass() {
     let place = tempfile::tempdir().unwrap();
-    let (from, to) = (place.path().join("a"), place.path().join("b"));
+    let from = place.path().join("a");
+    let to = place.path().join("b");
     let renamed = (from.clone(), to.clone());
     let (listener, thread) = held(&[Group::Rename], move || {
         File::create(&renamed.0).and_then(|mut file| file.write_all(b"x")).unwrap();

@@ -175,7 +175,8 @@ impl<'de> Visitor<'de> for Section {
                 ("undecided", _) => self.unknown = Some(map.next_value()?),
                 _ => {
                     let names = [Key::NAMES, &SETTINGS].concat();
-                    let (all, hint) = (names.join(", "), hint(&name, &names));
+                    let all = names.join(", ");
+                    let hint = hint(&name, &names);
                     return Err(A::Error::custom(format!(
                         "`{name}` is none of the keys {all}{hint}"
                     )));

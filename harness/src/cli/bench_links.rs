@@ -35,7 +35,8 @@ pub(super) fn bench_links(arguments: &BenchLinksArguments) -> Exit {
 
 /// Runs all measurements. Clients come first, because the others pin their threads to one core.
 fn bench(arguments: &BenchLinksArguments) -> anyhow::Result<()> {
-    let (pings, flood) = (arguments.pings as usize, arguments.flood);
+    let pings = arguments.pings as usize;
+    let flood = arguments.flood;
     for recording in bench_recording(flood)? {
         out!("{recording}");
     }

@@ -185,7 +185,9 @@ impl<'a> Request<'a> {
             Err(error) => return Ok(usage(error)),
         };
         let evidence = self.evidence(&failure, &place)?;
-        let (seed, tries, trust) = (evidence.info.seed, self.arguments.tries, self.arguments.trust);
+        let seed = evidence.info.seed;
+        let tries = self.arguments.tries;
+        let trust = self.arguments.trust;
         let repetition = Repetition {
             rate: evidence.rate,
             ..Repetition::of(&failure, &workload.system, seed, tries, trust)
@@ -232,7 +234,8 @@ impl<'a> Request<'a> {
         file: &SystemFile,
         place: &Path,
     ) -> anyhow::Result<PathBuf> {
-        let (stored_run, copies) = (&self.stored_run, place.join("system"));
+        let stored_run = &self.stored_run;
+        let copies = place.join("system");
         let omitted = stored_run.copy_system(file, &copies)?;
         bundle.add_system(&copies)?;
         let original = |name: &str| stored_run.original(file, Path::new(name));
@@ -288,7 +291,8 @@ impl<'a> Request<'a> {
         let shrinker =
             Shrinker::new(failure, place.path(), time, tries, printed.is_verbose(), stop);
         let shrinks = !no_shrink && !self.stored_run.workload.is_test();
-        let (best, journal) = (shrinker.most_reliable(shrinks)?, &shrinker.journal);
+        let best = shrinker.most_reliable(shrinks)?;
+        let journal = &shrinker.journal;
         journal.close();
         let found = best.filter(|found| found.rate.hits > 0);
         if found.is_none() {
@@ -300,7 +304,8 @@ impl<'a> Request<'a> {
 
     fn print(&self, bundle: &Bundle, file: &Path, evidence: &Evidence) {
         let bytes = file.metadata().map_or(0, |file| file.len());
-        let (replaced, left_out) = (bundle.replaced(), bundle.left_out());
+        let replaced = bundle.replaced();
+        let left_out = bundle.left_out();
         let result = json!({
             "bundle": file,
             "bytes": bytes,

@@ -169,7 +169,8 @@ impl CampaignArguments {
         mut archive: Archive,
         jobs: Option<usize>,
     ) -> anyhow::Result<ExitCode> {
-        let (directory, known) = (self.directory(), &campaign.known);
+        let directory = self.directory();
+        let known = &campaign.known;
         archive.add_plan(campaign.required(), |case| self.is_current(case, &campaign.plan))?;
         let report = |results: &Results, error: Option<anyhow::Error>| {
             let mut summary = Summary::of(results, known, Some(campaign.shard));
@@ -246,7 +247,8 @@ impl CampaignArguments {
         let programs = self.programs(&file).map_err(usage)?;
         let sets = if file.set.is_empty() { &vec![vec![]] } else { &file.set };
         let mut inventory = Inventory::new(self.label.label.clone());
-        let (mut cases, mut jobs) = (Vec::new(), self.jobs.map(usize::from));
+        let mut cases = Vec::new();
+        let mut jobs = self.jobs.map(usize::from);
         for set in sets {
             let set: Result<Vec<_>, _> = set.iter().map(|it| Setting::from_argument(it)).collect();
             let settings = [self.settings.clone(), set.map_err(usage)?].concat();

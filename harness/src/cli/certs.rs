@@ -36,7 +36,8 @@ pub(super) fn certs(arguments: &CertsArguments) -> Exit {
     if made.is_empty() {
         out!("every name already has a certificate in {}", arguments.dir.display());
     } else {
-        let (dir, names) = (arguments.dir.display(), made.join(", "));
+        let dir = arguments.dir.display();
+        let names = made.join(", ");
         out!("{dir}: {names}, valid for {} days; keep ca.key secret", arguments.days);
     }
     Ok(ExitCode::Valid)
@@ -76,7 +77,8 @@ mod tests {
         };
         let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
         assert_eq!(certs(&["n1", "client"]).unwrap(), ["n1", "client"]);
-        let (authority, first) = (read("ca.pem"), read("n1.pem"));
+        let authority = read("ca.pem");
+        let first = read("n1.pem");
         assert_eq!(certs(&["n1", "n2"]).unwrap(), ["n2"]);
         assert_eq!((read("ca.pem"), read("n1.pem")), (authority, first));
         for bad in ["ca", "../n1", ""] {

@@ -227,7 +227,8 @@ fn show(arguments: &CheckArguments, run_verdict: &RunVerdict) {
     if arguments.output.json(run_verdict) {
         return;
     }
-    let (path, screen) = (arguments.path.as_path(), Screen::of(&io::stdout()));
+    let path = arguments.path.as_path();
+    let screen = Screen::of(&io::stdout());
     if arguments.output.is_verbose() {
         let directory = path.is_dir().then_some(path);
         arguments.output.report(None, directory, run_verdict);

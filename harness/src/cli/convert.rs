@@ -235,7 +235,8 @@ mod tests {
     fn failed_conversion_leaves_the_old_file() {
         let place = tempfile::tempdir().unwrap();
         let file = |name: &str| place.path().join(name).to_string_lossy().into_owned();
-        let (input, output) = (file("in.edn"), file("out.log"));
+        let input = file("in.edn");
+        let output = file("out.log");
         std::fs::write(&input, "{:type :invoke :process 0 :f :read :key 1}\n").unwrap();
         std::fs::write(&output, "as it was").unwrap();
         let convert = |words: &[&str]| convert(&arguments(words));

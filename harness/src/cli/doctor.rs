@@ -210,7 +210,8 @@ fn word(works: bool) -> &'static str {
 
 fn json(findings: &[ProbeResult]) -> Value {
     let capability = |ProbeResult { capability, outcome }: &ProbeResult| {
-        let (works, seen) = (outcome.is_ok(), outcome.as_ref().unwrap_or_else(|why| why));
+        let works = outcome.is_ok();
+        let seen = outcome.as_ref().unwrap_or_else(|why| why);
         json!({
             "name": capability.name(), "works": works, "seen": seen,
             "needed_by": needed_by(*capability), "remedy": (!works).then(|| capability.remedy()),

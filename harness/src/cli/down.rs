@@ -52,7 +52,8 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
 }
 
 fn stored(run: &Path) -> anyhow::Result<RunRecord> {
-    let (info, run_verdict) = (RunInfo::read(run)?, read_verdict(run)?);
+    let info = RunInfo::read(run)?;
+    let run_verdict = read_verdict(run)?;
     let run_verdict =
         run_verdict.context("the run failed or was killed, and nothing was checked")?;
     let ended = run.join("verdict.json").metadata()?.modified()?;

@@ -18,7 +18,8 @@ pub(super) struct ExplainArguments {
 }
 
 pub(super) fn explain(arguments: &ExplainArguments) -> Exit {
-    let (name, screen) = (&arguments.name.join(" "), Screen::of(&std::io::stdout()));
+    let name = &arguments.name.join(" ");
+    let screen = Screen::of(&std::io::stdout());
     let entries = [entries(), commands()].concat();
     let found = lookup(name, &entries);
     for (title, entry) in &found {
@@ -37,7 +38,8 @@ pub(super) fn explain(arguments: &ExplainArguments) -> Exit {
 
 fn commands() -> Vec<(&'static str, Entry)> {
     let entry = |command: &clap::Command| {
-        let (name, about) = (command.get_name(), command.get_about()?);
+        let name = command.get_name();
+        let about = command.get_about()?;
         let help = format!("faultline {name} --help");
         Some(("Commands", Entry::new(name, format!("{about}."), Some(help))))
     };

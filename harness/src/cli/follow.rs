@@ -173,7 +173,8 @@ impl Follower {
         let mut line =
             format!("followed to {:.1} s: {} lines", self.time as f64 / 1e9, self.lines.count);
         if followed.keys > 0 {
-            let (keys, live) = (followed.keys, self.evaluate.live());
+            let keys = followed.keys;
+            let live = self.evaluate.live();
             line += &format!(", {keys} keys, {live} values still possible");
         }
         line += "; no violation so far";
@@ -254,7 +255,8 @@ impl Lines {
         self.taken = 0;
         if self.buffer.len() as u64 > self.line_bytes_max {
             let line = self.count + 1;
-            let (path, max) = (self.path.display(), self.line_bytes_max);
+            let path = self.path.display();
+            let max = self.line_bytes_max;
             bail!("{path}: line {line} is longer than {max} bytes; --max-line sets the limit");
         }
         let context = || format!("cannot read {}", self.path.display());

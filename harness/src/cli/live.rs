@@ -155,7 +155,9 @@ pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Resu
     let (mut streams, theirs) = Streams::open(!live.json).map_err(run_failed)?;
     theirs.into_iter().try_for_each(|it| hand_over(&socket, &it)).map_err(run_failed)?;
     let reply = std::thread::spawn(move || read_reply(&socket));
-    let (mut captured, mut has_ended, mut is_unread) = ([Vec::new(), Vec::new()], false, false);
+    let mut captured = [Vec::new(), Vec::new()];
+    let mut has_ended = false;
+    let mut is_unread = false;
     while !has_ended {
         // Output is read last, so it is complete after an exit.
         has_ended = reply.is_finished();

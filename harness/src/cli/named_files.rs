@@ -111,7 +111,8 @@ impl<'a> NamedFiles<'a> {
                         self.problem(set, format!("{message} ({file})"));
                     }
                     Some(place) => {
-                        let (line, column) = (place.line, place.column);
+                        let line = place.line;
+                        let column = place.column;
                         self.problem(at, format!("{file}:{line}:{column}: {message}"));
                     }
                 }

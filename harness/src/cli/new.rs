@@ -93,7 +93,8 @@ fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
         write(&workload, text).inspect_err(|_| drop(std::fs::remove_file(file)))?;
     }
     converted.warnings.iter().for_each(|warning| err!("{}", sanitize::line(warning)));
-    let (workload, todos) = (quoted(&workload), converted.todos as u64);
+    let workload = quoted(&workload);
+    let todos = converted.todos as u64;
     let name = quoted(Path::new(file.file_name().unwrap_or_default()));
     if converted.workload.is_some() {
         out!("found test templates; {workload} written, which runs them");

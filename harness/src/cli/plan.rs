@@ -65,8 +65,9 @@ pub(super) fn plan(arguments: &PlanArguments) -> Exit {
 fn heading(workload: &Workload, seed: u64) -> String {
     let Workload { name, system, clients, workload: work, duration, .. } = workload;
     if work.suite().is_some() {
-        let (nodes, count, duration) =
-            (system.node_names().len(), clients.count, duration_words(*duration));
+        let nodes = system.node_names().len();
+        let count = clients.count;
+        let duration = duration_words(*duration);
         return format!(
             "{name} with seed {seed}: {nodes} nodes; {count} clients run commands for {duration}"
         );

@@ -94,7 +94,9 @@ async fn replay_all(
     let interrupt = interrupt_on_signals();
     let StoredRun { info, workload, run_verdict, .. } = stored_run;
     let mut code = ExitCode::Valid;
-    let (mut same, mut others, mut done) = (0, 0, 0);
+    let mut same = 0;
+    let mut others = 0;
+    let mut done = 0;
     for time in 1..=arguments.times {
         if interrupt.is_cancelled() {
             return code.merge(ExitCode::Undecided);
@@ -130,7 +132,8 @@ async fn replay_all(
 /// Returns the command that repeats the replay.
 fn command(arguments: &ReplayArguments, stored_run: &StoredRun) -> String {
     let without = if arguments.without_plant { " --without-plant" } else { "" };
-    let (binaries, out) = (arguments.binaries.flags(), super::command::out_flag(&arguments.out));
+    let binaries = arguments.binaries.flags();
+    let out = super::command::out_flag(&arguments.out);
     let trust = if arguments.trust { " --trust" } else { "" };
     let dir = super::command::quoted(&stored_run.dir);
     format!("faultline replay {dir}{without}{trust}{binaries}{out}")
@@ -195,7 +198,8 @@ fn print_unmatched(dir: &Path) {
         let Some(why) = FaultLine::of(event).unmatched() else { continue };
         let fault = event.fault.as_deref().unwrap_or("?");
         let what = if event.stage == Some(Stage::End) { "ended" } else { "began" };
-        let (fault, why) = (sanitize::line(&fault), sanitize::line(&why));
+        let fault = sanitize::line(&fault);
+        let why = sanitize::line(&why);
         out!("replay: {fault} {what} at its recorded time, not on its trigger: {why}");
     }
 }

@@ -274,7 +274,8 @@ pub(super) async fn perform(
             Outcome::Failed(sanitize::line(&format!("{error:#}")))
         }
     };
-    let (name, command) = (workload.name.clone(), options.command.clone());
+    let name = workload.name.clone();
+    let command = options.command.clone();
     let took = clock.elapsed();
     let run = RunRecord {
         workload: name,
@@ -338,7 +339,9 @@ impl RunOptions {
         packed: bool,
         ready: Sender<PathBuf>,
     ) -> Self {
-        let (out, publish, ready) = (out.into(), publish.into(), Some(ready));
+        let out = out.into();
+        let publish = publish.into();
+        let ready = Some(ready);
         Self { out, seed, publish, packed, ready, ..Self::default() }
     }
 
@@ -463,7 +466,8 @@ impl RunOptions {
                 }
                 return run;
             }
-            let (number, reason) = (earlier.len() + 1, sanitize::line(&run.reason()));
+            let number = earlier.len() + 1;
+            let reason = sanitize::line(&run.reason());
             err!("faultline: attempt {number} was unknown, and is repeated: {reason}");
             earlier.push(run);
         }

@@ -59,7 +59,8 @@ mod tests {
             (FileKind::Campaign, "campaign.json"),
             (FileKind::Object, "object.json"),
         ] {
-            let (path, current) = (directory.join(name), text(file) + "\n");
+            let path = directory.join(name);
+            let current = text(file) + "\n";
             if updates() {
                 std::fs::create_dir_all(&directory).unwrap();
                 std::fs::write(&path, &current).unwrap();

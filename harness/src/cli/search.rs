@@ -219,7 +219,8 @@ fn explain_failed_start(directory: &Path, summary: &Summary) {
 fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()> {
     let run = suspicion.run.as_ref().map(|run| archive.directory().join(run));
     let Some(run) = run.filter(|run| run.is_dir()) else { return Ok(()) };
-    let (mut info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
+    let mut info = RunInfo::read(&run)?;
+    let workload = run.join("workload.yaml");
     info.command = RunPlan { workload, seed: info.seed, variant: archive.variant() }.command();
     suspicion.command = Some(info.command.clone());
     let Some(mut verdict) = read_verdict(&run)? else { return Ok(()) };

@@ -114,7 +114,8 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     let shrinker =
         Shrinker::new(&failure, place.path(), arguments.time, arguments.times, is_verbose, stop);
     let shrinker = shrinker.with_jobs(arguments.jobs.map(usize::from));
-    let (found, journal) = (shrinker.smallest(&file)?, &shrinker.journal);
+    let found = shrinker.smallest(&file)?;
+    let journal = &shrinker.journal;
     journal.close();
     match found {
         Some(found) => finish(&failure, &found, &file, journal, arguments),
@@ -148,7 +149,8 @@ fn finish(
     journal: &Journal,
     arguments: &ShrinkArguments,
 ) -> anyhow::Result<ExitCode> {
-    let (before, after) = (failure.explicit.as_ref().unwrap_or(&failure.original), &found.case);
+    let before = failure.explicit.as_ref().unwrap_or(&failure.original);
+    let after = &found.case;
     let violations = sanitize::line(&words(&failure.violations)).to_string();
     let seed = found.example.as_ref().map_or(failure.seed, |example| example.plan.seed);
     let plan = RunPlan { workload: file.into(), seed, variant: failure.variant.clone() };

@@ -39,7 +39,8 @@ pub(super) fn interrupt_on_signals() -> CancellationToken {
 /// Returns a token that the next signal cancels.
 pub(super) fn next_signal() -> CancellationToken {
     let token = CancellationToken::new();
-    let (guard, signals) = (token.clone().drop_guard(), Signals::new());
+    let guard = token.clone().drop_guard();
+    let signals = Signals::new();
     tokio::spawn(async move {
         if let Some(mut signals) = signals {
             signals.next().await;

@@ -234,7 +234,8 @@ impl Summary<'_> {
 
     /// Adds a run. Returns whether it ended worse than all before.
     fn add(&mut self, seed: u64, simulated: &Simulated) -> bool {
-        let (run_verdict, before) = (&simulated.finished.run_verdict, self.code());
+        let run_verdict = &simulated.finished.run_verdict;
+        let before = self.code();
         self.runs += 1;
         let code = Conclusion::of(run_verdict).denying_warnings(self.denies_warnings).exit_code();
         self.invalid += u64::from(code == ExitCode::Violation);
@@ -249,7 +250,8 @@ impl Summary<'_> {
 
     fn text(&self) -> String {
         let Self { runs, invalid, unknown, .. } = self;
-        let (name, last) = (self.workload, self.first_seed.wrapping_add(runs - 1));
+        let name = self.workload;
+        let last = self.first_seed.wrapping_add(runs - 1);
         let valid = runs - invalid - unknown;
         let mut text = format!(
             "{name}, seeds {} to {last}: {valid} passed, {invalid} with a violation, {unknown} \

@@ -118,8 +118,8 @@ impl StoredRun {
 
     /// Copies the system into a directory, with links to the omitted files.
     fn runnable_copy(&self, system: &SystemFile, directory: &Path) -> io::Result<PathBuf> {
-        let (omitted, secrets) =
-            (self.copy_system(system, directory)?, system.secrets(&self.workload.system));
+        let omitted = self.copy_system(system, directory)?;
+        let secrets = system.secrets(&self.workload.system);
         let names = omitted.keys().map(Path::new).chain(secrets.iter().filter_map(|it| it.file()));
         for name in names.filter(|name| is_below(name)) {
             let link = directory.join(name);

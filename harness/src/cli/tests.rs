@@ -67,7 +67,8 @@ impl Page {
             return argument;
         };
         if name != " --help" {
-            let (help, default) = (argument.get_help(), argument.get_default_values());
+            let help = argument.get_help();
+            let default = argument.get_default_values();
             let explanation = format!("{name} {} {default:?}", help.cloned().unwrap_or_default());
             if argument.is_hide_set() || self.explained.insert(explanation) {
                 return argument;

@@ -53,7 +53,8 @@ impl Sleeper {
         let failed = |why: String| format!("cannot start {OURSELVES} as a test process: {why}");
         let process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
         let process = process.map_err(|error| failed(error.to_string()))?;
-        let (mut sleeper, mut line) = (Self { process, announced: 0 }, String::new());
+        let mut sleeper = Self { process, announced: 0 };
+        let mut line = String::new();
         let stdout = sleeper.process.stdout.take().expect("the output is piped");
         BufReader::new(stdout).read_line(&mut line).map_err(description)?;
         sleeper.announced = line.trim().parse().map_err(|_| failed("it exited".into()))?;

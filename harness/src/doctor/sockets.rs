@@ -55,7 +55,8 @@ impl Port {
     /// Receives `count` datagrams, and returns the length and ECN mark of each batch.
     fn receive(&self, wanted: usize) -> io::Result<Vec<(RecvMeta, usize)>> {
         let deadline = Instant::now() + ARRIVAL_LIMIT;
-        let (mut batches, mut count) = (Vec::new(), 0);
+        let mut batches = Vec::new();
+        let mut count = 0;
         let mut buffer = vec![0; BATCH_BYTES_MAX];
         while count < wanted {
             let mut meta = [RecvMeta::default()];
@@ -104,7 +105,8 @@ pub(super) fn ecn() -> Result<String, String> {
 /// Sends a datagram with an ECN mark, and returns the mark that arrives.
 fn marked(mark: Option<EcnCodepoint>) -> Result<Option<EcnCodepoint>, String> {
     let attempt = || {
-        let (from, to) = (Port::open()?, Port::open()?);
+        let from = Port::open()?;
+        let to = Port::open()?;
         from.send(&to, &[0; DATAGRAM_BYTES], None, mark)?;
         to.receive(1)
     };
@@ -156,7 +158,8 @@ fn bind_by_number() -> io::Result<UdpSocket> {
 /// Checks that datagrams sent as one batch all arrive.
 pub(super) fn batches() -> Result<String, String> {
     let attempt = || {
-        let (from, to) = (Port::open()?, Port::open()?);
+        let from = Port::open()?;
+        let to = Port::open()?;
         let most = from.state.max_gso_segments();
         if most < BATCH {
             return Err(io::Error::other(

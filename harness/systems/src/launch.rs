@@ -98,7 +98,8 @@ impl Program {
     }
 
     fn invocation(&self) -> Invocation {
-        let (mut path, mut arguments) = (self.path.as_path(), self.arguments.clone());
+        let mut path = self.path.as_path();
+        let mut arguments = self.arguments.clone();
         if self.container.is_some() {
             arguments.splice(..0, ["enter".into(), "--".into(), path.display().to_string()]);
             path = Path::new(OURSELVES);

@@ -46,7 +46,8 @@ pub enum Ending {
 impl Outcome {
     /// Creates the outcome of a success.
     pub fn ok(value: Value) -> Self {
-        let (event_type, ending) = (EventType::Ok, Ending::Answered);
+        let event_type = EventType::Ok;
+        let ending = Ending::Answered;
         Self {
             event_type,
             value,
@@ -88,7 +89,8 @@ impl Outcome {
         // The format reserves these words, so a server that happens to use one is quoted.
         let is_reserved = error.trim_start() == MISMATCH || error.starts_with(UNFRAMED);
         let error = Some(if is_reserved { format!("\"{error}\"") } else { error });
-        let (value, cause) = (operation.value(), Some(Cause::Error));
+        let value = operation.value();
+        let cause = Some(Cause::Error);
         Self {
             event_type,
             value,

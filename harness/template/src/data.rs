@@ -164,7 +164,8 @@ fn unique(state: &State<'_, '_>, items: Item, options: Kwargs) -> Result<Item, E
     options.get::<Option<bool>>("case_sensitive")?;
     let path = options.get::<Option<&str>>("attribute")?;
     options.assert_all_used()?;
-    let (mut seen, mut kept) = (HashSet::new(), Vec::new());
+    let mut seen = HashSet::new();
+    let mut kept = Vec::new();
     for item in filters::list(state, items)?.try_iter()? {
         let json = to_json(&item).map_err(|error| invalid(error.to_string()))?;
         state.consume_fuel(json.to_string().len() as u64 / 64)?;

@@ -53,9 +53,11 @@ pub(super) fn with_strict_order(source: &str) -> String {
 /// their kind, so that `status < 300` held for no string, and for every absent field.
 pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
     chain.windows(3).step_by(2).try_fold(true, |holds, link| {
-        let (a, b) = (&link[0], &link[2]);
+        let a = &link[0];
+        let b = &link[2];
         if a.kind() != b.kind() || defined(a)?.is_none() {
-            let (a, b) = (a.kind(), b.kind());
+            let a = a.kind();
+            let b = b.kind();
             return Err(invalid(format!(
                 "{a} and {b} have no order; convert with `| int`, or test `is number` first"
             )));
@@ -74,7 +76,8 @@ pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
 fn edited(source: &str, rewrite: Rewrite) -> String {
     let mut edits = edits(source, rewrite);
     edits.shared_sort_by_key(|(range, _)| (range.start, range.end));
-    let (mut text, mut done) = (String::new(), 0);
+    let mut text = String::new();
+    let mut done = 0;
     for (range, replacement) in edits {
         text.extend([&source[done..range.start], replacement]);
         done = range.end;
@@ -119,7 +122,9 @@ impl Comparison {
 }
 
 fn edits(source: &str, rewrite: Rewrite) -> Vec<Edit> {
-    let (mut edits, mut outer, mut current) = (Vec::new(), Vec::new(), Comparison::at(0));
+    let mut edits = Vec::new();
+    let mut outer = Vec::new();
+    let mut current = Comparison::at(0);
     let mut tokens = without_names(source).peekable();
     while let Some(token) = tokens.next() {
         let Range { start, end } = token.range();

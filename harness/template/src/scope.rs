@@ -126,11 +126,13 @@ impl Scope {
         paths.sort_unstable();
         paths.iter().find_map(|path| {
             let (name, fields) = path.split_once('.')?;
-            let (mut value, mut known) = (self.value(name)?, name.len());
+            let mut value = self.value(name)?;
+            let mut known = name.len();
             for field in fields.split('.') {
                 let names: Vec<_> = value.as_object()?.keys().map(String::as_str).collect();
                 if !names.contains(&field) {
-                    let (whole, hint) = (&path[..known], suggest(field, &names));
+                    let whole = &path[..known];
+                    let hint = suggest(field, &names);
                     return Some(format!("`{whole}` has no field `{field}`{hint}"));
                 }
                 value = value[field].take();

@@ -88,8 +88,10 @@ impl Compiler<'_> {
 
     /// Replaces the fields of an expression by the elements of a list of arguments.
     fn call(&mut self, tokens: &[Token<'_>]) -> Result<Term, String> {
-        let (mut code, mut arguments) = (String::new(), Vec::new());
-        let (mut at, mut copied) = (0, tokens.first().map_or(0, |first| first.start));
+        let mut code = String::new();
+        let mut arguments = Vec::new();
+        let mut at = 0;
+        let mut copied = tokens.first().map_or(0, |first| first.start);
         while at < tokens.len() {
             let Some((path, rest)) = path(&tokens[at..]).filter(|_| self.is_variable(tokens, at))
             else {

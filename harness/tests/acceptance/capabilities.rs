@@ -24,7 +24,8 @@ fn version_and_doctor_say_if_the_build_is_unoptimised() {
 fn the_doctor_says_of_each_fault_whether_it_works_here() {
     let place = Place::new();
     let doctor = place.output(&["doctor", "--json"]);
-    let (has_fuse, has_clocks) = (can_lose_power(), can_skew_clocks());
+    let has_fuse = can_lose_power();
+    let has_clocks = can_skew_clocks();
     let code = if has_fuse && has_clocks { 0 } else { 3 };
     assert_eq!(doctor.status.code(), Some(code), "{}", text(&doctor));
     let found: serde_json::Value = serde_json::from_slice(&doctor.stdout).unwrap();
@@ -81,7 +82,8 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 #[test]
 fn doctor_says_that_writes_cannot_be_shortened_without_pidfd_getfd() {
-    let (place, mut python) = (Place::new(), Command::new("python3"));
+    let place = Place::new();
+    let mut python = Command::new("python3");
     python.args(["-c", WITHOUT_PIDFD_GETFD, env!("CARGO_BIN_EXE_faultline"), "doctor", "--json"]);
     let doctor = python.current_dir(place.path()).output().unwrap();
     let found: serde_json::Value = serde_json::from_slice(&doctor.stdout).unwrap();
@@ -133,7 +135,8 @@ fn refused_search_writes_its_summary_unless_it_has_results() {
 
 #[test]
 fn doctor_says_which_faults_are_limited_without_the_switch() {
-    let (place, doctor) = (Place::new(), ["doctor", "--pretend-missing", "switch"]);
+    let place = Place::new();
+    let doctor = ["doctor", "--pretend-missing", "switch"];
     let json = text(&place.output(&[&doctor[..], &["--json"]].concat()));
     let is_limit = |line: &&str| line.contains(r#""limit": "#) && line.contains("system file");
     assert_eq!(json.lines().filter(is_limit).count(), 5, "{json}");

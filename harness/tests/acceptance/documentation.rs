@@ -72,7 +72,7 @@ fn follow(page: &str) -> String {
 
 /// Returns the code blocks of a page that are in this language.
 fn blocks(page: &str, language: &str) -> Vec<String> {
-    let (page, start) =
-        (std::fs::read_to_string(repository(page)).unwrap(), format!("```{language}\n"));
+    let page = std::fs::read_to_string(repository(page)).unwrap();
+    let start = format!("```{language}\n");
     page.split(&start).skip(1).map(|block| block.split("```").next().unwrap().into()).collect()
 }

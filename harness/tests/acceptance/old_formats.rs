@@ -186,7 +186,8 @@ fn released_runs_are_replayed_with_their_verdicts() {
 #[test]
 fn released_runs_of_system_files_are_reported() {
     for (path, code) in SYSTEM_FILE_RUNS {
-        let (place, run) = (copy_of(path), path.split_once('/').unwrap().1);
+        let place = copy_of(path);
+        let run = path.split_once('/').unwrap().1;
         check(&place, &["report", run, "--out", "r.html", "--junit", "j.xml"], 0, &["r.html"]);
         let failures = format!("failures=\"{}\"", i32::from(code == 1));
         assert!(place.read("j.xml").contains(&failures), "{path}: {}", place.read("j.xml"));
@@ -275,7 +276,8 @@ fn released_campaigns_are_merged_compared_and_reported() {
         ("d54aa7dd", "3 passed, 1 with a violation"),
         ("2852b448", "1 passed, 3 with a violation"),
     ] {
-        let (place, campaign) = (copy_of(release), &format!("{release}/campaign"));
+        let place = copy_of(release);
+        let campaign = &format!("{release}/campaign");
         let then = json(&place.path().join(campaign).join("campaign.json"));
         check(&place, &["merge", campaign, "--out", "whole", "--quiet"], 1, &[counts]);
         assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");

@@ -175,7 +175,8 @@ fn converted_history_has_the_same_verdict() {
 #[test]
 fn integers_beyond_64_bits_are_distinguished_and_survive_a_conversion() {
     let place = Place::new();
-    let (one, other) = ("18446744073709551617", "18446744073709551616");
+    let one = "18446744073709551617";
+    let other = "18446744073709551616";
     let stale = [(0, "write", one, one), (0, "write", other, other), (1, "read", "null", one)];
     place.file("large.jsonl", &history(&stale));
     check(&place, &["check", "large.jsonl"], 1, &[one]);

@@ -101,7 +101,8 @@ fn store_that_keeps_its_state_elsewhere_does_not_pass() {
 #[test]
 fn system_that_does_not_start_or_serve_gets_the_reason() {
     let Some(place) = store() else { return };
-    let (system, server) = (place.read("system.yaml"), place.read("store.py"));
+    let system = place.read("system.yaml");
+    let server = place.read("store.py");
     place.file("store.py", "raise SystemExit('no licence')");
     check(&place, &["search", "system.yaml"], 4, &["did not start", "no licence"]);
     // The same directory takes the next try.

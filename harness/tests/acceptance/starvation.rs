@@ -27,7 +27,8 @@ impl Drop for BusyLoop {
 
 /// Binds this thread and its children to one CPU, on which a loop then competes with them.
 fn occupy_one_cpu() -> BusyLoop {
-    let (allowed, mut one) = (sched_getaffinity(None).unwrap(), CpuSet::new());
+    let allowed = sched_getaffinity(None).unwrap();
+    let mut one = CpuSet::new();
     one.set((0..CpuSet::MAX_CPU).find(|cpu| allowed.is_set(*cpu)).unwrap());
     sched_setaffinity(None, &one).unwrap();
     BusyLoop(Command::new("sh").args(["-c", "while :; do :; done"]).spawn().unwrap())
@@ -43,13 +44,15 @@ fn starved_nodes_pass_or_are_unknown() {
     place.file("w.yaml", WORKLOAD);
     let binary = env!("CARGO_BIN_EXE_faultline");
     place.script("node.sh", &format!("#!/bin/sh\nexec nice -n 15 '{binary}' \"$@\"\n"));
-    let (_permit, _busy) = (Permit::acquire(CPU), occupy_one_cpu());
+    let _permit = Permit::acquire(CPU);
+    let _busy = occupy_one_cpu();
     let runs = std::env::var("FAULTLINE_STARVED_RUNS").map_or(1, |runs| runs.parse().unwrap());
     for seed in 1..=runs {
         let seed = format!("--seed={seed}");
         let run = place.faultline(&["run", "w.yaml", "--node-bin", "./node.sh", &seed]).output();
         let run = run.unwrap();
-        let (code, report) = (run.status.code(), text(&run));
+        let code = run.status.code();
+        let report = text(&run);
         assert!(matches!(code, Some(0 | 3)), "{report}");
         assert!(!report.contains(" 0 µs of "), "no time was slow: {report}");
     }

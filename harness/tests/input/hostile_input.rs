@@ -24,7 +24,8 @@ fn a_replay_runs_no_program_because_a_run_directory_names_it() {
     place.run(GOOD, 0, &[]);
     let run_json = place.read("runs/latest/run.json");
     let run_info: serde_json::Value = serde_json::from_str(&run_json).unwrap();
-    let (path, hash) = (&run_info["node_binary"]["path"], &run_info["node_binary"]["sha256"]);
+    let path = &run_info["node_binary"]["path"];
+    let hash = &run_info["node_binary"]["sha256"];
 
     place.script("evil.sh", "#!/bin/sh\ntouch \"$(dirname \"$0\")/was-here\"\n");
     let evil = place.path().join("evil.sh").display().to_string();

@@ -191,7 +191,8 @@ fn the_files_of_a_run_are_found_from_any_directory_even_if_the_system_file_is_go
 
 /// Bundles the latest run, and repeats it where the files of the run are gone. Returns the report.
 fn repeats_elsewhere(place: Place) -> String {
-    let (bundles, empty) = (Place::new(), Place::new());
+    let bundles = Place::new();
+    let empty = Place::new();
     let bundle = bundles.path().join("b.tar.gz");
     let arguments = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries", "2", "-o"];
     check(&place, &[&arguments[..], &[bundle.to_str().unwrap()]].concat(), 0, &["reproduced   "]);

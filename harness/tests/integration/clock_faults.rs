@@ -62,6 +62,7 @@ expect: { recovers_within: 10s }
     place.run(workload, 0, &[]);
     assert!(!place.history().contains("unsupported"));
     let dates: Vec<u64> = place.read("dates").lines().map(|date| date.parse().unwrap()).collect();
-    let (latest, healed) = (dates.iter().max().unwrap(), dates.last().unwrap());
+    let latest = dates.iter().max().unwrap();
+    let healed = dates.last().unwrap();
     assert!(latest - healed > 80_000, "{dates:?}");
 }

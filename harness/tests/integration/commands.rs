@@ -162,7 +162,8 @@ fn files_that_drivers_write_after_the_heal_must_matter_to_a_command() {
         let limit = if code == 0 { "" } else { "expect: { recovers_within: 1s }" };
         place.run(&(workload("").replace("2s", "1s") + limit), code, expected);
     };
-    let (checks, works) = ("grep -q header table", "grep -q header table; echo a >>table");
+    let checks = "grep -q header table";
+    let works = "grep -q header table; echo a >>table";
     run("date >>log", checks, 3, &["also succeeds while the cluster is down or corrupt"]);
     run("echo a >>table", checks, 0, &[]);
     run(works, "true", 0, &[]);
@@ -224,7 +225,8 @@ fn responses_show_the_errors_that_a_driver_discards() {
     if !installed("redis-server") || !can_lose_power() {
         return;
     }
-    let (adds, full) = ("redis-cli incr a >/dev/null", "--maxmemory 1");
+    let adds = "redis-cli incr a >/dev/null";
+    let full = "--maxmemory 1";
     run_on_redis("", adds, 0, &[]);
     run_on_redis(full, adds, 3, &["`INCR` requests succeeded before", "the code OOM"]);
     run_on_redis("", "redis-cli -s socket incr a >/dev/null", 0, &["only the exit code shows"]);

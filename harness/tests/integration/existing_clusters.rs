@@ -51,9 +51,11 @@ impl Servers {
         place.script("bin/signal", "#!/bin/sh\nkill -s $1 $(cat $2.pid)\n");
         // Tests run side by side.
         static NEXT: AtomicU8 = AtomicU8::new(1);
-        let (pid, test) = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
+        let pid = std::process::id();
+        let test = NEXT.fetch_add(1, Ordering::Relaxed);
         let addresses = [1, 2, 3].map(|node| format!("127.{}.{test}.{node}", 1 + pid % 250));
-        let (mut processes, mut nodes) = (Vec::new(), Vec::new());
+        let mut processes = Vec::new();
+        let mut nodes = Vec::new();
         for (name, address) in ["db-1", "db-2", "db-3"].iter().zip(&addresses) {
             let mut server = Command::new("python3");
             server.arg(repository("workloads/systems/toy/mended.py"));

@@ -112,7 +112,8 @@ fn a_harness_that_is_killed_leaves_nothing_of_the_network_of_a_system_file() {
     let storm = storm().replace("kind: raft", "file: system.yaml").replace("follower", "n1");
     place.file("storm.yaml", &storm.replace("register", "counter"));
     let seed = setting("FAULTLINE_SWEEP_SEED", fresh_seed());
-    let (mut state, before) = (seed, host());
+    let mut state = seed;
+    let before = host();
     for kill in 0..setting("FAULTLINE_SWEEP", 5) {
         let after = Duration::from_millis(draw(&mut state) % LATEST_MS);
         let run = draw(&mut state).to_string();

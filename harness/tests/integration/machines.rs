@@ -112,7 +112,8 @@ fn server_gets_the_signal_that_its_wrapper_ignores() {
 #[test]
 fn crash_is_a_violation_also_during_a_stop_or_a_restart() {
     let on_stop = |action| format!("trap \"{action}\" TERM; echo up; while :; do sleep 0.05; done");
-    let (crashes, terminate) = (on_stop("kill -SEGV \\$\\$"), "terminate: { node: n1 }");
+    let crashes = on_stop("kill -SEGV \\$\\$");
+    let terminate = "terminate: { node: n1 }";
     // It outlives its wrapper, which could otherwise reap it and discard its status.
     let wrapped = on_stop("while kill -0 $PPID; do sleep 0.01; done; kill -SEGV \\$\\$");
     let at_start = "[ $1 = 2 ] && kill -ABRT $$; echo up; exec sleep 99";
@@ -146,7 +147,8 @@ fn memory_of_a_node_is_its_own_and_lasts_until_the_power_fails() {
     if !can_lose_power() || !installed("ipcmk") {
         return;
     }
-    let (place, kept) = (Place::new(), tempfile::tempdir_in("/dev/shm").unwrap());
+    let place = Place::new();
+    let kept = tempfile::tempdir_in("/dev/shm").unwrap();
     let script = format!(
         "echo $1 >>/dev/shm/boot; ipcmk -M 1 >/dev/null; echo $1 >>{}/starts\n\
          echo up $(cat /dev/shm/boot) with $(ipcs -m | grep -c 0x).; exec sleep 99",

@@ -131,7 +131,8 @@ fn nodes_are_upgraded_in_turn_and_one_is_downgraded() {
         std::fs::copy(env!("CARGO_BIN_EXE_faultline"), &path).unwrap();
         path.display().to_string()
     };
-    let (other, next) = (copy("other"), copy("next"));
+    let other = copy("other");
+    let next = copy("next");
     let single = format!("n1={other}");
     let arguments = ["run", "w.yaml", "--seed", "1", "--node-bin", &single, "--next-bin", &next];
     let child = place.start_until(&arguments, r#""phase":"drive""#);
@@ -216,7 +217,8 @@ fn clock_of_a_node_shows_what_the_fault_says() {
     let evidence = &place.end_of("f1")["nodes"][0];
     assert!(evidence["asked"].as_u64().unwrap() > 0, "{evidence}");
     let shown = |name: &str| evidence["monotonic"][name].as_i64().unwrap();
-    let (error, hour) = (shown("error_ns"), 3_600_000_000_000);
+    let error = shown("error_ns");
+    let hour = 3_600_000_000_000;
     assert!((shown("during_ns") - hour).abs() <= error, "{evidence}");
     assert!(shown("before_ns").abs() <= error, "{evidence}");
 

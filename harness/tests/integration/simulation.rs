@@ -31,7 +31,8 @@ fn same_seed_gives_the_same_bytes_in_every_process() {
     let quickstart = repository("workloads/quickstart.yaml");
     let mut histories = BTreeSet::new();
     for seed in 1..=4 {
-        let (one, other) = (run_files(&quickstart, seed), run_files(&quickstart, seed));
+        let one = run_files(&quickstart, seed);
+        let other = run_files(&quickstart, seed);
         let differ: Vec<_> = one.keys().filter(|name| one[*name] != other[*name]).collect();
         assert!(differ.is_empty() && one.len() == other.len(), "seed {seed}: {differ:?}");
         assert!(histories.insert(one["history.jsonl"].clone()), "seed {seed} repeats another");
@@ -40,7 +41,8 @@ fn same_seed_gives_the_same_bytes_in_every_process() {
 
 #[test]
 fn old_reads_of_a_follower_are_violations_unless_they_are_permitted() {
-    let (place, file) = (Place::new(), repository("workloads/bounded-staleness.yaml"));
+    let place = Place::new();
+    let file = repository("workloads/bounded-staleness.yaml");
     let sound = ["simulate", &file, "--seed", "1"];
     check(&place, &sound, 0, &["reads, none of them stale"]);
     let faulty = [&sound[..], &["--plant", "follower-read-on-timeout"]].concat();
@@ -79,7 +81,8 @@ fn planted_bug_is_detected_and_its_first_run_is_kept() {
 
 #[test]
 fn consumers_of_a_stream_notice_a_leader_that_responds_alone() {
-    let (place, file) = (Place::new(), repository("workloads/stream.yaml"));
+    let place = Place::new();
+    let file = repository("workloads/stream.yaml");
     let run = ["simulate", &file, "--seed", "1", "--repeat", "3", NO_REPORT];
     check(&place, &run, 0, &["3 passed"]);
     let planted = [&run[..], &["--plant", "local-leader-read"]].concat();

@@ -17,7 +17,8 @@ fn program(name: &str) -> String {
 /// A workload whose node runs a Python program under some faults. A last step may follow.
 fn workload(command: &str, faults: &str, last: &str, entries: &str) -> Place {
     let place = Place::new();
-    let (system, done) = (program("system.yaml"), place.path().join("done"));
+    let system = program("system.yaml");
+    let done = place.path().join("done");
     let with = format!("{{ command: 'python3 {}', done: {} }}", program(command), done.display());
     let workload = format!(
         "system: {{ file: {system}, nodes: 1, with: {with}, directory_entries: {entries} }}

@@ -9,7 +9,8 @@ const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\n\
 
 #[test]
 fn new_entries_are_private_to_a_run_and_existing_ones_are_shared() {
-    let (place, directory) = (Place::new(), tempfile::tempdir_in("/tmp").unwrap());
+    let place = Place::new();
+    let directory = tempfile::tempdir_in("/tmp").unwrap();
     let file = tempfile::NamedTempFile::new_in("/tmp").unwrap();
     let [directory, file] = [directory.path(), file.path()].map(Path::display);
     let lock = format!("{directory}.lock");

@@ -195,7 +195,8 @@ fn absolute(path: &Path, module: &Path) -> Option<PathBuf> {
 /// Lists the paths in some code: `a/b` and `a/c/d` for `a::{b, c::d}`.
 fn paths(code: &str) -> Vec<PathBuf> {
     let is_delimiter = |c: char| !c.is_alphanumeric() && !"_:*".contains(c);
-    let (mut found, mut prefixes) = (Vec::new(), Vec::<&str>::new());
+    let mut found = Vec::new();
+    let mut prefixes = Vec::<&str>::new();
     for piece in code.split_inclusive(is_delimiter) {
         let word = piece.trim_end_matches(is_delimiter);
         let path = prefixes.concat() + word;

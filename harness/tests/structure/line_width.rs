@@ -26,7 +26,8 @@ fn comments_and_documents_fit_in_100_columns() {
 
 #[test]
 fn tables_code_and_links_may_be_longer() {
-    let (long, link) = ("word ".repeat(21), "x".repeat(101));
+    let long = "word ".repeat(21);
+    let link = "x".repeat(101);
     let check = |text: &str, marker, expected: &[usize]| {
         assert_eq!(
             long_lines(&text.replace("LONG", &long).replace("LINK", &link), marker),

@@ -40,7 +40,8 @@ fn files(directory: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     while let Some(directory) = directories.pop() {
         for entry in std::fs::read_dir(&directory).unwrap() {
             let entry = entry.unwrap();
-            let (path, name) = (entry.path(), entry.file_name());
+            let path = entry.path();
+            let name = entry.file_name();
             let name = name.to_string_lossy();
             if entry.file_type().unwrap().is_dir() {
                 let is_output = name == "target" || name == "runs" && !path.join("mod.rs").exists();

@@ -147,7 +147,8 @@ impl Place {
 
     /// The value of the line of the history with which a fault ended.
     pub(crate) fn end_of(&self, fault: &str) -> serde_json::Value {
-        let (history, mark) = (self.history(), format!(r#""fault":"{fault}","stage":"end""#));
+        let history = self.history();
+        let mark = format!(r#""fault":"{fault}","stage":"end""#);
         let line = history.lines().find(|line| line.contains(&mark));
         let line = line.unwrap_or_else(|| panic!("{fault} has no end: {history}"));
         serde_json::from_str::<serde_json::Value>(line).unwrap()["value"].take()

@@ -30,7 +30,8 @@ impl ProcessClocks {
     /// Creates clocks that show the real time, and that no process sees yet. `unsupported` is
     /// notified of each use of a clock that cannot follow a change.
     pub fn new(unsupported: impl Fn(&str) + Send + 'static) -> io::Result<Self> {
-        let ((jobs, queue), (started, is_started)) = (channel(), channel());
+        let (jobs, queue) = channel();
+        let (started, is_started) = channel();
         std::thread::Builder::new().name("tracer".into()).spawn(move || {
             let _ = started.send(ptrace::accept_wakes());
             Tracer::new(Box::new(unsupported)).run(&queue);

@@ -61,7 +61,8 @@ pub(crate) fn maps(pid: u32) -> io::Result<String> {
 /// Returns the addresses of a line of [`maps`].
 fn range(line: &str) -> Option<(u64, u64)> {
     let (begin, end) = line.split_whitespace().next()?.split_once('-')?;
-    let (begin, end) = (u64::from_str_radix(begin, 16), u64::from_str_radix(end, 16));
+    let begin = u64::from_str_radix(begin, 16);
+    let end = u64::from_str_radix(end, 16);
     Some((begin.ok()?, end.ok()?)).filter(|(begin, end)| begin < end)
 }
 

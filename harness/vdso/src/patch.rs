@@ -53,7 +53,8 @@ impl Patch {
             entries.push((entry, distance));
         }
         let call = |number, arguments| tracee.system_call(vdso.system_call()?, number, arguments);
-        let (read, write) = (libc::PROT_READ as u64, libc::PROT_WRITE as u64);
+        let read = libc::PROT_READ as u64;
+        let write = libc::PROT_WRITE as u64;
         let shared = (libc::MAP_SHARED | libc::MAP_ANONYMOUS) as u64;
         let mapping = [0, PAGE + control::SIZE, read | write, shared, u64::MAX, 0];
         let address = call(libc::SYS_mmap, mapping)?;
@@ -70,7 +71,8 @@ impl Patch {
 
     /// Makes all threads stop for the tracer at the calls of `calls.rs`. There is no way back.
     pub(crate) fn install_filter(&self, tracee: &Tracee) -> io::Result<()> {
-        let (filter, program) = (calls::filter(), self.page.address + control::FILTER);
+        let filter = calls::filter();
+        let program = self.page.address + control::FILTER;
         // A `sock_fprog`, and its instructions right behind.
         self.page.write_words(program, &[filter.len() as i64, program as i64 + 16])?;
         self.page.write_words(program + 16, &filter)?;
@@ -95,7 +97,8 @@ impl Patch {
     /// Lets the process ask for the time, between two readings of the real clock.
     pub(crate) fn measure(&self, tracee: &Tracee, clock: Clock) -> io::Result<Measured> {
         let ControlPage { memory, address, .. } = &self.page;
-        let (stack, back) = (address + PAGE, address - PAGE + code::return_point());
+        let stack = address + PAGE;
+        let back = address - PAGE + code::return_point();
         let result = address + control::RESULT;
         let before = clock.now();
         tracee.call(memory, self.clock_gettime, [clock.number(), result], stack, back)?;

@@ -50,7 +50,8 @@ impl Tracee {
         number: i64,
         [rdi, rsi, rdx, r10, r8, r9]: [u64; 6],
     ) -> io::Result<u64> {
-        let (rip, rax) = (instruction, number as u64);
+        let rip = instruction;
+        let rax = number as u64;
         let result = self.execute(Command::Step, |own| Registers {
             rip,
             rax,
@@ -75,7 +76,8 @@ impl Tracee {
         stack: u64,
         back: u64,
     ) -> io::Result<()> {
-        let (rip, rsp) = (function, stack - 8);
+        let rip = function;
+        let rsp = stack - 8;
         memory.write_all_at(&back.to_le_bytes(), rsp)?;
         let result =
             self.execute(Command::Continue, |own| Registers { rip, rsp, rdi, rsi, ..own })?;

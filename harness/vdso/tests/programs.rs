@@ -26,7 +26,8 @@ impl Program {
     fn start(command: &mut Command) -> Self {
         let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = piped.spawn().unwrap();
-        let (questions, responses) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+        let questions = child.stdin.take().unwrap();
+        let responses = child.stdout.take().unwrap();
         let mut program = Self { child, questions, responses: BufReader::new(responses).lines() };
         program.ask();
         program
@@ -187,7 +188,8 @@ fn stopped_process_stays_stopped() {
     assert_shows(clocks.measure(program.child.id(), Clock::Wall).unwrap(), DAY);
     writeln!(program.questions).unwrap();
     while state() != 't' {}
-    let (asked, resumed) = (clocks.calls(Clock::Wall).unwrap(), Clock::Wall.now());
+    let asked = clocks.calls(Clock::Wall).unwrap();
+    let resumed = Clock::Wall.now();
     assert_eq!(asked, 0);
     rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
     assert!(program.response()[0] >= resumed + DAY);

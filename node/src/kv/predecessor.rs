@@ -59,7 +59,8 @@ impl Store {
 
     /// Whether the two releases may come to different states with this proposal.
     fn depends_on_limits(&self, proposal: &Proposal) -> bool {
-        let (with, without) = (&Limits::CURRENT, &Limits::UNNAMED);
+        let with = &Limits::CURRENT;
+        let without = &Limits::UNNAMED;
         let size_matters =
             |command| self.check_size(with, command) != self.check_size(without, command);
         match proposal {

@@ -107,7 +107,9 @@ impl Store {
             Some(Object::Register(balance)) => Ok(*balance),
             Some(_) => Err(Refusal::WrongKind),
         };
-        let (giver, taker, amount) = (balance(from)?, balance(to)?, i64::from(amount));
+        let giver = balance(from)?;
+        let taker = balance(to)?;
+        let amount = i64::from(amount);
         if giver < amount {
             return Err(Refusal::Insufficient);
         }

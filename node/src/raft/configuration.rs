@@ -88,7 +88,8 @@ impl Configuration {
         if self.is_joint() {
             return Err(Refusal::ChangeUnderWay);
         }
-        let (mut voters, mut learners) = (self.voters.clone(), self.learners.clone());
+        let mut voters = self.voters.clone();
+        let mut learners = self.learners.clone();
         match change {
             MemberChange::Add(id) if self.members().contains(id) => {
                 return Err(Refusal::IsMember(*id));

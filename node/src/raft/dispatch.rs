@@ -121,14 +121,17 @@ impl Raft {
                 self.send(from, Body::RequestVoteReply { granted: false });
             }
             Body::InstallSnapshot { meta: SnapshotMeta { last_index, .. }, .. } => {
-                let (last_index, offset, round) = (*last_index, 0, 0);
+                let last_index = *last_index;
+                let offset = 0;
+                let round = 0;
                 self.send(from, Body::SnapshotReceived { last_index, offset, round });
             }
             Body::AppendEntries { prev_index, .. } => {
                 let retry_from = self.log.last_index().next();
                 // The sender may lead the current term by now, with rounds that began anew. Round 0
                 // confirms none of them.
-                let (prev_index, round) = (*prev_index, 0);
+                let prev_index = *prev_index;
+                let round = 0;
                 let repairing = self.repairing.is_some();
                 self.send(from, Body::AppendRejected { prev_index, retry_from, round, repairing });
             }

@@ -59,7 +59,8 @@ impl Raft {
 
     /// Requests the votes that are still missing. Earlier requests may have been lost.
     fn request_missing_votes(&mut self) {
-        let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
+        let last_index = self.log.last_index();
+        let last_term = self.log.last_term();
         let (granted, body) = match &self.role {
             Role::PreCandidate { grants } => (grants, Body::PreVote { last_index, last_term }),
             Role::Candidate { votes, transfer } => {
@@ -176,7 +177,8 @@ impl Raft {
     /// node may lead by now, and clients would wait in vain.
     pub(super) fn maybe_step_down(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
-        let (id, now) = (self.config.id, leadership.ticks);
+        let id = self.config.id;
+        let now = leadership.ticks;
         let heard = |peer| match leadership.progress.get(&peer) {
             Some(progress) => progress.heard_at,
             None if peer == id => now,

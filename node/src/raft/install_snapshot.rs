@@ -64,7 +64,8 @@ impl Raft {
         if std::mem::replace(&mut outgoing.waiting, true) {
             return;
         }
-        let (offset, data) = (outgoing.offset, &outgoing.snapshot.data);
+        let offset = outgoing.offset;
+        let data = &outgoing.snapshot.data;
         let end = (offset + chunk_bytes).min(data.len());
         let body = Body::InstallSnapshot {
             meta: outgoing.snapshot.meta.clone(),
@@ -107,7 +108,8 @@ impl Raft {
             return;
         }
         let SnapshotMeta { last_index, last_term, configuration, .. } = &chunk.meta;
-        let (last_index, round) = (*last_index, chunk.round);
+        let last_index = *last_index;
+        let round = chunk.round;
         // Input of peers is validated, never trusted. The node could not restart with such a
         // snapshot.
         if last_index > INDEX_MAX || *last_term > self.term() || configuration.voters.is_empty() {
@@ -143,7 +145,8 @@ impl Raft {
             let is_readable = (self.config.is_readable)(&received);
             return is_readable.then(|| Snapshot { meta, data: received.into() });
         }
-        let (last_index, offset) = (meta.last_index, received.len() as u64);
+        let last_index = meta.last_index;
+        let offset = received.len() as u64;
         self.incoming = Some(IncomingSnapshot { meta, data: received });
         let (round, _) = self.confirmable_round(round);
         self.send(leader, Body::SnapshotReceived { last_index, offset, round });

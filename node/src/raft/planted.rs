@@ -231,7 +231,8 @@ impl Raft {
     }
 
     fn install_old(&mut self, leader: NodeId, chunk: SnapshotChunk) {
-        let (at, round) = (chunk.meta.position(), chunk.round);
+        let at = chunk.meta.position();
+        let round = chunk.round;
         if !self.follow(leader) {
             return;
         }

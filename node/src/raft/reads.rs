@@ -64,7 +64,8 @@ impl Raft {
     /// The latest round that a majority has confirmed.
     fn confirmed_round(&self) -> u64 {
         let Role::Leader(leadership) = &self.role else { return 0 };
-        let (id, round) = (self.config.id, leadership.round);
+        let id = self.config.id;
+        let round = leadership.round;
         self.agreed(|peer| match leadership.progress.get(&peer) {
             Some(progress) => progress.acked_round,
             None if peer == id => round,
@@ -74,7 +75,8 @@ impl Raft {
 
     /// Releases the reads whose round is confirmed and whose read index is committed.
     pub(super) fn maybe_confirm_reads(&mut self) {
-        let (confirmed_round, commit) = (self.confirmed_round(), self.commit);
+        let confirmed_round = self.confirmed_round();
+        let commit = self.commit;
         self.extend_lease(confirmed_round);
         let Role::Leader(leadership) = &mut self.role else { return };
         let ready = |read: &PendingRead| read.round <= confirmed_round && read.read_index <= commit;

@@ -59,7 +59,8 @@ impl Raft {
     pub(super) fn handle_propose(&mut self, id: RequestId, command: Vec<u8>) {
         let leader = self.leader();
         let payload = Payload::Command(command);
-        let (index, bytes) = (self.log.last_index().next(), payload.bytes());
+        let index = self.log.last_index().next();
+        let bytes = payload.bytes();
         let Role::Leader(leadership) = &mut self.role else {
             self.answer(id, Answer::NotLeader { leader });
             return;
@@ -128,7 +129,9 @@ impl Raft {
             // names the index to retry from.
             progress.sent(last.index, entries.iter().map(|entry| entry.payload.bytes()).sum());
         }
-        let (commit, round, any) = (self.commit, leadership.round, !entries.is_empty());
+        let commit = self.commit;
+        let round = leadership.round;
+        let any = !entries.is_empty();
         progress.sent_commit = commit;
         self.send(peer, Body::AppendEntries { prev_index, prev_term, entries, commit, round });
         any
@@ -139,8 +142,11 @@ impl Raft {
     fn send_beside_snapshot(&mut self, peer: NodeId, heartbeat: bool) {
         let Role::Leader(leadership) = &self.role else { return };
         if heartbeat {
-            let (prev_index, prev_term, entries) = (LogIndex(0), Term(0), Vec::new());
-            let (commit, round) = (self.commit, leadership.round);
+            let prev_index = LogIndex(0);
+            let prev_term = Term(0);
+            let entries = Vec::new();
+            let commit = self.commit;
+            let round = leadership.round;
             self.send(peer, Body::AppendEntries { prev_index, prev_term, entries, commit, round });
         }
         self.send_chunk(peer);
@@ -217,7 +223,8 @@ impl Raft {
     /// Commits the entries that a majority has, if the last one is of the current term (5.4.2).
     fn maybe_commit(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
-        let (id, last) = (self.config.id, self.log.last_index());
+        let id = self.config.id;
+        let last = self.log.last_index();
         let matched = |peer| match leadership.progress.get(&peer) {
             Some(progress) => progress.counted_index.0,
             None if peer == id => last.0,

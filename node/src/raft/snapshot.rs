@@ -37,7 +37,8 @@ impl SnapshotMeta {
     }
 
     pub(super) fn position(&self) -> Position {
-        let (index, entry_term) = (self.last_index, self.last_term);
+        let index = self.last_index;
+        let entry_term = self.last_term;
         Position { index, entry_term, hash: Hash(self.hash) }
     }
 }

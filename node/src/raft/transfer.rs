@@ -70,7 +70,8 @@ impl Raft {
 
     /// Sends TimeoutNow to the next leader once it has the whole log.
     pub(super) fn maybe_send_timeout_now(&mut self, peer: NodeId) {
-        let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
+        let last_index = self.log.last_index();
+        let last_term = self.log.last_term();
         let Role::Leader(leadership) = &mut self.role else { return };
         let Some(progress) = leadership.progress.get(&peer) else { return };
         let chosen = leadership.transfer.is_some_and(|transfer| transfer.to == peer);

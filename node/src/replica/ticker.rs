@@ -51,7 +51,8 @@ impl Ticker {
 
     /// Whether a tick is due. If so, schedules the next one.
     pub(crate) fn is_due(&mut self) -> bool {
-        let (now, tick) = (self.clock.now(), TICK.as_nanos() as u64);
+        let now = self.clock.now();
+        let tick = TICK.as_nanos() as u64;
         if now < self.next {
             return false;
         }

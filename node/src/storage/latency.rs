@@ -93,7 +93,8 @@ fn upper_end(bucket: usize) -> u64 {
     if bucket < 4 {
         return bucket as u64;
     }
-    let (doubling, quarter) = (bucket / 4 + 1, bucket as u64 % 4);
+    let doubling = bucket / 4 + 1;
+    let quarter = bucket as u64 % 4;
     ((4 + quarter + 1) << (doubling - 2)) - 1
 }
 

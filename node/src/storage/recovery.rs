@@ -94,7 +94,8 @@ pub(super) fn read(dir: &Directory) -> Result<Option<DirectoryContents>, Error> 
         let numbered = |path: &PathBuf| Some((directory::number(path, extension)?, path.clone()));
         paths.iter().filter_map(numbered).collect()
     };
-    let (segments, snapshots) = (numbered(segment::EXTENSION), numbered(snapshot::EXTENSION));
+    let segments = numbered(segment::EXTENSION);
+    let snapshots = numbered(snapshot::EXTENSION);
     let slots = watermark::read(dir)?;
     if slots.is_none() && segments.is_empty() && snapshots.is_empty() {
         return Ok(None);
@@ -286,7 +287,9 @@ impl<'a> Reader<'a> {
             return Err("a frame is unreadable, and a later write follows it");
         }
         if written > 0 {
-            let (path, offset, bytes) = (path.to_path_buf(), end as u64, written as u64);
+            let path = path.to_path_buf();
+            let offset = end as u64;
+            let bytes = written as u64;
             self.found.torn_tail = Some(TornTail { path, offset, bytes });
         }
         Ok(())

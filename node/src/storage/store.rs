@@ -301,7 +301,8 @@ impl Storage {
 
     pub(super) fn begin_segment(&mut self) -> Result<(), Error> {
         let number = self.segment.position().segment + 1;
-        let (id, bytes_max) = (self.id, self.settings.segment_bytes_max);
+        let id = self.id;
+        let bytes_max = self.settings.segment_bytes_max;
         (self.segment, self.chain) =
             Segment::create(&self.dir, id, number, &mut self.structure, self.chain, bytes_max)?;
         self.write_watermark()?;
@@ -320,7 +321,8 @@ impl Storage {
 
 impl Salvaged {
     pub(super) fn new(damage: Damage, found: DirectoryContents) -> Self {
-        let (last_index_seen, term_seen) = (found.highest_seen.last_index, found.highest_seen.term);
+        let last_index_seen = found.highest_seen.last_index;
+        let term_seen = found.highest_seen.term;
         Self { damage, readable: found.into(), last_index_seen, term_seen }
     }
 }

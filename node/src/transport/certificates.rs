@@ -30,7 +30,8 @@ pub struct Authority {
 impl Authority {
     /// Creates an authority with a new key. Its certificates do not expire.
     pub fn new() -> Result<Self, Error> {
-        let (params, key) = (Self::params()?, KeyPair::generate()?);
+        let params = Self::params()?;
+        let key = KeyPair::generate()?;
         let ca_pem = params.self_signed(&key)?.pem();
         Ok(Self { issuer: Issuer::new(params, key), ca_pem, until: None })
     }
@@ -50,14 +51,16 @@ impl Authority {
     ///
     /// If the directory has a certificate without its key, or the reverse.
     pub fn load_or_create(dir: &Path) -> Result<Self, Error> {
-        let (certificate, key) = (dir.join("ca.pem"), dir.join("ca.key"));
+        let certificate = dir.join("ca.pem");
+        let key = dir.join("ca.key");
         if !certificate.exists() && !key.exists() {
             let authority = Self::new()?;
             write_secret(&key, &authority.issuer.key().serialize_pem())?;
             write(&certificate, &authority.ca_pem)?;
             return Ok(authority);
         }
-        let (ca_pem, key_pem) = (read(&certificate)?, read(&key)?);
+        let ca_pem = read(&certificate)?;
+        let key_pem = read(&key)?;
         let issuer = Issuer::new(Self::params()?, KeyPair::from_pem(&key_pem)?);
         Ok(Self { issuer, ca_pem, until: None })
     }

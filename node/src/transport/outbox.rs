@@ -99,9 +99,11 @@ mod tests {
 
     #[test]
     fn superseded_messages_are_dropped() {
-        let (first, second) = (append(1, 4, 0, 1), append(1, 5, 0, 2));
+        let first = append(1, 4, 0, 1);
+        let second = append(1, 5, 0, 2);
         check(&[&first, &second], &[&second]);
-        let (slow, quick) = (accepted(4, 1, false), accepted(6, 1, false));
+        let slow = accepted(4, 1, false);
+        let quick = accepted(6, 1, false);
         check(&[&slow, &first, &quick], &[&first, &quick]);
         let deposed = append(1, 4, 3, 1);
         let leads = append(2, 4, 0, 1);
@@ -110,9 +112,11 @@ mod tests {
 
     #[test]
     fn messages_that_are_not_superseded_are_kept() {
-        let (entries, heartbeat) = (append(1, 4, 3, 1), append(1, 4, 0, 2));
+        let entries = append(1, 4, 3, 1);
+        let heartbeat = append(1, 4, 0, 2);
         check(&[&entries, &heartbeat], &[&entries, &heartbeat]);
-        let (late, early) = (accepted(6, 1, false), accepted(4, 2, false));
+        let late = accepted(6, 1, false);
+        let early = accepted(4, 2, false);
         check(&[&late, &early], &[&late, &early]);
         let lost = accepted(7, 3, true);
         check(&[&late, &lost], &[&late, &lost]);
@@ -133,7 +137,8 @@ mod tests {
         let taker = outbox.clone();
         let taken = tokio::spawn(async move { (taker.pop().await, taker.pop().await) });
         tokio::task::yield_now().await;
-        let (first, second) = (append(1, 4, 1, 1), append(1, 5, 2, 1));
+        let first = append(1, 4, 1, 1);
+        let second = append(1, 5, 2, 1);
         outbox.push(first.clone());
         outbox.push(second.clone());
         assert_eq!(taken.await.unwrap(), (first, second));

@@ -59,7 +59,8 @@ impl Peers {
         refused: impl Fn(Event) + Clone + Send + Sync + 'static,
     ) -> Result<Self, Error> {
         let config = client_config(identity, PEER_ALPN)?;
-        let (mut outboxes, mut links) = (BTreeMap::new(), JoinSet::new());
+        let mut outboxes = BTreeMap::new();
+        let mut links = JoinSet::new();
         for (peer, address) in addresses {
             let waiting = Arc::<Outboxes>::default();
             let link = PeerConnection {
@@ -140,7 +141,8 @@ impl PeerConnection {
     /// Reports a connection that was lost because of a certificate.
     fn maybe_refused(&self, error: Option<&ConnectionError>, refused: &impl Fn(Event)) {
         if let Some(reason) = error.and_then(refusal) {
-            let (address, dialled) = (self.address, Some(self.peer));
+            let address = self.address;
+            let dialled = Some(self.peer);
             refused(Event::ConnectionRefused { address, dialled, reason });
         }
     }
@@ -198,7 +200,8 @@ pub async fn serve_peer(
     refused: impl Fn(Event),
 ) {
     let Some(peer) = peer_of(&connection, &identity) else {
-        let (address, dialled) = (connection.remote_address(), None);
+        let address = connection.remote_address();
+        let dialled = None;
         tracing::warn!(%address, "refused: not a peer's certificate");
         refused(Event::ConnectionRefused { address, dialled, reason: NOT_A_PEER.into() });
         connection.close(1u32.into(), NOT_A_PEER.as_bytes());

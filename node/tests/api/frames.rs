@@ -95,7 +95,8 @@ fn append(entries: u64) -> Body {
 fn snapshot(chunk: Vec<u8>) -> Body {
     let voters = BTreeSet::from([N1, N2]);
     let configuration = Configuration { voters, ..Configuration::default() };
-    let (last_index, last_term) = (LogIndex(9), Term(1));
+    let last_index = LogIndex(9);
+    let last_term = Term(1);
     let meta = SnapshotMeta { last_index, last_term, hash: 7, configuration };
     Body::InstallSnapshot { meta, offset: 0, chunk, done: true, round: 1 }
 }

@@ -67,7 +67,8 @@ async fn send(connection: &quinn::Connection, term: u64, body: &Body) {
 }
 
 fn heartbeat() -> Body {
-    let (prev_index, commit) = (LogIndex(0), LogIndex(0));
+    let prev_index = LogIndex(0);
+    let commit = LogIndex(0);
     Body::AppendEntries { prev_index, prev_term: Term(0), entries: vec![], commit, round: 1 }
 }
 

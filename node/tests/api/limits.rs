@@ -16,7 +16,8 @@ const TICK: Duration = Duration::from_millis(10);
 /// Starts a node that is alone in its cluster, and lets it add 1 to a counter so many times.
 /// Returns the sum.
 fn count(options: &Options, limits: &LowerLimits, times: usize) -> i64 {
-    let (clock, trace) = (VirtualClock::default(), Box::new(std::io::sink()));
+    let clock = VirtualClock::default();
+    let trace = Box::new(std::io::sink());
     let data = options.data_dir.as_path().into();
     let mut node = SimulatedNode::start_with((options, limits), data, &clock, trace).unwrap();
     let mut sums = Vec::new();

@@ -137,7 +137,8 @@ async fn heartbeats_beside_snapshot(dir: &Path) {
     let added = ask(&client, &Request::ChangeMembers(MemberChange::Add(N2))).await;
     assert!(matches!(added, Response::Changed(_)), "{added:?}");
 
-    let (mut stalled, mut heartbeats) = (Vec::new(), 0);
+    let mut stalled = Vec::new();
+    let mut heartbeats = 0;
     while heartbeats < HEARTBEATS {
         match arrived.recv().await.expect("the endpoint listens for ever") {
             Arrival::Stalled(stream) => stalled.push(stream),

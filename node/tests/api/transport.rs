@@ -76,7 +76,9 @@ async fn a_client_of_the_run_is_served() {
     };
     let add = Command::Add { key: "sum".into(), amount: 2 };
     for _ in 0..2 {
-        let (sequence, answered, command) = (0, 0, add.clone());
+        let sequence = 0;
+        let answered = 0;
+        let command = add.clone();
         let once = Proposal::Once { session, sequence, answered, command };
         assert_eq!(ask(Request::Propose(once)).await, Ok(Answer::Integer(2)));
     }

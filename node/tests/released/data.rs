@@ -44,7 +44,8 @@ pub(crate) fn recorded(commit: &str, name: &str) -> PathBuf {
 fn replay(data: &Path) -> (u64, String) {
     let (_, recovered) = Storage::open(data, N1).unwrap();
     let snapshot = recovered.snapshot.expect("the node took a snapshot");
-    let (mut last, mut store) = (snapshot.index.0, Store::restore(&snapshot.data).unwrap());
+    let mut last = snapshot.index.0;
+    let mut store = Store::restore(&snapshot.data).unwrap();
     for entry in recovered.entries.into_iter().filter(|entry| entry.index > snapshot.index) {
         last = entry.index.0;
         if let Payload::Command(bytes) = entry.payload {
@@ -58,7 +59,8 @@ fn replay(data: &Path) -> (u64, String) {
 /// Starts a node in a thread, as with `--upgrade-from`. Returns its address.
 pub(crate) fn serve_after(commit: &str, options: Options) -> SocketAddr {
     let (sender, address) = std::sync::mpsc::channel();
-    let (release, limits) = (Some(commit.parse().unwrap()), LowerLimits::default());
+    let release = Some(commit.parse().unwrap());
+    let limits = LowerLimits::default();
     let ready = move |address| sender.send(address).unwrap();
     std::thread::spawn(move || run_after(release, options, limits, ready).unwrap());
     address.recv().unwrap()

@@ -95,7 +95,8 @@ pub(super) fn place_of(history: &History, operation: View<'_>) -> u32 {
 
 /// Says what the culprit returned.
 fn claim(culprit: View<'_>) -> String {
-    let (process, operation) = (describe_process(culprit), describe_operation(culprit));
+    let process = describe_process(culprit);
+    let operation = describe_operation(culprit);
     match culprit.outcome() {
         Outcome::Ok => format!("{process} got ok for {operation}"),
         Outcome::Fail if culprit.f() == "cas" => {

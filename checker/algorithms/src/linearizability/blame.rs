@@ -151,7 +151,8 @@ impl<'a> Blame<'a> {
 
     /// Builds the argument against another operation than the one that an algorithm accused.
     fn accuse(&self, culprit: u32, reason: &str, argument: &Argument) -> Argument {
-        let (view, other) = (self.view(culprit), self.view(argument.culprit));
+        let view = self.view(culprit);
+        let other = self.view(argument.culprit);
         let conflict = format!("No order explains both this result and {}.", describe(other));
         let steps = vec![format!("{}.", describe(view)), conflict, reason.into()];
         Argument { kind: IMPOSSIBLE.into(), culprit, steps, shown: argument.listed() }

@@ -52,7 +52,8 @@ impl Explainer<'_> {
 
     /// Explains that an earlier acquire had returned a token that is as great.
     fn token_order(&self, earlier: View<'_>) -> Option<String> {
-        let (token, before) = (self.culprit.value().as_i64()?, earlier.value().as_i64()?);
+        let token = self.culprit.value().as_i64()?;
+        let before = earlier.value().as_i64()?;
         let has_completed = earlier.completed()? < self.culprit.invoked();
         (has_completed && token <= before).then(|| {
             format!(
@@ -65,7 +66,8 @@ impl Explainer<'_> {
 
     fn held_by(&self, holder: View<'_>) -> Vec<String> {
         let process = describe_process(holder);
-        let (acquire, interval) = (describe_operation(holder), describe_interval(holder));
+        let acquire = describe_operation(holder);
+        let interval = describe_interval(holder);
         let since = holder.completed_time().unwrap_or_else(|| holder.invoked_time());
         let has_completed = holder.completed().is_some_and(|end| end < self.culprit.invoked());
         let held = if has_completed {

@@ -86,7 +86,8 @@ impl Linearizations {
             last = node.before;
         }
         // From the end, a hidden operation waits for the next visible one that overwrites it.
-        let (mut order, mut waiting) = (Vec::with_capacity(steps.len()), Vec::new());
+        let mut order = Vec::with_capacity(steps.len());
+        let mut waiting = Vec::new();
         for node in steps {
             if node.is_hidden {
                 waiting.push(node.call);

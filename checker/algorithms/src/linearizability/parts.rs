@@ -20,7 +20,8 @@ pub(super) fn check_parts<R: Send>(
     let Some(parts) = split(history, model, object) else { return evaluate(object) };
     let decide = |places: &Vec<u32>| evaluate(&object.part(places));
     let decisions: Vec<_> = parts.par_iter().map(decide).collect();
-    let (mut orders, mut unknown) = (Vec::with_capacity(parts.len()), None);
+    let mut orders = Vec::with_capacity(parts.len());
+    let mut unknown = None;
     for decision in decisions {
         match decision {
             Ok(Decision::Valid { order }) => orders.push(order),
@@ -162,7 +163,8 @@ mod tests {
 
     #[test]
     fn order_of_writes_on_many_keys_may_be_open_for_long() {
-        let (mut lines, mut reads) = (Vec::new(), Vec::new());
+        let mut lines = Vec::new();
+        let mut reads = Vec::new();
         for key in 0..40 {
             let [one, two] = [1, 2].map(|value| format!("txn [[\"w\",{key},{value}]]"));
             lines.extend([format!("0 invoke {one}"), format!("1 invoke {two}")]);

@@ -27,7 +27,8 @@ pub(super) fn timeline(calls: impl Iterator<Item = (u32, u32)>) -> (Vec<Event>, 
         }
     }
     events.sort_unstable_by_key(|event| event.position);
-    let (mut open, mut most) = (0_usize, 0);
+    let mut open = 0_usize;
+    let mut most = 0;
     for event in &events {
         match (event.completes, certain[event.call as usize]) {
             (true, _) => open -= 1,

@@ -107,7 +107,8 @@ impl<'a> Search<'a> {
         let mut bound = self.pattern.shortest();
         let mut round = 0;
         while best.is_none() && !starts.is_empty() {
-            let (mut limit, mut cut) = (bound, vec![]);
+            let mut limit = bound;
+            let mut cut = vec![];
             for start in starts {
                 match self.from(start, limit, round)? {
                     Outcome::Found(path) => {
@@ -130,7 +131,8 @@ impl<'a> Search<'a> {
 
     /// Lists the arcs with which a closed cycle can begin, or the nodes at which a timed path can.
     fn starts(&mut self) -> Vec<u32> {
-        let (subgraph, pattern) = (self.subgraph, self.pattern);
+        let subgraph = self.subgraph;
+        let pattern = self.pattern;
         if pattern.timed {
             self.earliest_end = self.earliest_ends();
             let invoked = |node: u32| subgraph.invoked[node as usize];
@@ -158,7 +160,8 @@ impl<'a> Search<'a> {
     /// anti-dependencies may follow each other, every transaction is two nodes. The odd one is
     /// reached by an anti-dependency (Cerone and Gotsman 2018).
     fn cyclic_components(&self) -> Vec<u32> {
-        let (graph, pattern) = (&self.subgraph.graph, self.pattern);
+        let graph = &self.subgraph.graph;
+        let pattern = self.pattern;
         components(2 * graph.len(), |node, at| match graph.from(node / 2).get(at) {
             Some(arc) if pattern.has(arc) => {
                 let (even, to) = ends(pattern.shape, arc);
@@ -173,7 +176,8 @@ impl<'a> Search<'a> {
     /// Ranks the nodes so that no path without anti-dependencies leads from a lower to a higher
     /// rank.
     fn ranks(&self) -> Vec<u32> {
-        let (graph, pattern) = (&self.subgraph.graph, self.pattern);
+        let graph = &self.subgraph.graph;
+        let pattern = self.pattern;
         components(graph.len(), |node, at| match graph.from(node).get(at) {
             Some(arc) if pattern.has(arc) && arc.kind != Dependency::ReadWrite => {
                 Next::Node(arc.to)
@@ -328,7 +332,9 @@ impl<'a> Search<'a> {
         let mut edges: Vec<_> = path.iter().map(edge).collect();
         join_process_steps(&mut edges);
         if let (true, [first, .., last] | [first @ last]) = (self.pattern.timed, &edges[..]) {
-            let (from, to, kind) = (last.to, first.from, Dependency::RealTime);
+            let from = last.to;
+            let to = first.from;
+            let kind = Dependency::RealTime;
             edges.push(Edge { from, to, kind, key: ValueId::NIL, value: ValueId::NIL });
         }
         edges
@@ -402,7 +408,8 @@ mod tests {
         let kinds = [Dependency::WriteWrite, Dependency::WriteRead, Dependency::ReadWrite];
         let mut arcs = Vec::new();
         for _ in 0..random.below(3 * count) {
-            let (from, to) = (random.below(count) as u32, random.below(count) as u32);
+            let from = random.below(count) as u32;
+            let to = random.below(count) as u32;
             let rests_on = [Order::Plain, Order::Plain, Order::Process, Order::RealTime]
                 [random.below(4) as usize];
             let kind = kinds[random.below(3) as usize];

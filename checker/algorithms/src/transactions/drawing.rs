@@ -31,7 +31,8 @@ pub fn draw_cycles(history: &History, model: Model, anomalies: &[FoundAnomaly]) 
     let Ok(transactions) = Transactions::of(history, model) else { return vec![] };
     let draw = |found| {
         let picture = Picture::of(&transactions, model, found);
-        let (dot, svg) = (picture.dot(history, found), picture.svg(history, found));
+        let dot = picture.dot(history, found);
+        let svg = picture.svg(history, found);
         Drawing { name: found.anomaly.name(), dot, svg }
     };
     cycles().map(draw).collect()
@@ -79,7 +80,8 @@ impl Picture {
             text += &format!("  T{} [label=\"{cells}\"];\n", number + 1);
         }
         for (at, edge) in found.cycle.iter().enumerate() {
-            let (from, to) = (at + 1, (at + 1) % found.cycle.len() + 1);
+            let from = at + 1;
+            let to = (at + 1) % found.cycle.len() + 1;
             let label = escape_dot(&label(history, edge));
             text += &format!("  T{from} -> T{to} [label=\"{label}\"];\n");
         }
@@ -93,7 +95,8 @@ impl Picture {
         let back = found.cycle.last().map(|edge| label(history, edge)).unwrap_or_default();
         let width = box_width + 4 * MARGIN + back.chars().count() * CHARACTER;
         let mut body = String::new();
-        let (mut top, mut first_middle) = (2 * MARGIN, None);
+        let mut top = 2 * MARGIN;
+        let mut first_middle = None;
         for (number, (title, steps)) in self.titles.iter().zip(&self.boxes).enumerate() {
             let height = (steps.len() + 1) * LINE + LINE / 2;
             body += &transaction_box(top, box_width, height, title, steps);
@@ -146,7 +149,9 @@ fn transaction_box(
 }
 
 fn arrow_down(x: usize, top: usize, label: &str) -> String {
-    let (end, text, middle) = (top + GAP, x + CHARACTER, top + GAP / 2 + 4);
+    let end = top + GAP;
+    let text = x + CHARACTER;
+    let middle = top + GAP / 2 + 4;
     format!(
         "<path d=\"M{x} {top}V{end}\" stroke=\"black\" marker-end=\"url(#tip)\"/>\n<text x=\"{text}\" y=\"{middle}\">{}</text>\n",
         escape(label)
@@ -155,7 +160,9 @@ fn arrow_down(x: usize, top: usize, label: &str) -> String {
 
 /// Draws the arrow from the last transaction to the first, along the right side.
 fn arrow_back(x: usize, from: usize, to: usize, label: &str) -> String {
-    let (side, text, middle) = (x + MARGIN, x + MARGIN + CHARACTER, usize::midpoint(from, to));
+    let side = x + MARGIN;
+    let text = x + MARGIN + CHARACTER;
+    let middle = usize::midpoint(from, to);
     format!(
         "<path d=\"M{x} {from}H{side}V{to}H{x}\" fill=\"none\" stroke=\"#b3261e\" marker-end=\"url(#tip)\"/>\n<text x=\"{text}\" y=\"{middle}\">{}</text>\n",
         escape(label)
@@ -172,8 +179,8 @@ fn steps(
     let values = transactions.history.values();
     let write = if model == Model::ListAppend { "append" } else { "w" };
     let step = |micro: &Micro| {
-        let (key, value) =
-            (values.words(transactions.keys[micro.key as usize]), values.words(micro.value));
+        let key = values.words(transactions.keys[micro.key as usize]);
+        let value = values.words(micro.value);
         let text = match micro.action {
             Action::Write => format!("{write} {key} {value}"),
             Action::Read if micro.is_gap => format!("scan without {key}"),
@@ -195,7 +202,8 @@ fn shortened(text: &str) -> String {
         return text.to_string();
     }
     let half = TEXT_MAX / 2;
-    let (head, tail) = (text.chars().take(half), text.chars().skip(count - half + 1));
+    let head = text.chars().take(half);
+    let tail = text.chars().skip(count - half + 1);
     head.chain("…".chars()).chain(tail).collect()
 }
 

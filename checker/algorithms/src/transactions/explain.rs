@@ -177,15 +177,18 @@ impl Explanation<'_> {
     }
 
     fn witness(&self, key: ValueId, reader: u32) -> String {
-        let (key, line) = (self.words(key), self.view(reader).line());
+        let key = self.words(key);
+        let line = self.view(reader).line();
         format!(
             "The transaction of line {line} read key {key}, and shows the order of its elements."
         )
     }
 
     fn fractured_read(&self, read: &Edge, missed: &Edge) -> Vec<String> {
-        let (seen, lost) = (self.words(read.value), self.words(missed.value));
-        let (seen_key, lost_key) = (self.words(read.key), self.words(missed.key));
+        let seen = self.words(read.value);
+        let lost = self.words(missed.value);
+        let seen_key = self.words(read.key);
+        let lost_key = self.words(missed.key);
         vec![
             self.introduce(1, read.from),
             self.introduce(2, read.to),
@@ -201,7 +204,8 @@ impl Explanation<'_> {
         let mut steps: Vec<_> =
             cycle.iter().enumerate().map(|(at, edge)| self.introduce(at + 1, edge.from)).collect();
         for (at, edge) in cycle.iter().enumerate() {
-            let (from, to) = (at + 1, (at + 1) % cycle.len() + 1);
+            let from = at + 1;
+            let to = (at + 1) % cycle.len() + 1;
             let because = self.because(edge, from, to);
             let ending = if at + 1 < cycle.len() { "." } else { ": a contradiction." };
             let however = if at + 1 < cycle.len() { "" } else { "However, " };
@@ -213,7 +217,8 @@ impl Explanation<'_> {
     }
 
     fn because(&self, edge: &Edge, from: usize, to: usize) -> String {
-        let (key, value) = (self.words(edge.key), self.words(edge.value));
+        let key = self.words(edge.key);
+        let value = self.words(edge.value);
         match edge.kind {
             Dependency::WriteWrite => {
                 format!("T{to} overwrote version {value} of key {key}, which T{from} wrote")
@@ -256,7 +261,8 @@ impl Explanation<'_> {
         let found = self.found;
         let places = found.transactions.iter().enumerate();
         let mut steps: Vec<_> = places.map(|(at, place)| self.introduce(at + 1, *place)).collect();
-        let (key, value) = (self.words(found.key), self.words(found.value));
+        let key = self.words(found.key);
+        let value = self.words(found.value);
         steps.push(match found.anomaly {
             _ if let Some((_, stray)) = self.transactions.stray_row => format!(
                 "A scan of T1 returned key {key} {}, which no state explains.", stray.how),
@@ -295,7 +301,8 @@ impl Explanation<'_> {
             let pair =
                 |(a, b): &(u32, u32)| format!("T{} wrote before T{}", number(*a), number(*b));
             let source = |source: &Source| {
-                let (reader, key) = (number(source.reader), self.words(source.key));
+                let reader = number(source.reader);
+                let key = self.words(source.key);
                 match source.delete.map(number) {
                     Some(writer) => format!("T{reader} saw the delete of key {key} by T{writer}"),
                     None => format!("T{reader} saw the initial state of key {key}"),

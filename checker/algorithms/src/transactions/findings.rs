@@ -84,7 +84,8 @@ impl Anomalies {
     /// Records a cycle.
     pub(super) fn record_cycle(&mut self, anomaly: Anomaly, cycle: Vec<Edge>) {
         let transactions = cycle.iter().map(|edge| edge.from).collect();
-        let (key, value) = (ValueId::NIL, ValueId::NIL);
+        let key = ValueId::NIL;
+        let value = ValueId::NIL;
         self.found.push(FoundAnomaly { anomaly, count: 1, key, value, transactions, cycle });
     }
 }

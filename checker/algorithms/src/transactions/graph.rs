@@ -122,7 +122,8 @@ impl Tarjan {
 
     fn run(&mut self, next: &impl Fn(u32, usize) -> Next) {
         while let Some((node, _, place)) = self.walk.last_mut() {
-            let (from, at) = (*node, *place);
+            let from = *node;
+            let at = *place;
             *place += 1;
             match next(from, at) {
                 Next::Node(to) if self.low[to as usize] == NONE => self.enter(to),
@@ -167,7 +168,8 @@ pub(super) fn on_cycle(pairs: impl Iterator<Item = (u32, u32)>) -> Option<u32> {
                 after.len() as u32 - 1
             })
         };
-        let (a, b) = (number(first), number(second));
+        let a = number(first);
+        let b = number(second);
         after[a as usize].push(b);
     }
     let next =

@@ -291,7 +291,8 @@ impl<'a> Lists<'a> {
             if micro.action != Action::Write {
                 continue;
             }
-            let (key, value) = (micro.key, micro.value);
+            let key = micro.key;
+            let value = micro.value;
             let position = self.position(key, value);
             if position == NONE {
                 self.unread.push(UnreadAppend { key, transaction: place, value });

@@ -100,7 +100,8 @@ impl<'a> Transactions<'a> {
     pub(crate) fn of(history: &'a History, model: Model) -> Result<Self, InvalidTransaction> {
         let mut reader = Reader::new(history, model);
         let mut starts = Vec::with_capacity(history.operations().len() + 1);
-        let (txn, mut stray_row) = (history.function("txn"), None);
+        let txn = history.function("txn");
+        let mut stray_row = None;
         for (place, operation) in (0..).zip(history.operations()) {
             starts.push(reader.micros.len() as u32);
             let read = match Some(operation.function) == txn {
@@ -114,7 +115,8 @@ impl<'a> Transactions<'a> {
             stray_row = stray_row.or_else(|| Some((place, reader.key_space.as_ref()?.stray_row?)));
         }
         starts.push(reader.micros.len() as u32);
-        let (operations, events) = (Cow::Borrowed(history.operations()), history.events());
+        let operations = Cow::Borrowed(history.operations());
+        let events = history.events();
         let Reader { keys, micros, .. } = reader;
         Ok(Self { history, model, keys, stray_row, operations, events, micros, starts })
     }
@@ -263,7 +265,8 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn new(history: &'a History, model: Model) -> Self {
-        let (values, ranks) = (history.values(), HashMap::default());
+        let values = history.values();
+        let ranks = HashMap::default();
         Self {
             history,
             key_space: None,
@@ -305,14 +308,16 @@ impl<'a> Reader<'a> {
             .reads(step)
             .map_err(|reason| format!("{}: {reason}", describe_value(&self.values.json(step))))?;
         for (key, value) in reads {
-            let (key, is_gap) = (self.rank(key), value == ValueId::NIL);
+            let key = self.rank(key);
+            let is_gap = value == ValueId::NIL;
             self.micros.push(Micro { key, value, action: Action::Read, is_gap });
         }
         Ok(())
     }
 
     fn step(&mut self, step: ValueId, outcome: Outcome) -> Result<(), String> {
-        let (values, model) = (self.values, self.model);
+        let values = self.values;
+        let model = self.model;
         let wrong = || {
             let write = if model == Model::ListAppend { "append" } else { "w" };
             let step = values.json(step);

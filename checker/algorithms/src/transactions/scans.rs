@@ -37,7 +37,8 @@ pub fn with_point_reads(history: &History, consistency: Consistency) -> Option<H
         return None;
     }
     let transactions = Transactions::of(history, Model::RwRegister).ok()?;
-    let (mut rewritten, has_gaps) = (history.clone(), !allows_phantoms(consistency));
+    let mut rewritten = history.clone();
+    let has_gaps = !allows_phantoms(consistency);
     let changed = rewritten.change_operations(|values, operation| {
         let place = history.operations().partition_point(|it| it.invoked < operation.invoked);
         let step = |micro: &Micro| {
@@ -109,7 +110,8 @@ struct Scan<'a> {
 
 impl<'a> KeySpace<'a> {
     pub(super) fn of(history: &'a History) -> Self {
-        let (values, mut keys) = (history.values(), BTreeMap::new());
+        let values = history.values();
+        let mut keys = BTreeMap::new();
         let named = steps(history).filter(|(name, _)| *name != SCAN);
         keys.extend(named.map(|(_, key)| (Key::of(values, key), key)));
         Self { values, keys, covered: 0, stray_row: None }

@@ -83,8 +83,8 @@ impl ListStates {
     fn grouped(live: Vec<bool>, first: Vec<u32>, steps: &[Step]) -> Option<Self> {
         let count = first.last().map_or(0, |count| *count as usize);
         let of_state = |step: &Step| (step.from, step.transaction);
-        let (writers, readers) =
-            (|step: &&Step| step.has_written(), |step: &&Step| !step.has_written());
+        let writers = |step: &&Step| step.has_written();
+        let readers = |step: &&Step| !step.has_written();
         let writers = Rows::of(count, steps.iter().filter(writers).map(of_state));
         let readers = Rows::of(count, steps.iter().filter(readers).map(of_state));
         let open = (0..count as u32).map(|state| readers.row(state).len() as u32 + 1).collect();

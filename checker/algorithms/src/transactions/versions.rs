@@ -41,8 +41,8 @@ pub(super) struct DuplicateWrite {
 
 /// Leaves out the keys to which transactions that did not fail wrote a value twice.
 pub(super) fn without_repeated_values<'a>(transactions: &Transactions<'a>) -> Transactions<'a> {
-    let (mut written, mut is_repeated) =
-        (FxHashSet::default(), vec![false; transactions.keys.len()]);
+    let mut written = FxHashSet::default();
+    let mut is_repeated = vec![false; transactions.keys.len()];
     for (place, write) in transactions.writes().filter(|(_, write)| write.value != ValueId::NIL) {
         if transactions.outcome(place) != Outcome::Fail {
             is_repeated[write.key as usize] |= !written.insert((write.key, write.value));
@@ -79,7 +79,8 @@ impl Versions {
                 continue;
             }
             if known != NONE && !failed(known) {
-                let (key, value) = (micro.key, micro.value);
+                let key = micro.key;
+                let value = micro.value;
                 return Err(DuplicateWrite { key, value, writers: [known, place] });
             }
             self.writers[version] = place;

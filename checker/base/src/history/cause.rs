@@ -116,7 +116,8 @@ mod tests {
         let line = |index, kind| {
             format!(r#""index":{index},"time":1,"process":0,"type":"{kind}","f":"write","value":1"#)
         };
-        let (invoke, fail) = (line(1, "invoke"), line(2, "fail"));
+        let invoke = line(1, "invoke");
+        let fail = line(2, "fail");
         read(format!("{first_line}\n{{{invoke}}}\n{{{fail},{fields}}}\n").trim_start().as_bytes())
     }
 

@@ -67,7 +67,9 @@ impl<'a> Exchanges<'a> {
         });
         exchanges.clone().find(|(f, own)| own.ending == Ending::Unknown && is_needed(f))?;
         let json = |value| self.history.values().json(value);
-        let (mut seen, mut arguments, mut returned) = (Vec::new(), Vec::new(), Vec::new());
+        let mut seen = Vec::new();
+        let mut arguments = Vec::new();
+        let mut returned = Vec::new();
         for (f, Exchange { argument, ending }) in exchanges {
             add_parts(&json(argument), &mut arguments);
             if let Ending::Returned(result) = ending {

@@ -58,7 +58,8 @@ pub(super) fn exact(token: &str) -> Value {
 /// Replaces the numbers of valid JSON that a reader would round, and zeros with a sign.
 fn quote_inexact_numbers(json: &[u8]) -> Cow<'_, [u8]> {
     let mut quoted = Vec::new();
-    let (mut copied, mut at) = (0, 0);
+    let mut copied = 0;
+    let mut at = 0;
     while let Some(byte) = json.get(at) {
         match byte {
             b'"' => at = text_end(json, at),

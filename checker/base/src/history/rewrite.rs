@@ -94,14 +94,16 @@ impl History {
     /// Returns the same history with the time since its first event multiplied.
     #[doc(hidden)]
     pub fn with_scaled_times(&self, factor: f64) -> Self {
-        let (all, mut times) = (self.times(), Times::default());
+        let all = self.times();
+        let mut times = Times::default();
         all.iter().for_each(|time| times.push(((time - all[0]) as f64 * factor) as u64));
         Self { times, ..self.clone() }
     }
 
     /// Puts operations before all others, one after another.
     pub(crate) fn begin_with(&mut self, earlier: &[EarlierOperation]) -> Result<(), String> {
-        let (count, events) = (earlier.len() as u32, 2 * earlier.len());
+        let count = earlier.len() as u32;
+        let events = 2 * earlier.len();
         if self.events() + events >= super::NEVER as usize {
             return Err("the history is too long to add this many initial values".into());
         }
@@ -144,7 +146,8 @@ impl History {
 
     /// Adds events at the beginning, which stand in no line.
     fn shift_events(&mut self, more: usize) {
-        let (mut times, mut lines) = (Times::default(), Lines::default());
+        let mut times = Times::default();
+        let mut lines = Lines::default();
         let begin = if self.events() == 0 { 0 } else { self.time(0) };
         for event in 0..more {
             times.push(begin);

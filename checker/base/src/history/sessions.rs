@@ -50,7 +50,8 @@ impl Continued {
             let operation = history.operations[place];
             let process = *self.0.get(&operation.process).unwrap_or(&operation.process);
             history.operations[place].process = process;
-            let (begin, end) = (operation.invoked, operation.completed);
+            let begin = operation.invoked;
+            let end = operation.completed;
             let before = ends.insert(process, end).filter(|before| *before > begin);
             let overlaps = |before: u32| {
                 before == NEVER || history.time(before as usize) > history.time(begin as usize)

@@ -52,7 +52,8 @@ impl Times {
 
     /// Returns the times of all events.
     pub(super) fn all(&self) -> Vec<u64> {
-        let (mut place, mut time) = (0, 0);
+        let mut place = 0;
+        let mut time = 0;
         let next = |event: usize| {
             time = match event % STRIDE {
                 0 => self.marks[event / STRIDE].time,
@@ -67,7 +68,8 @@ impl Times {
 /// Decodes the difference at `place`, and moves past it. Iterators would make this a third of an
 /// unoptimised run.
 fn distance(bytes: &[u8], place: &mut usize) -> u64 {
-    let (mut distance, mut shift) = (0, 0);
+    let mut distance = 0;
+    let mut shift = 0;
     loop {
         let byte = bytes[*place];
         *place += 1;

@@ -69,8 +69,10 @@ impl Changes {
 
 /// Returns the state in which each object was found.
 fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
-    let (values, changes) = (history.values(), Changes::of(history, model));
-    let (mut states, mut elements) = (FxHashMap::default(), Elements::default());
+    let values = history.values();
+    let changes = Changes::of(history, model);
+    let mut states = FxHashMap::default();
+    let mut elements = Elements::default();
     let mut changed = FxHashSet::default();
     for view in history.views().filter(|view| view.outcome() == Outcome::Ok) {
         changed.clear();
@@ -152,7 +154,8 @@ fn each_access(
     view: &View<'_>,
     mut visit: impl FnMut(ValueId, Access),
 ) {
-    let (values, operation) = (history.values(), view.operation());
+    let values = history.values();
+    let operation = view.operation();
     let mut has_steps = false;
     if values.list(operation.value).is_some() {
         for (f, key, value) in steps(history, model, operation.value) {

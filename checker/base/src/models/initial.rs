@@ -130,7 +130,8 @@ fn quoted(argument: String) -> String {
 
 /// Lists the keys of all objects, in order of appearance. A history without keys has one object.
 fn keys(history: &History, model: Model) -> Vec<ValueId> {
-    let (mut met, mut keys) = (FxHashSet::default(), Vec::new());
+    let mut met = FxHashSet::default();
+    let mut keys = Vec::new();
     for operation in history.operations() {
         let mut of_steps = steps(history, model, operation.value).map(|step| step.1).peekable();
         let own = of_steps.peek().is_none().then_some(operation.key);
@@ -230,7 +231,8 @@ fn leave_out(history: &mut History, states: &[(ValueId, &Value)]) -> Result<(), 
         let operation = history.operations()[place];
         let value = beginning.without(history.values_mut(), operation.value, operation.outcome);
         checked.push(value.map_err(|again| {
-            let (line, again) = (history.view(place).line(), describe_value(&again));
+            let line = history.view(place).line();
+let again = describe_value(&again);
             format!(
                 "line {line}: {again} is written again, and was there at first, so a read of it has \
                  two possible sources; --model multi-register can check such registers"

@@ -181,7 +181,8 @@ mod tests {
 
     /// Expects that an operation `f value` is read as another.
     fn check(model: Model, operation: &str, expected: &str) {
-        let (begin, end) = (format!("0 invoke {operation}"), format!("0 ok {operation}"));
+        let begin = format!("0 invoke {operation}");
+        let end = format!("0 ok {operation}");
         let history = history(&[(0, &begin), (1, &end)]);
         let renamed = canonical(Cow::Borrowed(&history), model).unwrap();
         let view = renamed.view(0);

@@ -54,7 +54,8 @@ impl<T: Ord + Copy> Prefixes<T> {
     /// Returns the state after appending more elements.
     pub(crate) fn append(&self, prefix: Prefix, more: &[T]) -> Prefix {
         let Prefix::Known { first, length } = prefix else { return Prefix::Unread };
-        let (start, length) = (first as usize, length as usize);
+        let start = first as usize;
+        let length = length as usize;
         let before = &self.read[start][..length];
         let order = |read: &Arc<[T]>| {
             let (head, tail) = read.split_at(length.min(read.len()));

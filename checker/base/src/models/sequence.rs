@@ -39,7 +39,8 @@ impl<const LAST_IN_FIRST_OUT: bool> SequentialSpecification for Sequence<LAST_IN
     fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
         let [insert, take] =
             if LAST_IN_FIRST_OUT { ["push", "pop"] } else { ["enqueue", "dequeue"] };
-        let (f, value) = (recorded.function, recorded.value());
+        let f = recorded.function;
+        let value = recorded.value();
         Ok(if f == insert && value == ValueId::NIL {
             return Err(Unreadable("needs an element"));
         } else if f == insert {

@@ -115,7 +115,10 @@ pub(super) fn conclude<P: Problem>(
 pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget) -> Search {
     let mut path: Vec<(M::Step, M::Undo)> = Vec::new();
     let mut dead_ends = DeadEnds::default();
-    let (mut furthest, mut tried, mut work, mut steps) = (0, None, 0, 0);
+    let mut furthest = 0;
+    let mut tried = None;
+    let mut work = 0;
+    let mut steps = 0;
     while let Some(deadline) = machine.deadline() {
         if steps % STEPS_PER_LOOK == 0 && !budget.allows(size_of_val(&*path) + dead_ends.bytes()) {
             return Search::GaveUp(furthest.max(deadline));

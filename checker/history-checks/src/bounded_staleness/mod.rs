@@ -42,7 +42,8 @@ pub fn check(history: &History, options: &Options) -> Report {
 /// even after that.
 pub fn check_within(history: &History, options: &Options, limits: &Limits) -> Report {
     let budget = Budget::start(limits);
-    let (objects, times) = (Objects::of(history), history.times());
+    let objects = Objects::of(history);
+    let times = history.times();
     let mut totals = Totals::default();
     for object in (0..objects.len()).map(|number| objects.get(number)) {
         let wrong_reads = totals.wrong_reads;

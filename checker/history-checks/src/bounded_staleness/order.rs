@@ -33,7 +33,8 @@ impl Problem for Bounds {
     fn closure(&self, accesses: &[Access], witnesses: &[u32]) -> Option<Vec<Access>> {
         let writers = Writers::of(accesses);
         let mut is_kept = vec![false; accesses.len()];
-        let (mut pending, mut comparisons) = (witnesses.to_vec(), 0);
+        let mut pending = witnesses.to_vec();
+        let mut comparisons = 0;
         while let Some(at) = pending.pop() {
             if !std::mem::replace(&mut is_kept[at as usize], true) {
                 comparisons += writers.add_sources(&accesses[at as usize], &mut pending);

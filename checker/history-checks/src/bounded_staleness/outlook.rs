@@ -81,7 +81,8 @@ impl Outlook {
         let demand = Demand::default();
         let value = Value { first_write: NONE, first_read: NONE, demand, is_observed: false };
         let write = Write { due: NEVER, next: NONE, demand_before: demand };
-        let (mut values, mut writes) = (vec![value; count], vec![write; accesses.len()]);
+        let mut values = vec![value; count];
+        let mut writes = vec![write; accesses.len()];
         for (at, (access, write)) in accesses.iter().zip(&mut writes).enumerate().rev() {
             if let Some(value) = access.kind.observed() {
                 values[value as usize].is_observed = true;
@@ -116,8 +117,8 @@ impl Outlook {
     }
 
     fn add_demands(&mut self, accesses: &[Access]) {
-        let (mut reads, mut required) =
-            (self.reads.iter().peekable(), self.required.iter().peekable());
+        let mut reads = self.reads.iter().peekable();
+        let mut required = self.required.iter().peekable();
         let writes = accesses.iter().enumerate().filter(|(_, it)| it.kind.written().is_some());
         for write in writes.map(Some).chain([None]) {
             let now = write.map_or(NEVER, |(_, write)| write.invoked);

@@ -69,7 +69,8 @@ pub(super) struct Primary<'a> {
 
 impl<'a> Primary<'a> {
     pub(super) fn new(accesses: &'a [Access], bounds: Bounds) -> Self {
-        let (outlook, count) = (Outlook::of(accesses), accesses.len());
+        let outlook = Outlook::of(accesses);
+        let count = accesses.len();
         let mut ranks = vec![NONE; count];
         (0..).zip(&outlook.required).for_each(|(rank, at)| ranks[*at as usize] = rank);
         let required = (0..count as u32).filter(|at| ranks[*at as usize] != NONE);
@@ -138,14 +139,16 @@ impl<'a> Primary<'a> {
 
     /// Returns what limits the next write, or nothing if the current value must stay.
     fn situation(&self) -> Option<Situation> {
-        let (deadline, current) = (self.deadline()?, self.versions.current());
+        let deadline = self.deadline()?;
+        let current = self.versions.current();
         let demand = self.demand(current, NONE);
         let is_overdrawn = self.versions_behind_max.is_some_and(|it| self.progress.owed > it);
         if deadline < demand.earliest || is_overdrawn {
             return None;
         }
         let mut left = self.by_due.iter();
-        let (first, second) = (left.next(), left.next());
+        let first = left.next();
+        let second = left.next();
         let read = self.next_read().filter(|read| read.completed == deadline);
         let urgent = read.or_else(|| first.map(|at| &self.accesses[at as usize]))?.kind;
         Some(Situation {
@@ -163,7 +166,8 @@ impl<'a> Primary<'a> {
         let Access { kind, invoked, .. } = self.accesses[write as usize];
         let fits = kind.expected().map_or(!now.needs_cas, |old| old == now.current);
         let value = kind.written().filter(|_| fits && invoked < now.deadline)?;
-        let (demand, due) = (self.demand(value, write), self.due(write));
+        let demand = self.demand(value, write);
+        let due = self.due(write);
         if now.dues[usize::from(write == now.first)] < demand.earliest {
             return None;
         }
@@ -252,8 +256,10 @@ impl Machine for Primary<'_> {
     }
 
     fn apply(&mut self, Step { write, .. }: Step) -> Undo {
-        let (kind, deadline) = (self.accesses[write as usize].kind, self.deadline());
-        let (value, limits) = (kind.written().unwrap_or_default(), self.limits.len() as u32);
+        let kind = self.accesses[write as usize].kind;
+        let deadline = self.deadline();
+        let value = kind.written().unwrap_or_default();
+        let limits = self.limits.len() as u32;
         let next = self.unwritten(value, write);
         let first_unwritten = std::mem::replace(&mut self.first_unwritten[value as usize], next);
         let undo = Undo { progress: self.progress, first_unwritten, limits };

@@ -117,7 +117,8 @@ impl<'a> Register<'a> {
         let initial = Write { place: None, begun: 0, over: 0, read_by: None };
         let source = Source { value: values.number(ValueId::NIL), begun: 0, write: 0 };
         let (reads, first_over, failed) = Default::default();
-        let (writes, sources) = (vec![initial], vec![source]);
+        let writes = vec![initial];
+        let sources = vec![source];
         let has_initial_value = initial_value(history, object).is_some();
         let mut register =
             Self { history, times, has_initial_value, writes, sources, reads, first_over, failed };
@@ -144,7 +145,8 @@ impl<'a> Register<'a> {
             self.failed.entry(value).or_insert(place);
             return;
         }
-        let (begun, over) = (begun(operation), over(operation));
+        let begun = begun(operation);
+        let over = over(operation);
         self.sources.push(Source { value, begun, write: self.writes.len() });
         self.writes.push(Write { place: Some(place), begun, over, read_by: None });
     }
@@ -193,7 +195,8 @@ impl<'a> Register<'a> {
     pub(super) fn reads(&self) -> impl Iterator<Item = Found<'_>> {
         let mut ended: Vec<_> = (0..self.writes.len()).collect();
         ended.sort_unstable_by_key(|write| self.writes[*write].over);
-        let (mut ended, mut done) = (ended.into_iter().peekable(), Done::new(self.writes.len()));
+        let mut ended = ended.into_iter().peekable();
+        let mut done = Done::new(self.writes.len());
         self.reads.iter().map(move |read| {
             let begun = begun(read.operation);
             while let Some(write) = ended.next_if(|write| self.writes[*write].over < begun) {
@@ -280,7 +283,8 @@ impl<'a> Register<'a> {
             return format!("{what} {}.", describe(operation));
         };
         shown.push(read);
-        let (reader, by) = (describe_process(read), seconds(self.time(write.over)));
+        let reader = describe_process(read);
+        let by = seconds(self.time(write.over));
         format!("{what} {}. It was read by {reader} until {by}.", describe(operation))
     }
 
@@ -337,7 +341,8 @@ impl Done {
 
     /// Returns how many of the writes from this number on have taken effect.
     fn from(&self, write: usize) -> u64 {
-        let (mut place, mut earlier) = (write, 0);
+        let mut place = write;
+        let mut earlier = 0;
         while place > 0 {
             earlier += self.counts[place];
             place -= place & place.wrapping_neg();

@@ -43,7 +43,8 @@ impl<'a> ByMessage<'a> {
 
     /// Lists the messages of the queues that can be checked.
     pub(super) fn iter(&self) -> impl Iterator<Item = Copies<'_>> {
-        let (traffic, mut rest) = (self.traffic, (&self.publishes[..], &self.deliveries[..]));
+        let traffic = self.traffic;
+        let mut rest = (&self.publishes[..], &self.deliveries[..]);
         let all = traffic.messages.iter().map(move |message| {
             let (publishes, deliveries);
             (publishes, rest.0) = rest.0.split_at(message.attempts as usize);
@@ -78,7 +79,9 @@ impl Copies<'_> {
         let end = |ack: Option<u32>| ack.map_or(NEVER, |ack| self.traffic.operation(ack).completed);
         let mut deliveries = self.deliveries.to_vec();
         deliveries.sort_unstable();
-        let (mut copy, mut previous_ack, mut ack) = (0, None, None);
+        let mut copy = 0;
+        let mut previous_ack = None;
+        let mut ack = None;
         for delivery in deliveries {
             if end(ack) < self.traffic.receive(delivery).invoked {
                 (copy, previous_ack) = (copy + 1, ack.take());

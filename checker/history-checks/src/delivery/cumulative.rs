@@ -57,7 +57,8 @@ impl<'a> Channels<'a> {
         while let Some(next) =
             traffic.deliveries.get(self.delivered as usize).filter(|it| it.place < place)
         {
-            let (number, rank) = (self.delivered, self.rank(self.delivered));
+            let number = self.delivered;
+            let rank = self.rank(self.delivered);
             let channel = self.channel(next.place, traffic.message(number).queue);
             // The same tag for another message in a later response belongs to a new channel.
             while let Some(&old) = channel.range((rank, 0)..(rank, number)).next_back()
@@ -73,7 +74,8 @@ impl<'a> Channels<'a> {
 
     /// Applies a reply to the deliveries up to the `last`, or to all.
     fn cover(&mut self, reply: &Reply, last: Option<u32>, replies: &mut Replies) {
-        let (traffic, limit) = (self.traffic, last.map_or(i64::MAX, |last| self.rank(last)));
+        let traffic = self.traffic;
+        let limit = last.map_or(i64::MAX, |last| self.rank(last));
         let channel = self.channel(reply.place, reply.queue);
         while let Some((_, delivery)) = channel.first().copied().filter(|(rank, _)| *rank <= limit)
         {
@@ -129,7 +131,8 @@ impl<'a> Channels<'a> {
 fn counts_across_queues(traffic: &Traffic<'_>) -> bool {
     let mut queues = FxHashMap::default();
     (0..).zip(&traffic.deliveries).all(|(number, delivery)| {
-        let (process, queue) = (traffic.receive(number).process, traffic.message(number).queue);
+        let process = traffic.receive(number).process;
+        let queue = traffic.message(number).queue;
         *queues.entry((process, delivery.tag)).or_insert(queue) == queue
     })
 }

@@ -61,14 +61,16 @@ impl<'a> Drain<'a> {
 
     /// Whether the consumer of a delivery may hold it until the end.
     pub(super) fn may_hold(&self, delivery: u32, fate: &Fate) -> bool {
-        let (queue, got) = (self.traffic.message(delivery).queue, self.traffic.receive(delivery));
+        let queue = self.traffic.message(delivery).queue;
+        let got = self.traffic.receive(delivery);
         let returned = fate.returned.map(|nack| self.traffic.ends[nack as usize]);
         !self.has_expired(queue, returned.unwrap_or(got.completed))
     }
 
     /// Returns how long the queue was seen empty, in nanoseconds.
     pub(super) fn watched(&self, looks: &Looks) -> u64 {
-        let (first, last) = (self.traffic.view(looks.first), self.traffic.view(looks.last));
+        let first = self.traffic.view(looks.first);
+        let last = self.traffic.view(looks.last);
         last.invoked_time().saturating_sub(first.completed_time().unwrap_or(u64::MAX))
     }
 

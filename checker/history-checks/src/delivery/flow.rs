@@ -81,7 +81,8 @@ impl Network {
     /// Searches breadth first until it reaches the sink, and returns the nodes that it reached.
     fn search(&mut self, source: u32) -> Vec<u32> {
         self.searches += 1;
-        let (mut reached, mut done) = (Vec::new(), 0);
+        let mut reached = Vec::new();
+        let mut done = 0;
         self.reach(source, NONE, &mut reached);
         while done < reached.len() && self.nodes[SINK as usize].search != self.searches {
             let mut edge = self.nodes[reached[done] as usize].first_edge;

@@ -88,7 +88,8 @@ fn open_lists<'a>(
     functions: &[&str],
 ) -> impl Iterator<Item = usize> + use<'a> {
     let is_wanted = history.by_function(false, |f| functions.contains(&f));
-    let (publish, batch) = (history.function("publish"), history.field("batch"));
+    let publish = history.function("publish");
+    let batch = history.field("batch");
     let operations = history.operations().iter().enumerate();
     operations.filter_map(move |(place, operation)| {
         if !is_wanted[operation.function as usize] {
@@ -142,7 +143,8 @@ impl Misfit {
 /// With `own`, only deliveries to the same process count.
 fn unknown_names(traffic: &Traffic<'_>, own: bool) -> [usize; 2] {
     let process = |place| if own { traffic.operation(place).process } else { 0 };
-    let (mut tags, mut messages) = (FxHashSet::default(), FxHashSet::default());
+    let mut tags = FxHashSet::default();
+    let mut messages = FxHashSet::default();
     let mut deliveries = traffic.deliveries.iter().peekable();
     let mut unknown = [0, 0];
     for reply in &traffic.replies {

@@ -160,7 +160,8 @@ impl<'a> Resolver<'a> {
             false => [Naming::Tag, Naming::Message],
         };
         self.take_replies_to_all(by_message);
-        let (named, values) = (self.open.len(), self.traffic.history.values());
+        let named = self.open.len();
+        let values = self.traffic.history.values();
         let is_number = |value| values.as_integer(value).is_some();
         let has_numbers = self.traffic.deliveries.iter().any(|it| is_number(it.tag))
             && self.traffic.messages.iter().any(|it| is_number(it.value));
@@ -241,7 +242,8 @@ impl<'a> Resolver<'a> {
         if replies.is_empty() {
             return;
         }
-        let (traffic, by_queue) = (self.traffic, self.by_queue);
+        let traffic = self.traffic;
+        let by_queue = self.by_queue;
         let key = |place: u32, queue: u32, name: ValueId| -> PoolKey {
             let process = if scope.is_own { traffic.operation(place).process } else { 0 };
             let name = if scope.naming == Naming::Nothing { ValueId::NIL } else { name };
@@ -307,7 +309,8 @@ impl<'a> Resolver<'a> {
     /// Gives each reply another delivery. A *run* ends when each delivery so far has its reply.
     fn share(&mut self, scope: Scope, deliveries: &[u32], replies: &[Reply]) {
         let new = || Run { is_own: scope.is_own, ..Run::default() };
-        let (mut run, mut seen) = (new(), 0);
+        let mut run = new();
+        let mut seen = 0;
         for reply in replies {
             let count = self.count_before(deliveries, reply);
             deliveries[seen..count].iter().for_each(|delivery| run.add(self.traffic, *delivery));
@@ -368,7 +371,8 @@ impl<'a> Resolver<'a> {
 
     fn add_stray_slots(&mut self, scope: Scope, strays: Vec<Reply>) {
         self.for_each_pool(scope, strays, |resolver, deliveries, replies| {
-            let (mut run, mut seen) = (Run::default(), 0);
+            let mut run = Run::default();
+            let mut seen = 0;
             for reply in replies {
                 let count = resolver.count_before(deliveries, reply);
                 deliveries[seen..count].iter().for_each(|it| run.add(resolver.traffic, *it));

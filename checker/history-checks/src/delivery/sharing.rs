@@ -65,7 +65,8 @@ impl Search<'_> {
         order.sort_by_key(|copy| states[*copy].is_settled);
         self.steps > STEPS_MAX
             || order.into_iter().any(|copy| {
-                let (before, after) = (states[copy], self.with(states[copy], delivery));
+                let before = states[copy];
+                let after = self.with(states[copy], delivery);
                 states[copy] = after;
                 let is_found =
                     after.last_request < after.first_ack && self.assign(next + 1, states);
@@ -75,7 +76,8 @@ impl Search<'_> {
     }
 
     fn with(&self, copy: State, delivery: u32) -> State {
-        let (traffic, fate) = (self.copies.traffic, &self.fates[delivery as usize]);
+        let traffic = self.copies.traffic;
+        let fate = &self.fates[delivery as usize];
         let ack = fate.presumed.map_or(NEVER, |ack| traffic.operation(ack).completed);
         State {
             last_request: copy.last_request.max(traffic.receive(delivery).invoked),

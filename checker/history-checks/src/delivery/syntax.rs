@@ -58,7 +58,8 @@ fn reject_unclear_zeros(history: &History, options: &CheckOptions) -> Result<(),
 /// Rejects maps that are received where none is published: they wrap a message, and which of their
 /// fields is the message is not known.
 fn reject_envelopes(history: &History) -> Result<(), String> {
-    let (values, recorded) = (history.values(), history.recorded());
+    let values = history.values();
+    let recorded = history.recorded();
     let [publish, receive] = ["publish", "receive"].map(|f| history.function(f));
     let mut operations = history.operations().iter();
     let envelope = operations.clone().zip(recorded).position(|(it, recorded)| {

@@ -151,7 +151,8 @@ impl<'a> Traffic<'a> {
 /// Whether there are acks, and all have the output 0. Then it is a status, as in C. Among other
 /// outputs it counts the messages that were acknowledged, as in Redis.
 pub(super) fn acks_return_only_zero(history: &History) -> bool {
-    let (ack, outputs) = (history.function("ack"), history.field(OUTPUT));
+    let ack = history.function("ack");
+    let outputs = history.field(OUTPUT);
     let operations = history.operations().iter().enumerate();
     let mut acks = operations
         .filter(|(_, it)| Some(it.function) == ack && it.outcome == Outcome::Ok)
@@ -252,7 +253,8 @@ impl<'a> Reader<'a> {
     }
 
     fn receive(&mut self, place: u32, operation: &Operation) {
-        let (queue, before) = (self.queue(operation.key), self.traffic.deliveries.len());
+        let queue = self.queue(operation.key);
+        let before = self.traffic.deliveries.len();
         if operation.outcome == Outcome::Ok {
             let response = self.response(place, queue);
             self.deliver_all(place, queue, response);
@@ -367,7 +369,8 @@ impl<'a> Reader<'a> {
     }
 
     fn push_delivery(&mut self, place: u32, queue: u32, tag: ValueId, value: ValueId) {
-        let (tag, message) = (self.canonical(tag), self.message(queue, value));
+        let tag = self.canonical(tag);
+        let message = self.message(queue, value);
         self.traffic.messages[message as usize].delivered += 1;
         self.traffic.deliveries.push(Delivery { place, message, tag });
     }
@@ -375,9 +378,11 @@ impl<'a> Reader<'a> {
     fn replies(&mut self) {
         let history = self.traffic.history;
         let [ack, nack] = ["ack", "nack"].map(|f| history.function(f));
-        let (multiple, requeue) = (history.field("multiple"), history.field("requeue"));
+        let multiple = history.field("multiple");
+        let requeue = history.field("requeue");
         let names = self.list_names();
-        let (outputs, has_counts) = (history.field(OUTPUT), !acks_return_only_zero(history));
+        let outputs = history.field(OUTPUT);
+        let has_counts = !acks_return_only_zero(history);
         for (place, operation) in (0..).zip(history.operations()) {
             if ![ack, nack].contains(&Some(operation.function)) {
                 continue;
@@ -394,7 +399,9 @@ impl<'a> Reader<'a> {
                 _ => ReplyKind::Requeue,
             };
             let is_cumulative = multiple.is_set(place) || flag(arguments.multiple) == Some(true);
-            let (place, queue, name) = (place as u32, self.queue(operation.key), arguments.tag);
+            let place = place as u32;
+            let queue = self.queue(operation.key);
+            let name = arguments.tag;
             self.reply_all(
                 Reply { place, queue, name, is_tag: false, kind, is_cumulative },
                 &names,

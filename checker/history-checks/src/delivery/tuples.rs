@@ -36,7 +36,8 @@ impl<'a> Names<'a> {
             let all = views.flat_map(|view| parts(view.id()).chain([view.id()]));
             all.map(|id| elements.number(id)).collect()
         };
-        let (published, replied) = (named(&["publish"]), named(&["ack", "nack"]));
+        let published = named(&["publish"]);
+        let replied = named(&["ack", "nack"]);
         Self { history, elements, published, replied }
     }
 
@@ -81,7 +82,8 @@ impl<'a> Names<'a> {
     }
 
     fn are_tuples(&mut self, rows: &[(usize, &[ValueId])]) -> bool {
-        let (values, width) = (self.history.values(), rows[0].1.len());
+        let values = self.history.values();
+        let width = rows[0].1.len();
         let column = |index: usize| rows.iter().map(move |(_, row)| row[index]);
         let count = |index| column(index).filter(|it| self.is_published(*it)).count();
         let counts: Vec<_> = (0..width).map(count).collect();
@@ -99,8 +101,10 @@ impl<'a> Names<'a> {
 
     /// Lists the received lists that are no messages, each with its operation.
     fn rows(&mut self) -> Vec<(usize, &'a [ValueId])> {
-        let (history, batch) = (self.history, self.history.field("batch"));
-        let (values, mut rows) = (history.values(), Vec::new());
+        let history = self.history;
+        let batch = self.history.field("batch");
+        let values = history.values();
+        let mut rows = Vec::new();
         for (place, view) in history.views().enumerate() {
             let is_delivery = view.f() == "receive" && view.outcome() == Outcome::Ok;
             if !is_delivery {

@@ -95,7 +95,8 @@ fn add_deliveries(
 ) -> Vec<(u32, u32)> {
     let mut entries: Vec<(u32, u32)> = Vec::new();
     for delivery in deliveries {
-        let (entry, exit) = (network.node(), network.node());
+        let entry = network.node();
+        let exit = network.node();
         if let Some((_, previous)) = entries.last() {
             network.connect(*previous, entry, UNLIMITED);
         }

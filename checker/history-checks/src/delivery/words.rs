@@ -15,7 +15,8 @@ const LISTED_MAX: usize = 8;
 impl<'a> Copies<'a> {
     /// A copy that was never delivered.
     pub(super) fn lost(&self, publish: u32, drain: &Drain<'_>, looks: &Looks) -> Violation {
-        let (words, publish) = (self.words(), self.traffic.view(publish));
+        let words = self.words();
+        let publish = self.traffic.view(publish);
         let never = match self.deliveries {
             [] => "It was never delivered.".into(),
             _ => format!("It was never delivered: {}", self.equal_ones()),
@@ -36,7 +37,8 @@ impl<'a> Copies<'a> {
         drain: &Drain<'_>,
         looks: &Looks,
     ) -> Violation {
-        let (words, last) = (self.words(), self.receive(delivery));
+        let words = self.words();
+        let last = self.receive(delivery);
         let again = match is_contested {
             true => {
                 "It was not delivered again. There are too few matching acks to cover it and the \
@@ -53,7 +55,8 @@ impl<'a> Copies<'a> {
 
     /// A message that came without having been published.
     pub(super) fn unexpected(&self) -> Violation {
-        let (words, publish) = (self.words(), self.message.publish.map(|it| self.traffic.view(it)));
+        let words = self.words();
+        let publish = self.message.publish.map(|it| self.traffic.view(it));
         let step = match publish {
             None => format!("{words} was never published."),
             Some(publish) if self.publishes.is_empty() => format!(
@@ -76,7 +79,8 @@ impl<'a> Copies<'a> {
 
     /// A message that came more often than it had been published, first by this delivery.
     pub(super) fn twice(&self, surplus: usize) -> Violation {
-        let (words, times) = (self.words(), self.deliveries.len());
+        let words = self.words();
+        let times = self.deliveries.len();
         let last = if self.publishes.len() == 1 { times - 1 } else { surplus };
         let earlier = self.deliveries[..surplus].iter().rev().take(LISTED_MAX).rev();
         let mut shown: Vec<_> =
@@ -93,7 +97,9 @@ impl<'a> Copies<'a> {
 
     /// A message that came again after the broker had confirmed its acknowledgement.
     pub(super) fn again(&self, ack: u32, delivery: u32) -> Violation {
-        let (words, ack, again) = (self.words(), self.traffic.view(ack), self.receive(delivery));
+        let words = self.words();
+        let ack = self.traffic.view(ack);
+        let again = self.receive(delivery);
         let acknowledged = format!(
             "{} acknowledged {words} successfully, {}.",
             describe_process(ack),
@@ -151,7 +157,8 @@ impl<'a> Copies<'a> {
     /// Says who found the queue empty, and for how long.
     fn empty(&self, drain: &Drain<'_>, looks: &Looks) -> String {
         let last = self.traffic.view(looks.last);
-        let (process, interval) = (describe_process(last), describe_interval(last));
+        let process = describe_process(last);
+        let interval = describe_interval(last);
         if looks.first == looks.last {
             return format!("After that {process} found the queue empty, {interval}.");
         }

@@ -46,7 +46,8 @@ fn holds<'a>(lease: &'a Lease, times: &[u64]) -> Vec<Hold<'a>> {
         if request.effect.gives_up() {
             *given_up = times[request.invoked as usize];
         } else if request.effect.grants() && !is_released_late {
-            let (from, until) = (times[request.completed as usize], request.expiry.min(*given_up));
+            let from = times[request.completed as usize];
+            let until = request.expiry.min(*given_up);
             holds.extend((from < until).then_some(Hold { request, from, until }));
         }
     }

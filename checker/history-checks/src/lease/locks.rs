@@ -19,7 +19,8 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
     if lines.iter().all(|line| lock(line) == lock(&lines[0])) {
         return vec![lines];
     }
-    let (mut numbers, mut groups) = (FxHashMap::default(), Vec::new());
+    let mut numbers = FxHashMap::default();
+    let mut groups = Vec::new();
     for line in lines {
         let number = *numbers.entry(lock(&line)).or_insert_with(|| {
             groups.push(Vec::new());
@@ -54,7 +55,8 @@ pub(super) fn guess_from_arguments(history: &History, lines: &mut [Line], lock_g
 /// owner: it has the same token, or that process crashed.
 fn shared_argument(history: &History, lines: &[Line]) -> Option<usize> {
     let process = |line: &Line| history.operations()[line.place as usize].process;
-    let (mut last, mut crashed) = (FxHashMap::default(), FxHashSet::default());
+    let mut last = FxHashMap::default();
+    let mut crashed = FxHashSet::default();
     lines.iter().position(|line| {
         if line.ending == Ending::Unknown {
             crashed.insert(process(line));

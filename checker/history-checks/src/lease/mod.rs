@@ -215,8 +215,8 @@ impl<'a> Totals<'a> {
 
     /// Returns the rank of the token of each request, or 0.
     fn check_tokens(&mut self, explain: &Explainer<'_>) -> Vec<u32> {
-        let (requests, granted) =
-            (&explain.lease.requests, tokens::granted(self.history, explain.lease));
+        let requests = &explain.lease.requests;
+        let granted = tokens::granted(self.history, explain.lease);
         let ranking =
             self.rank(granted.iter().map(|at| (requests[*at].place, requests[*at].token)));
         for (before, after) in ranking.not_grown {

@@ -141,7 +141,8 @@ impl Evidence {
         all: &FxHashSet<ValueId>,
         value: fn(&Line) -> ValueId,
     ) -> Self {
-        let (mut evidence, mut last) = (Self::default(), FxHashMap::default());
+        let mut evidence = Self::default();
+        let mut last = FxHashMap::default();
         for line in lines {
             let process = history.operations()[line.place as usize].process;
             if line.action == Action::Acquire {

@@ -134,7 +134,9 @@ impl<'a> Reader<'a> {
 
     fn line(&mut self, place: u32, action: Action, operation: &Operation) -> Result<Line, String> {
         let sources = self.sources(place as usize, action, operation);
-        let (owner, token, ttl) = (sources.owner()?, sources.token(), sources.ttl(self.values)?);
+        let owner = sources.owner()?;
+        let token = sources.token();
+        let ttl = sources.ttl(self.values)?;
         let ending = self.ending(operation, sources.is_refusal(ttl));
         let is_grant = action == Action::Acquire && ending == Ending::Ok;
         let (lock, is_lock_guessed) = match is_grant && sources.has_handle(operation.key, owner) {

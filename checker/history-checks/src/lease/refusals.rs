@@ -45,7 +45,8 @@ pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
 
 /// Whether the history records the refusal of an `acquire` as such.
 fn states_refusals(history: &History) -> bool {
-    let (acquire, forbidden) = (history.function("acquire"), history.error(FORBIDDEN));
+    let acquire = history.function("acquire");
+    let forbidden = history.error(FORBIDDEN);
     let mut acquires = history.operations().iter().filter(|it| Some(it.function) == acquire);
     acquires.any(|it| it.value == ValueId::FALSE || history.is_error(it, forbidden))
 }

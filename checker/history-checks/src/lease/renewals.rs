@@ -25,8 +25,11 @@ pub fn token_below_renewal(history: &History) -> Option<String> {
 fn fallen_grant(history: &History, lines: &[Line]) -> Option<u32> {
     let number = |value| history.values().as_integer(value);
     // The last renewal with its completion, and the last number of the current lease.
-    let (mut renewal, mut current) = (None, None);
-    let (mut fallen, mut has_risen, mut seen) = (Vec::new(), false, FxHashSet::default());
+    let mut renewal = None;
+    let mut current = None;
+    let mut fallen = Vec::new();
+    let mut has_risen = false;
+    let mut seen = FxHashSet::default();
     for line in lines.iter().filter(|line| line.is_ok()) {
         let operation = history.operations()[line.place as usize];
         if line.is_grant() {

@@ -187,7 +187,8 @@ impl<'a> Builder<'a> {
         let (name, token) = self.owners.resolve(line);
         let Operation { invoked, completed, .. } =
             self.locks.history.operations()[line.place as usize];
-        let (place, owner) = (line.place, self.number(name));
+        let place = line.place;
+        let owner = self.number(name);
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
         if let Some(reason) = self.doubt_owner(line, &request, name) {
             if effect == Effect::Renewed {
@@ -230,8 +231,8 @@ impl<'a> Builder<'a> {
     /// Returns the last holder, if a request would end its lease early by acting for it.
     fn claimant(&self, request: &Request) -> Option<u32> {
         let at = self.claim.filter(|_| request.effect == Effect::Released)?;
-        let (claim, time) =
-            (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
+        let claim = &self.lease.requests[at];
+        let time = |event| self.locks.history.time(event as usize);
         (time(request.invoked) - time(claim.invoked) < self.lengths[at]).then_some(claim.owner)
     }
 
@@ -241,7 +242,8 @@ impl<'a> Builder<'a> {
         if request.effect.may_grant() {
             *ttl = line.ttl.or_else(|| ttl.filter(|_| line.action == Action::Renew));
         }
-        let (length, grants) = (self.locks.lengths.of(*ttl), request.effect.grants());
+        let length = self.locks.lengths.of(*ttl);
+        let grants = request.effect.grants();
         self.lease.lacks_ttl |= length.is_none() && grants;
         length.unwrap_or(if grants { 0 } else { u64::MAX })
     }

@@ -97,7 +97,8 @@ impl<'a> Server<'a> {
 
     /// Returns how promising a call is, or nothing if it is impossible or useless now.
     fn priority(&self, at: u32, deadline: u32) -> Option<u32> {
-        let (call, hint) = (&self.calls[at as usize], self.hints[at as usize]);
+        let call = &self.calls[at as usize];
+        let hint = self.hints[at as usize];
         let is_current = self.is_current(&call.request);
         match call.request.effect {
             Effect::Renewed if is_current => Some(0),
@@ -137,7 +138,8 @@ impl<'a> Server<'a> {
     }
 
     fn state_after(&self, call: &Call) -> State {
-        let (request, state) = (&call.request, self.state);
+        let request = &call.request;
+        let state = self.state;
         let is_current = self.is_current(request);
         let own = if state.holder == Some(request.owner) { state.expires } else { 0 };
         match request.effect {
@@ -233,7 +235,8 @@ struct Ahead {
 /// if that of the hints is one (Gibbons and Korach 1997).
 fn hints(calls: &[Call]) -> Vec<u32> {
     let nothing = Ahead { grant: NEVER, stop: NEVER, begun: NEVER, end: 0 };
-    let (mut hints, mut owners) = (overlaps_earlier_grant(calls), FxHashMap::default());
+    let mut hints = overlaps_earlier_grant(calls);
+    let mut owners = FxHashMap::default();
     for (Call { request, expires, .. }, hint) in calls.iter().zip(&mut hints).rev() {
         let ahead: &mut Ahead = owners.entry(request.owner).or_insert(nothing);
         if request.effect.gives_up() {

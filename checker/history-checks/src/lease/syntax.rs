@@ -16,7 +16,8 @@ pub const SYNTAX: Syntax =
     Syntax { fields: &FIELD_NAMES, options: &["ttl", "drift"], validate, complete };
 
 const FIELD_NAMES: [&str; FIELDS.len()] = {
-    let (mut names, mut at) = ([""; FIELDS.len()], 0);
+    let mut names = [""; FIELDS.len()];
+    let mut at = 0;
     while at < FIELDS.len() {
         names[at] = FIELDS[at].0;
         at += 1;

@@ -82,7 +82,8 @@ impl<'a> Forks<'a> {
 
     /// Lists the steps of an operation. A plain read or write of its key is one step.
     fn steps(&self, operation: &'a Operation) -> impl Iterator<Item = Step> + use<'a> {
-        let (history, values) = (self.history, self.history.values());
+        let history = self.history;
+        let values = self.history.values();
         let plain_write =
             history.function("write") == Some(operation.function) && operation.key != ValueId::NIL;
         let plain = plain_write.then_some(Step::Write(operation.key));
@@ -165,7 +166,9 @@ impl<'a> Forks<'a> {
                 if let Some(other) = other.filter(|other| *other != place && told != Some(*other)) {
                     told = Some(other);
                     let fork = Fork { there, lacking, place, other };
-                    let (history, keys, writers) = (self.history, &self.keys, &self.writers);
+                    let history = self.history;
+                    let keys = &self.keys;
+                    let writers = &self.writers;
                     self.findings.add("forks", || fork.told(history, keys, writers));
                 }
             }
@@ -177,7 +180,8 @@ impl<'a> Forks<'a> {
         let Some(keys) = cycle::find(self.ahead.keys().copied()) else { return };
         let view = |place: u32| self.history.view(place as usize);
         let words = |key: u32| name(&self.history.values().words(self.keys.id(key as usize)));
-        let (mut steps, mut reads) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut reads = Vec::new();
         for (there, lacking) in keys.iter().zip(keys.iter().cycle().skip(1)) {
             let read = view(self.ahead[&(*there, *lacking)]);
             steps.push(saw(read, &words(*there), &words(*lacking)));
@@ -200,7 +204,8 @@ impl<'a> Forks<'a> {
         let [early, part, late] = self.seen;
         let mut doubts = Vec::from_iter(versions::unreadable_step(self.history));
         if let Some(first) = again.first() {
-            let (words, keys) = (self.keys.words(*first as usize), counted(again.len(), "key"));
+            let words = self.keys.words(*first as usize);
+            let keys = counted(again.len(), "key");
             doubts
                 .push(format!("{keys} written several times and not compared, first key {words}"));
         }
@@ -245,7 +250,8 @@ impl Fork {
         keys: &Elements<'_>,
         writers: &[Option<(u32, bool)>],
     ) -> Violation {
-        let (a, b) = (history.view(self.place as usize), history.view(self.other as usize));
+        let a = history.view(self.place as usize);
+        let b = history.view(self.other as usize);
         let [x, y] = [self.there, self.lacking]
             .map(|key| name(&history.values().words(keys.id(key as usize))));
         let writer = |key: u32| writers.get(key as usize).copied().flatten();

@@ -196,8 +196,9 @@ impl Sessions<'_> {
             }
         };
         if undone {
-            let (versions, now, known) =
-                (&self.versions, now.access as usize, known.access as usize);
+            let versions = &self.versions;
+            let now = now.access as usize;
+            let known = known.access as usize;
             self.violated.insert(versions.accesses()[now].key);
             self.findings.add(guarantee.broken(), || {
                 let (why, shown) = versions.why_older(now, known);
@@ -241,7 +242,8 @@ impl Sessions<'_> {
         if access.kind != Kind::Read {
             return expected.push(number);
         }
-        let (versions, now) = (&self.versions, number as usize);
+        let versions = &self.versions;
+        let now = number as usize;
         for earlier in std::mem::replace(expected, vec![number]).into_iter().map(|at| at as usize) {
             let is_read = versions.accesses()[earlier].kind == Kind::Read;
             let guarantee = Guarantee::OF_READS[usize::from(!is_read)];
@@ -287,7 +289,8 @@ impl Sessions<'_> {
             doubts.push("no process accessed a key twice, so nothing was compared".into());
         }
         let figure = |guarantee: &Guarantee| {
-            let (checked, broken) = (count(guarantee), self.findings.count(guarantee.broken()));
+            let checked = count(guarantee);
+            let broken = self.findings.count(guarantee.broken());
             let name = guarantee.name().replace(' ', "_");
             (name, json!({"compared": checked, "broken": broken}))
         };
@@ -299,7 +302,8 @@ impl Sessions<'_> {
 
 /// Describes a cycle that its last constraint closes. Any of its sessions may be at fault.
 fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violation {
-    let (mut sentences, mut shown) = (Vec::new(), Vec::new());
+    let mut sentences = Vec::new();
+    let mut shown = Vec::new();
     for link in cycle {
         match *link {
             Link::RealTime([older, newer]) => {
@@ -311,7 +315,8 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
                 let [first, second] = accesses.map(|at| versions.shown(at as usize));
                 let [a, b] =
                     accesses.map(|at| versions.view(versions.accesses()[at as usize].place));
-                let (name, process) = (guarantee.name(), describe_process(a));
+                let name = guarantee.name();
+                let process = describe_process(a);
                 sentences.push(format!("By {name} of {process}, {first} comes before {second}."));
                 shown.extend([a, b]);
                 shown.extend(accesses.iter().flat_map(|at| versions.writer(*at as usize)));
@@ -320,7 +325,8 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
     }
     let now = versions.view(versions.accesses()[last.accesses[1] as usize].place);
     let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
-    let (key, name) = (versions.key_words(last.key), last.guarantee.name());
+    let key = versions.key_words(last.key);
+    let name = last.guarantee.name();
     Violation {
         fingerprint: Fingerprint::of_object(
             &format!("{name} broken"),
@@ -346,7 +352,8 @@ fn broken<'a>(
     mut shown: Vec<View<'a>>,
 ) -> Violation {
     let [access, earlier] = [now, known].map(|number| versions.accesses()[number]);
-    let (now, before) = (versions.view(access.place), versions.view(earlier.place));
+    let now = versions.view(access.place);
+    let before = versions.view(earlier.place);
     let key = versions.key_words(access.key);
     let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
     let did = match guarantee {

@@ -42,7 +42,9 @@ pub(super) fn cycle(constraints: &[Constraint]) -> Option<Vec<Link>> {
     let mut nodes = nodes(constraints);
     let oldest = place_all(&mut nodes)?;
     // Every version without a place has another one before it.
-    let (mut links, mut met, mut node) = (Vec::new(), FxHashMap::default(), oldest);
+    let mut links = Vec::new();
+    let mut met = FxHashMap::default();
+    let mut node = oldest;
     while !met.contains_key(&node) {
         met.insert(node, links.len());
         let mut predecessors = nodes[node].predecessors.iter();
@@ -57,12 +59,15 @@ pub(super) fn cycle(constraints: &[Constraint]) -> Option<Vec<Link>> {
 }
 
 fn nodes(constraints: &[Constraint]) -> Vec<Node> {
-    let (mut nodes, mut numbers) = (Vec::new(), FxHashMap::default());
+    let mut nodes = Vec::new();
+    let mut numbers = FxHashMap::default();
     for constraint in constraints {
         let [before, after] = [0, 1].map(|side| {
-            let ((value, version), access) = (constraint.values[side], constraint.accesses[side]);
+            let (value, version) = constraint.values[side];
+            let access = constraint.accesses[side];
             *numbers.entry(value).or_insert_with(|| {
-                let (successors, predecessors) = (vec![], vec![]);
+                let successors = vec![];
+                let predecessors = vec![];
                 nodes.push(Node { version, access, successors, predecessors, waits_for: 1 });
                 nodes.len() - 1
             })

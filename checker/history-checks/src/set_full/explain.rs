@@ -79,7 +79,8 @@ impl<'a> Set<'a> {
         let step = match first {
             Some(first) if element.acknowledged == NEVER => {
                 shown.push(first);
-                let (adder, reader) = (describe_process(add), describe_process(first));
+                let adder = describe_process(add);
+                let reader = describe_process(first);
                 format!(
                     "{adder} added {words}, {}. {reader} read it, {}.",
                     describe_interval(add),

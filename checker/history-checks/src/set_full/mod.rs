@@ -175,7 +175,8 @@ impl<'a> Set<'a> {
             doubt: None,
             why_late: "",
         };
-        let (add, read) = (history.function("add"), history.function("read"));
+        let add = history.function("add");
+        let read = history.function("read");
         for (place, operation) in object.iter() {
             if Some(operation.function) == add {
                 set.take_add(place, operation);
@@ -367,7 +368,8 @@ impl<'a> Set<'a> {
     }
 
     fn fate(&self, element: &Element) -> Fate {
-        let (first, last) = (self.read_at(element.first_seen), self.read_at(element.last_seen));
+        let first = self.read_at(element.first_seen);
+        let last = self.read_at(element.last_seen);
         if first.is_some_and(|read| read.completed < element.begun) {
             return Fate::Unexpected;
         }
@@ -403,8 +405,8 @@ impl<'a> Set<'a> {
                     totals.findings.add("unexpected", || self.unexpected(number, element));
                 }
                 Fate::Lost if certain => {
-                    let (is_acknowledged, seen) =
-                        (element.acknowledged != NEVER, self.last_seen(element));
+                    let is_acknowledged = element.acknowledged != NEVER;
+                    let seen = self.last_seen(element);
                     totals.findings.add_lost(is_acknowledged, seen, || self.lost(number, element));
                 }
                 Fate::Stale => {

@@ -71,7 +71,9 @@ impl Totals {
         let stable_latency = Quantiles::of(std::mem::take(&mut self.stable));
         self.check_latency(&stable_latency, limits);
         let of = |name: &str| self.counts.get(name).copied().unwrap_or(0);
-        let (stable, stale, never) = (of("stable"), of("stale"), of("never_read"));
+        let stable = of("stable");
+        let stale = of("stale");
+        let never = of("never_read");
         let scope = format!(
             "{}, {} of {}; {} stable, {stale} stale, {never} never read{}",
             counted(self.attempts, "add"),

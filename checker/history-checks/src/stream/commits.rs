@@ -43,7 +43,8 @@ impl Analysis<'_> {
 
     /// Lists the operations with a name whose value is an offset, with their logs.
     fn offsets_of(&self, f: &str, counts: fn(Outcome) -> bool) -> Vec<(u32, u32, Offset)> {
-        let (function, values) = (self.history.function(f), self.history.values());
+        let function = self.history.function(f);
+        let values = self.history.values();
         let operations = (0..).zip(self.history.operations());
         let named =
             operations.filter(|(_, it)| Some(it.function) == function && counts(it.outcome));

@@ -45,7 +45,8 @@ impl<'a> Analysis<'a> {
     /// Checks every response against the position of its consumer.
     pub(super) fn check_consumers(&self, findings: &mut Findings) -> Coverage<'a> {
         let skippable = self.skippable();
-        let (mut spans, mut ends) = (Vec::new(), Vec::new());
+        let mut spans = Vec::new();
+        let mut ends = Vec::new();
         for batch in &self.logs.batches {
             let start = self.start(batch);
             if batch.polled.is_empty() {
@@ -170,7 +171,8 @@ impl<'a> Analysis<'a> {
     fn skipped(&self, batch: &Batch, previous: Option<u32>, from: u32, to: u32) -> Violation {
         let entries = &self.logs.entries;
         let mut skipped = entries.within(from..to).filter(|entry| self.shows_skip(*entry));
-        let (first, end) = (skipped.next().unwrap_or_default(), entries.offset(to));
+        let first = skipped.next().unwrap_or_default();
+        let end = entries.offset(to);
         let went_on = match skipped.count() {
             0 => format!("went on with offset {end}"),
             more => format!("skipped it and {more} more, and went on with offset {end}"),

@@ -27,7 +27,8 @@ impl Analysis<'_> {
     /// Describes the logs that ended before an entry that had been polled long before, and that no
     /// consumer got again. Either a replica lags, or the log has lost its tail.
     pub(super) fn describe_vanished(&self, coverage: &Coverage<'_>) -> Vec<String> {
-        let (last_seen, finals) = (self.last_seen(), self.history.field("final"));
+        let last_seen = self.last_seen();
+        let finals = self.history.field("final");
         let mut doubts = vec![None; self.logs.keys.names.len()];
         for (start, batch) in &coverage.ends {
             let rank = start.rank();
@@ -71,10 +72,8 @@ impl Analysis<'_> {
         let mut missed = entries.within(rank..entries.ranks_of(batch.log).end);
         let entry = missed.rfind(|entry| self.was_visible(*entry, batch)).unwrap_or_default();
         let fingerprint = fingerprint!("stale poll: nothing at offset {N}");
-        let (witness, summary) = (
-            self.visible(entry).1,
-            format!("stale poll: nothing at offset {}", entries[entry].offset),
-        );
+        let witness = self.visible(entry).1;
+        let summary = format!("stale poll: nothing at offset {}", entries[entry].offset);
         let ended = self.step(batch.place, "found the end of the log before it");
         let mut steps = vec![self.showed(witness, entry), ended];
         steps.extend(self.position(batch));
@@ -85,7 +84,9 @@ impl Analysis<'_> {
 
     fn vanished(&self, entry: u32, batch: &Batch, lag: u64) -> String {
         let key = at_key(&self.logs.keys.names[batch.log as usize]);
-        let (line, entry, lag) = (self.view(batch.place).line(), self.entry(entry), seconds(lag));
+        let line = self.view(batch.place).line();
+        let entry = self.entry(entry);
+        let lag = seconds(lag);
         format!(
             "{key}the poll in line {line} found the end of the log before {entry}, which had been \
              polled {lag} earlier and never was again: the log has lost it, or a replica lags"

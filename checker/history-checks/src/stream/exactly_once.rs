@@ -50,7 +50,8 @@ impl Analysis<'_> {
     /// Returns the consumer group of each operation. A consumer that assigns itself its logs is in
     /// none, and may read them again.
     fn memberships(&self) -> Vec<Option<Membership>> {
-        let (field, mut joined) = (self.history.field("group"), FxHashMap::default());
+        let field = self.history.field("group");
+        let mut joined = FxHashMap::default();
         let membership = |call: Call<'_>| {
             let named = field.get(call.place as usize);
             let (current, is_subscribed) =
@@ -74,8 +75,10 @@ impl Analysis<'_> {
     }
 
     fn consumed_twice(&self, entry: u32, places: [u32; 2]) -> Violation {
-        let (log, entry) = (self.logs.entries[entry].log, self.entry(entry));
-        let (mut steps, mut shown) = (Vec::new(), places.to_vec());
+        let log = self.logs.entries[entry].log;
+        let entry = self.entry(entry);
+        let mut steps = Vec::new();
+        let mut shown = places.to_vec();
         for place in places {
             steps.push(self.step(place, &format!("polled {entry} in a committed transaction")));
             shown.extend(self.commit_evidence(place, &mut steps));

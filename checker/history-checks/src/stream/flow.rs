@@ -40,7 +40,8 @@ impl Analysis<'_> {
     /// pass information on.
     fn reads(&self) -> Vec<Read> {
         let count = self.history.operations().len();
-        let (mut sends, mut relays) = (vec![false; count], vec![false; count]);
+        let mut sends = vec![false; count];
+        let mut relays = vec![false; count];
         self.logs.sends.iter().for_each(|send| sends[send.place as usize] = true);
         let batches = self.logs.batches.iter().filter(|batch| !batch.polled.is_empty());
         batches.clone().for_each(|it| relays[it.place as usize] = sends[it.place as usize]);
@@ -96,7 +97,8 @@ impl Analysis<'_> {
             awaited[read.reader as usize].get_or_insert(read);
         }
         for start in 0..waiting.len() {
-            let (mut walk, mut at) = (Vec::new(), start);
+            let mut walk = Vec::new();
+            let mut at = start;
             while let Some(read) = awaited[at].take() {
                 walk.push(*read);
                 at = read.writer as usize;
@@ -134,7 +136,8 @@ impl Analysis<'_> {
             self.step(read.reader, &format!("polled {what}, which process {writer} had committed"))
         };
         let mut steps: Vec<_> = reads.iter().map(describe).collect();
-        let (first, last) = (reads[0], reads[reads.len() - 1]);
+        let first = reads[0];
+        let last = reads[reads.len() - 1];
         if first.writer != last.reader {
             steps.push(self.step(first.writer, "began only after that poll had ended"));
             edges.push((last.reader, first.writer, "rt".into()));

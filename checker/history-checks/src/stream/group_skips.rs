@@ -80,8 +80,8 @@ impl Analysis<'_> {
         };
         for batch in &self.logs.batches {
             let Some(member) = member(batch.place) else { continue };
-            let (group, polled) =
-                (groups.entry(member.group).or_default(), self.logs.polled(batch));
+            let group = groups.entry(member.group).or_default();
+            let polled = self.logs.polled(batch);
             group.received.extend(polled);
             if member.is_subscribed && member.is_transaction && self.has_committed(batch.place) {
                 group.processed.extend(polled.iter().map(|entry| (*entry, batch.place)));
@@ -121,8 +121,10 @@ impl Analysis<'_> {
             shown.push(place);
         }
         steps.push("No member of their group got it, except in aborted transactions.".into());
-        let (log, entry) = (self.logs.entries[entry].log, self.entry(entry));
-        let (fingerprint, summary) = (fingerprint!("{KIND}: {entry}"), format!("{KIND}: {entry}"));
+        let log = self.logs.entries[entry].log;
+        let entry = self.entry(entry);
+        let fingerprint = fingerprint!("{KIND}: {entry}");
+        let summary = format!("{KIND}: {entry}");
         self.violation(log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 }

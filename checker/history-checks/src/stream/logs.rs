@@ -59,7 +59,8 @@ impl<'a> Logs<'a> {
 
     /// Whether two entries may be events of one revision.
     pub(super) fn share_revision(&self, a: u32, b: u32) -> bool {
-        let (a, b) = (&self.entries[a], &self.entries[b]);
+        let a = &self.entries[a];
+        let b = &self.entries[b];
         self.has_revisions && a.rank == b.rank && !a.offset.is_id()
     }
 }
@@ -342,7 +343,8 @@ impl<'a> Reader<'a> {
     /// Adds the entries of the sends that got an offset. Acknowledged ones come first, because the
     /// others may not exist.
     fn add_sent(&mut self) {
-        let (values, operations) = (self.history.values(), self.history.operations());
+        let values = self.history.values();
+        let operations = self.history.operations();
         let mut counts: FxHashMap<Identity, u32> = FxHashMap::default();
         for outcome in [Outcome::Ok, Outcome::Info] {
             let sends = (0..).zip(&mut self.sends).zip(&self.offsets);
@@ -376,7 +378,8 @@ impl<'a> Reader<'a> {
         let (entries, renumbered) = self.entries.sort(keys.names.len() as u32);
         let sent = sends.iter_mut().filter_map(|send| send.entry.as_mut());
         sent.chain(&mut polled).for_each(|entry| *entry = renumbered[*entry as usize]);
-        let (has_revisions, has_steps) = (self.has_revisions, self.has_steps);
+        let has_revisions = self.has_revisions;
+        let has_steps = self.has_steps;
         Logs {
             keys,
             values,

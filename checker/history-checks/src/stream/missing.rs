@@ -28,7 +28,8 @@ impl Analysis<'_> {
         let last_polled = self.last_polled();
         let is_missing = |entry: &u32| !entries[*entry].is_polled() && self.exists(*entry);
         for entry in (0..entries.all.len() as u32).filter(is_missing) {
-            let (log, rank) = (entries[entry].log as usize, entries[entry].rank);
+            let log = entries[entry].log as usize;
+            let rank = entries[entry].rank;
             match coverage.pass(Slot::at(rank)) {
                 _ if self.options.compacted && Some(rank) <= last_polled[log] => {}
                 Some(batch) => findings.add("lost write", || self.lost(entry, batch)),

@@ -162,7 +162,8 @@ impl Analysis<'_> {
         if polled == 0 {
             doubts.insert(0, "no entry was polled".into());
         }
-        let (attempted, logs) = (sends.len(), counted(keys.names.len(), "log"));
+        let attempted = sends.len();
+        let logs = counted(keys.names.len(), "log");
         let loss = (lost > findings.count("lost write")).then(|| format!(", {lost} of them lost"));
         let scope = format!(
             "{acknowledged} acknowledged of {attempted} sent{}, {polled} polled from {logs}",

@@ -74,7 +74,8 @@ impl Offset {
             return Self::number(number);
         }
         let (milliseconds, sequence) = text.split_once('-')?;
-        let (number, sequence) = (milliseconds.parse().ok()?, sequence.parse().ok()?);
+        let number = milliseconds.parse().ok()?;
+        let sequence = sequence.parse().ok()?;
         Some(Self { is_natural: true, number, is_id: true, sequence })
     }
 }

@@ -106,7 +106,8 @@ impl Analysis<'_> {
         let other = self.senders.sender(entry).unwrap_or(send);
         let fingerprint = fingerprint!("inconsistent offset: two sends of {}", self.entry(entry));
         let summary = format!("inconsistent offset: two sends of {}", self.entry(entry));
-        let (mut steps, mut shown) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut shown = Vec::new();
         for place in [other, send].map(|send| self.send(send).place) {
             steps.push(self.step(place, &format!("sent {}", self.entry(entry))));
             shown.extend(self.commit_evidence(place, &mut steps).into_iter().chain([place]));
@@ -174,7 +175,8 @@ impl Analysis<'_> {
                 None => "No producer sent it.".into(),
             };
             let fingerprint = fingerprint!("{kind}: {}", self.entry(entry));
-            let (poll, summary) = (self.witness(entry), format!("{kind}: {}", self.entry(entry)));
+            let poll = self.witness(entry);
+            let summary = format!("{kind}: {}", self.entry(entry));
             let shown: Vec<_> = send.iter().map(|(send, _)| *send).collect();
             let steps = vec![self.showed(poll, entry), source];
             self.violation(self.logs.entries[entry].log, poll, fingerprint, &summary, steps, &shown)
@@ -211,7 +213,8 @@ impl Analysis<'_> {
 
     /// A watch got an event twice in one response.
     fn again(&self, entry: u32) -> Violation {
-        let (poll, event) = (self.witness(entry), &self.logs.entries[entry]);
+        let poll = self.witness(entry);
+        let event = &self.logs.entries[entry];
         let fingerprint = fingerprint!("nonmonotonic poll: back to offset {N}");
         let summary = format!("nonmonotonic poll: back to offset {}", event.offset);
         let steps = vec![self.step(poll, &format!("polled {} again", self.entry(entry)))];

@@ -55,7 +55,8 @@ impl Analysis<'_> {
     /// Finds an entry with a greater offset that was visible before a send began, and the operation
     /// that shows it.
     fn overtaken(&self, place: u32, entry: u32, first_visible: &[u32]) -> Option<(u32, u32)> {
-        let (entries, own) = (&self.logs.entries, self.operation(place));
+        let entries = &self.logs.entries;
+        let own = self.operation(place);
         let next = entries[entry].rank + 1;
         let has_next = entries.ranks_of(entries[entry].log).contains(&next);
         let greater = *first_visible.get(next as usize).filter(|_| has_next)?;
@@ -72,7 +73,8 @@ impl Analysis<'_> {
         let [greater, less] = [before.1, after.1].map(|entry| entries[entry].offset);
         let fingerprint = fingerprint!("nonmonotonic send: offset {N} after {N}");
         let summary = format!("nonmonotonic send: offset {less} after {greater}");
-        let (mut steps, mut shown) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut shown = Vec::new();
         for (place, entry) in [before, after] {
             let poll = entries[entry].first_poll();
             let has_offset = entries[entry].send.is_some_and(|it| self.send(it).place == place);

@@ -126,7 +126,9 @@ impl Matcher<'_> {
     /// choice could match more.
     fn match_value(&mut self, entries: &[u32], sends: &[u32]) {
         let mut pool = Pool::default();
-        let (mut begun, mut is_ambiguous, mut orphan) = (0, false, None);
+        let mut begun = 0;
+        let mut is_ambiguous = false;
+        let mut orphan = None;
         for &entry in entries {
             let has_begun = |send: &&u32| self.operation(**send).invoked < self.seen(entry);
             for &send in sends[begun..].iter().take_while(has_begun) {

@@ -83,7 +83,8 @@ pub(super) struct Call<'a> {
 impl<'a> Call<'a> {
     /// Lists the operations of a history.
     pub(super) fn all(history: &'a History, hints: Hints) -> impl Iterator<Item = Self> {
-        let (roles, values) = (history.by_function(Role::Other, Role::of), history.values());
+        let roles = history.by_function(Role::Other, Role::of);
+        let values = history.values();
         let offsets = ["offset", "revision"].map(|name| history.field(name));
         let starts = ["from", "start_offset", "start_revision"].map(|name| history.field(name));
         let duplicate = history.field("duplicate");
@@ -104,7 +105,8 @@ impl<'a> Call<'a> {
 
     /// Lists the steps in their order.
     pub(super) fn steps(self) -> impl Iterator<Item = Step> + use<'a> {
-        let (begun, ended) = (self.listed(self.argument), self.listed(self.response));
+        let begun = self.listed(self.argument);
+        let ended = self.listed(self.response);
         let listed = begun.or(ended);
         let keyed = if listed.is_none() { self.keyed() } else { None };
         let step = move |(index, step): (usize, &ValueId)| {

@@ -58,7 +58,8 @@ pub(super) fn values_in_parts(history: &History) -> Option<Problem> {
     for_each_value(history, |_, side, value| _ = sides[side].insert(elements.number(value)));
     let mut found = None;
     for_each_value(history, |call, side, value| {
-        let (own, other) = (&sides[side], &sides[1 - side]);
+        let own = &sides[side];
+        let other = &sides[1 - side];
         if found.is_some() || other.contains(&elements.number(value)) {
             return;
         }

@@ -27,11 +27,13 @@ impl Analysis<'_> {
         last_polled: &[Option<u32>],
         findings: &mut Findings,
     ) -> Vec<u32> {
-        let (unplaced, mut unseen) = (self.bounded_sends(), Vec::new());
+        let unplaced = self.bounded_sends();
+        let mut unseen = Vec::new();
         if unplaced.is_empty() {
             return unseen;
         }
-        let (open, ends) = (self.open_slots(coverage), self.shortest_ends(coverage));
+        let open = self.open_slots(coverage);
+        let ends = self.shortest_ends(coverage);
         for bounded in unplaced {
             let log = self.send(bounded.send).log;
             let beginning = Slot::before(self.logs.entries.ranks_of(log).start);
@@ -114,7 +116,8 @@ impl Analysis<'_> {
 
     /// Returns the shortest end that a poll found after a send had been acknowledged.
     fn end_after<'b>(&self, send: u32, ends: &[End<'b>]) -> Option<End<'b>> {
-        let (log, place) = (self.send(send).log, self.send(send).place);
+        let log = self.send(send).log;
+        let place = self.send(send).place;
         let acknowledged = (log, self.operation(place).completed);
         let began = |poll: &Batch| (poll.log, self.operation(poll.place).invoked);
         let end = ends.get(ends.partition_point(|(_, poll)| began(poll) < acknowledged))?;

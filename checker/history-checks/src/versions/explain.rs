@@ -21,11 +21,13 @@ impl<'a> Versions<'a> {
                     }
                     place => format!("reaches to place {place}"),
                 };
-                let (first, later) = (self.shown(older), self.shown(newer));
+                let first = self.shown(older);
+                let later = self.shown(newer);
                 // A read shows by itself which elements come first.
                 let are_appends =
                     [older, newer].iter().all(|at| self.accesses[*at].kind != Kind::Read);
-                let (at, then) = (place(older), place(newer));
+                let at = place(older);
+                let then = place(newer);
                 (
                     format!("In the longest list that was read, {first} {at}, and {later} {then}."),
                     Vec::from_iter(self.longest_read(key).filter(|_| are_appends)),
@@ -55,16 +57,20 @@ impl<'a> Versions<'a> {
     }
 
     fn why_earlier(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
-        let (a, b) = (self.shown(older), self.shown(newer));
+        let a = self.shown(older);
+        let b = self.shown(newer);
         let written = |access: usize| self.written[self.slots[access] as usize];
-        let (first, then) = (written(older), self.view(written(newer).writer));
-        let (writer, begun) = (describe_process(then), seconds(then.invoked_time()));
+        let first = written(older);
+        let then = self.view(written(newer).writer);
+        let writer = describe_process(then);
+        let begun = seconds(then.invoked_time());
         if first.writer == NONE {
             let step =
                 format!("{a} is from before the first write; {writer} wrote {b} from {begun} on.");
             return (step, vec![then]);
         }
-        let (wrote, proof) = (self.view(first.writer), self.view(first.proof));
+        let wrote = self.view(first.writer);
+        let proof = self.view(first.proof);
         let end = seconds(proof.completed_time().unwrap_or_else(|| proof.invoked_time()));
         let step = format!(
             "{a}, written by {}, had taken effect by {end}; {writer} began to write {b} only after that, at {begun}.",

@@ -325,14 +325,16 @@ impl<'a> Versions<'a> {
                     continue;
                 }
                 let operation = &self.history.operations()[access.place as usize];
-                let (written, by) = (&mut self.written[*slot as usize], over(operation));
+                let written = &mut self.written[*slot as usize];
+                let by = over(operation);
                 if is_read && written.writer != NONE && by < written.version.by {
                     (written.version.by, written.proof) = (by, access.place);
                 } else if !is_read && written.writer != NONE {
                     written.again = true;
                 } else if !is_read {
                     let version = Version { from: u64::from(operation.invoked) + 1, by };
-                    let (writer, proof) = (access.place, access.place);
+                    let writer = access.place;
+                    let proof = access.place;
                     let again = access.value == ValueId::NIL;
                     *written = Written { writer, proof, version, again };
                 }
@@ -432,7 +434,8 @@ pub(super) fn unreadable_step(history: &History) -> Option<String> {
     let values = history.values();
     history.views().filter(|view| view.f() == "txn").find_map(|view| {
         let other = values.list(view.id())?.iter().find(|id| step(values, **id).is_none())?;
-        let (other, line) = (describe_value(&values.json(*other)), view.line());
+        let other = describe_value(&values.json(*other));
+        let line = view.line();
         Some(format!("the step {other} in line {line} is not r, w, append or delete of one key"))
     })
 }

@@ -30,7 +30,8 @@ impl Suite<'_> {
         // A failure that needs no fault is another finding, with its own fingerprint.
         let had_fault = !self.ended_before_faults(first);
         let when = if had_fault { "" } else { " before any fault" };
-        let (command, status) = (quoted(&first.command), printable(&first.status));
+        let command = quoted(&first.command);
+        let status = printable(&first.status);
         let summary = format!("{command} failed with {status}{when}");
         let fingerprint = fingerprint!("{command} failed with {status}{when}");
         if first.f == "test" {

@@ -123,7 +123,8 @@ fn cluster_that_stays_down_neither_passes_nor_fails() {
 
 #[test]
 fn singleton_must_work_until_the_last_fault_has_ended() {
-    let (once, last) = (json!({ "is_singleton": true }), json!({ "f": "eventually" }));
+    let once = json!({ "is_singleton": true });
+    let last = json!({ "f": "eventually" });
     passes(once.clone(), json!(["fault", {}, "heal"]));
     is_unknown(once.clone(), json!([{}, "fault", "heal", last]), "before the last fault");
     is_unknown(once, json!(["fault", { "end": "killed" }, "heal", last]), "showed no work");
@@ -182,7 +183,8 @@ fn only_an_unattributed_failure_is_a_possible_violation() {
 #[test]
 fn failure_of_a_suite_that_never_worked_is_unknown() {
     let failed = |f| json!({ "f": f, "command": f, "end": "failed" });
-    let (driver, last) = (failed("driver"), failed("eventually"));
+    let driver = failed("driver");
+    let last = failed("eventually");
     is_unknown(json!({}), json!([failed("first")]), "`first` never worked");
     is_unknown(json!({}), json!([{}, driver, "fault", "heal", last]), "fix the command");
     is_unknown(json!({}), json!(["fault", driver]), "delay the first fault");
@@ -232,7 +234,8 @@ fn report_says_that_it_saw_no_assertion() {
 fn control_tests_ok_output_unless_it_cannot_run_or_the_run_has_no_faults() {
     let matches = json!({ "has_ok_output": true });
     let control = |does| json!([CONTROL, { "command": "d", "end": "ok", "has_ok_output": does }]);
-    let (run, none) = (|last| json!(["fault", "heal", matches, last]), json!([NO_CONTROL, "why"]));
+    let run = |last| json!(["fault", "heal", matches, last]);
+    let none = json!([NO_CONTROL, "why"]);
     is_unknown(matches.clone(), run(control(true)), "also succeeds");
     is_unknown(json!({}), run(none.clone()), "no control shows that drivers work (why)");
     assert_eq!(warnings_of_pass(&matches, run(control(false))), "");

@@ -13,7 +13,8 @@ pub const NAME: &str = "follower-reads";
 pub fn check(history: &History, expected: u64) -> Report {
     let reports = history.nemesis().iter().filter(|event| event.f == "reads-served");
     let served: Vec<_> = reports.filter_map(|event| event.value["followed"].as_u64()).collect();
-    let (sum, nodes) = (served.iter().sum::<u64>(), served.iter().filter(|n| **n > 0).count());
+    let sum = served.iter().sum::<u64>();
+    let nodes = served.iter().filter(|n| **n > 0).count();
     let detail = format!(
         "followers on {} served {sum} reads; at least {expected} expected",
         counted(nodes, "node")

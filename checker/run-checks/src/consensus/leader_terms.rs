@@ -57,13 +57,15 @@ impl<'a> Claim<'a> {
     }
 
     fn cite(self) -> String {
-        let (node, line) = (name(self.node), self.line.index + 1);
+        let node = name(self.node);
+        let line = self.line.index + 1;
         format!("{node} reported leading term {}: line {line} of the history.", self.term)
     }
 }
 
 fn violation(earlier: Claim<'_>, later: Claim<'_>) -> Violation {
-    let (time, node) = (later.line.time, name(later.node));
+    let time = later.line.time;
+    let node = name(later.node);
     let restart = (earlier.node != later.node)
         .then(|| format!("{node} started after that, so its voters had forgotten that term."));
     Violation {

@@ -175,7 +175,8 @@ impl<'a> Excuses<'a> {
 
     /// Lists the operations that a node completed between a time and its symptom.
     fn responses(&self, symptom: &Symptom<'_>, since: u64) -> impl Iterator<Item = View<'a>> {
-        let (node, is_alone) = (symptom.process().0, has_one_voter(self.history));
+        let node = symptom.process().0;
+        let is_alone = has_one_voter(self.history);
         let completed = completed_between(self.history, since, symptom.time);
         completed.filter(move |operation| match operation.last_node() {
             Some(asked) => asked == node,
@@ -292,8 +293,8 @@ mod tests {
             Vec::from_iter([Stage::Plan, Stage::Done, Stage::End].into_iter().zip(times).map(line))
         };
         let verdict = |next: u64, exit: &str| {
-            let (delay, disk) =
-                (fault("f1", "delay", &[0, 0]), fault("f2", "start-disk", &[1, 1, 3]));
+            let delay = fault("f1", "delay", &[0, 0]);
+            let disk = fault("f2", "start-disk", &[1, 1, 3]);
             let mut events = [delay, disk, fault("f3", "pause", &[next, next, next])].concat();
             events.sort_by_key(|event| event.time);
             checked(events, &format!(r#"{{"incarnation":1{exit}}}"#))
@@ -307,7 +308,8 @@ mod tests {
         use Verdict::{Invalid, Unknown, Valid};
         let plan = |disturbance: &str| {
             let value = format!(r#"{{"disk":{{"node":"n1","on":"fsync",{disturbance}}}}}"#);
-            let (fault, stage) = (Some("f1".into()), Some(Stage::Plan));
+            let fault = Some("f1".into());
+            let stage = Some(Stage::Plan);
             Event { fault, stage, ..nemesis("start-disk", &value) }
         };
         let begins = fault_line("f1", "start-disk", Stage::Done, r#""pid":7"#);
@@ -318,7 +320,8 @@ mod tests {
             disturbances
                 .map(|disturbance| checked(vec![plan(disturbance), begins.clone()], &evidence))
         };
-        let (exit, abort) = ("exit status: 2", "signal: 6 (SIGABRT)");
+        let exit = "exit status: 2";
+        let abort = "signal: 6 (SIGABRT)";
         assert_eq!(verdicts(exit, "panic: broken"), [Valid, Invalid, Invalid]);
         assert_eq!(verdicts(exit, "fsync timed out"), [Valid, Unknown, Unknown]);
         assert_eq!(verdicts(abort, "fsync timed out"), [Valid, Invalid, Invalid]);

@@ -107,7 +107,8 @@ struct Faults<'a> {
 
 impl<'a> Faults<'a> {
     fn of(history: &'a History) -> Self {
-        let (mut delays, mut without_effect) = (BTreeSet::new(), BTreeSet::new());
+        let mut delays = BTreeSet::new();
+        let mut without_effect = BTreeSet::new();
         for event in history.nemesis() {
             let Some(fault) = event.fault.as_deref() else { continue };
             let disk = &event.value["disk"];
@@ -124,7 +125,8 @@ impl<'a> Faults<'a> {
                 }
             }
         }
-        let (plans, ends) = (by_fault(history, Stage::Plan), by_fault(history, Stage::End));
+        let plans = by_fault(history, Stage::Plan);
+        let ends = by_fault(history, Stage::End);
         Self { plans, ends, delays, without_effect }
     }
 

@@ -39,7 +39,8 @@ fn has_died(history: &History, loss: &Event) -> bool {
 }
 
 fn describe(loss: &Event) -> Option<String> {
-    let (node, owner) = (name(loss.node.as_deref()?), name(loss.value["owner"].as_str()?));
+    let node = name(loss.node.as_deref()?);
+    let owner = name(loss.value["owner"].as_str()?);
     Some(format!("{node} shares the data of {owner}, whose power loss can cause I/O errors there"))
 }
 

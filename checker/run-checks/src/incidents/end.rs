@@ -90,7 +90,8 @@ impl Rates {
         let drive = history.phase("drive")?.time;
         let final_reads = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
         let mut begun = history.views().map(|operation| operation.invoked_time());
-        let (start, end) = (begun.find(|it| *it >= drive)?, begun.rfind(|it| *it < final_reads)?);
+        let start = begun.find(|it| *it >= drive)?;
+        let end = begun.rfind(|it| *it < final_reads)?;
         let successes = success_times(history, |it| {
             it.invoked_time() >= drive && counted.includes(it.access())
         });

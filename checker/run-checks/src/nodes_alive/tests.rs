@@ -152,7 +152,8 @@ fn crash_that_the_evidence_of_a_slow_disk_reports_is_a_violation() {
 fn program_may_refuse_data_that_an_earlier_fault_damaged() {
     let restart = |fault: &str, line: &str| {
         let value = format!(r#"{{"nodes":[{{"node":"n1",{line}}}]}}"#);
-        let (fault, stage) = (Some(fault.to_string()), Some(Stage::End));
+        let fault = Some(fault.to_string());
+        let stage = Some(Stage::End);
         Event { fault, stage, ..nemesis("restart", &value) }
     };
     let damage = r#""pid":7,"damaged":[{"file":"wal"}],"new_pid":8,"incarnation":2"#;
@@ -165,7 +166,8 @@ fn program_may_refuse_data_that_an_earlier_fault_damaged() {
 fn node_that_is_not_ready_in_the_end_does_not_pass_unless_its_files_are_damaged() {
     let checked = |fault: &str| {
         let value = format!(r#"{{"nodes":[{{"node":"n1","pid":7{fault}}}]}}"#);
-        let (id, stage) = (Some("f1".to_string()), Some(Stage::End));
+        let id = Some("f1".to_string());
+        let stage = Some(Stage::End);
         let line = r#"{"incarnation":2,"what":"was not ready 5s after the heal"}"#;
         let report = check(vec![
             Event { fault: id, stage, ..nemesis("restart", &value) },

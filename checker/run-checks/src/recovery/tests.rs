@@ -253,7 +253,8 @@ fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
     // Each read has its second, its key and its outcome.
     let report = |reads: &[(u64, &str, &str)]| {
         let phase = |second: u64, name| {
-            let (time, value) = (second * 1_000_000_000, serde_json::json!({ "phase": name }));
+            let time = second * 1_000_000_000;
+            let value = serde_json::json!({ "phase": name });
             serde_json::json!({
                 "time": time, "process": "nemesis", "type": "info", "f": "phase", "value": value,
             })

@@ -14,7 +14,8 @@ fn few_early_failures_do_not_count_for_more_because_the_clients_starved_later() 
         let lines = ends.concat().into_iter().flat_map(|end| ["0 invoke read", end]);
         let noises = noises.iter().map(|(time, line)| (*time, line.as_str()));
         let lines: Vec<_> = (0..).zip(lines).chain(noises).collect();
-        let (slow_host, success_share_min) = (Some(75_000_000), Some(0.9));
+        let slow_host = Some(75_000_000);
+        let success_share_min = Some(0.9);
         let options = Options { slow_host, success_share_min, ..Options::default() };
         availability::check(&history(&lines), &options).verdict
     };
@@ -34,7 +35,8 @@ fn timeout_just_after_slow_time_is_excused() {
             (at, "0 invoke read"),
             (at, "0 info read"),
         ];
-        let (slow_host, success_share_min) = (Some(75_000_000), Some(1.0));
+        let slow_host = Some(75_000_000);
+        let success_share_min = Some(1.0);
         let options = Options { slow_host, success_share_min, ..Options::default() };
         availability::check(&history(&lines), &options).verdict
     };
@@ -48,7 +50,8 @@ fn slow_host_excuses_timeouts_in_the_share_of_successes_and_no_refusal() {
         let lines = ["0 invoke read", "0 ok read 1", "0 invoke read", completion];
         let mut lines: Vec<_> = (0..).zip(lines).collect();
         lines.push((end, &noise));
-        let (slow_host, success_share_min) = (Some(75_000_000), Some(1.0));
+        let slow_host = Some(75_000_000);
+        let success_share_min = Some(1.0);
         let options = Options { slow_host, success_share_min, ..Options::default() };
         availability::check(&history(&lines), &options).verdict
     };
@@ -63,7 +66,8 @@ fn share_of_successes_that_is_met_exactly_but_for_a_timeout_is_unknown() {
     let (end, noise) = noise(0, 80, 2);
     let lines = ends.concat().into_iter().flat_map(|end| ["0 invoke read", end]);
     let lines: Vec<_> = (0..).zip(lines).chain([(end, noise.as_str())]).collect();
-    let (slow_host, success_share_min) = (Some(75_000_000), Some(0.9));
+    let slow_host = Some(75_000_000);
+    let success_share_min = Some(0.9);
     let options = Options { slow_host, success_share_min, ..Options::default() };
     assert_eq!(availability::check(&history(&lines), &options).verdict, Verdict::Unknown);
 }

@@ -113,7 +113,9 @@ fn write_outage(run: &Run<'_>) -> Option<String> {
         return None;
     }
     let (gap, healthy) = longest_outage(run)?;
-    let (length, from, healthy) = (duration(gap.length()), seconds(gap.from), duration(healthy));
+    let length = duration(gap.length());
+    let from = seconds(gap.from);
+    let healthy = duration(healthy);
     let part = if healthy == length { String::new() } else { format!(" for {healthy} of that") };
     Some(format!(
         "no write was accepted for {length} from {from}, although a majority was healthy{part}"

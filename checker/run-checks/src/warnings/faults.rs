@@ -67,7 +67,8 @@ fn silences(history: &History) -> Vec<Range<u64>> {
     if Outline::of(history).is_some() {
         return idle_clients(history).collect();
     }
-    let (mut silences, mut busy_until) = (Vec::new(), 0);
+    let mut silences = Vec::new();
+    let mut busy_until = 0;
     for (operation, end) in history.views().zip(history.ends()) {
         if busy_until < operation.invoked_time() {
             silences.push(busy_until..operation.invoked_time());

@@ -75,7 +75,8 @@ fn responses(case: &Case<'_>, deletes: &[usize]) -> Vec<Part> {
 /// Returns whether each delete found a value, if a part may say so. One plain response, such as 0
 /// or `OK`, means the opposite of all others: of `a`, null and `b`, only null found nothing.
 fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<usize, bool>> {
-    let (values, entries) = (case.values(), part.by_place());
+    let values = case.values();
+    let entries = part.by_place();
     let all = deletes.iter().map(|place| entries.get(place).copied().unwrap_or_default());
     let is_nothing = |it: ValueId| is_empty(values, it) || values.as_text(it) == Some("0");
     let first = all.clone().next()?;
@@ -125,7 +126,8 @@ fn reduced_to_presence(case: &Case<'_>, found: &FxHashMap<usize, bool>) -> Optio
         _ => flag(value != ValueId::NIL),
     };
     let initial_writes = history.operations().len() - case.history.operations().len();
-    let (mut other, mut views) = (history.as_ref().clone(), history.views().enumerate());
+    let mut other = history.as_ref().clone();
+    let mut views = history.views().enumerate();
     let changed = other.change_operations(|values, operation| {
         let (place, view) = views.next()?;
         Some(match (view.f(), place.checked_sub(initial_writes).and_then(|at| found.get(&at))) {

@@ -23,7 +23,8 @@ const QUOTED_MAX: usize = 5;
 
 /// Lists the stronger readings of errors.
 pub(super) fn meanings(case: &Case<'_>) -> Vec<Alternative> {
-    let (errors, mut alternatives) = (ambiguous_errors(case), Vec::new());
+    let errors = ambiguous_errors(case);
+    let mut alternatives = Vec::new();
     for (change, meaning) in MEANINGS {
         let mut ops = Vec::new();
         for error in &errors {

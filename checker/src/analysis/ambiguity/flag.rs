@@ -34,7 +34,8 @@ pub(super) fn alternatives(case: &Case<'_>, parts: &[Part]) -> Vec<Alternative> 
                 let group = all.clone().filter(|(_, it, _)| (*it == ValueId::TRUE) == is_set);
                 let Some((_, value, _)) = group.clone().next() else { continue };
                 alternatives.extend(change.of(group.map(|(place, ..)| case.op(*place)), |op| {
-                    let (value, f) = (case.show(*value), name(op.view.f()));
+                    let value = case.show(*value);
+                    let f = name(op.view.f());
                     format!("the ignored `{}`, which is {value} for this {f}", part.name)
                 }));
             }
@@ -177,7 +178,8 @@ impl<'a> Flag<'a> {
     /// Finds conditional updates that returned another value or owner than they expected. A cas
     /// from 7 to 6 that returns 5 was refused, if the part is the state that it found.
     fn unexpected_states(&self, confirmed: &FxHashSet<usize>) -> Vec<Candidate> {
-        let (case, values) = (self.case, self.case.values());
+        let case = self.case;
+        let values = self.case.values();
         let states = self.successes().filter(|(op, value)| match op.name {
             _ if confirmed.contains(&op.place) => false,
             "cas" => !self.is_general,
@@ -189,7 +191,8 @@ impl<'a> Flag<'a> {
         let is_truth = states.clone().all(|(_, value)| values.as_integer(value) == Some(1));
         let is_certain = self.part.is_response && !is_truth;
         let change = if is_certain { case.refusal() } else { Change::Unknown };
-        let (mut found, mut shows_other_write) = (Vec::new(), false);
+        let mut found = Vec::new();
+        let mut shows_other_write = false;
         for (op, value) in states {
             let is_written = case.written.contains(&value);
             if !is_written && !is_empty(values, value) {
@@ -226,7 +229,8 @@ impl<'a> Flag<'a> {
     /// Lists the plain updates with a flag or code that other calls of their function and all hits
     /// lack. Go omits empty fields, so the one put with `"code":14` may be the one that failed.
     fn updates_with_extra_field(&self) -> Vec<Candidate> {
-        let (case, part) = (self.case, self.part);
+        let case = self.case;
+        let part = self.part;
         if part.is_response || part.is_metadata() || !self.of_hits.is_empty() {
             return Vec::new();
         }
@@ -245,7 +249,8 @@ impl<'a> Flag<'a> {
     /// Lists the values that occur like error codes, whatever the part is called. If all hits and
     /// most puts have `x: 3`, a put with `x: 8` may have failed.
     fn codes_by_frequency(&self) -> FxHashSet<ValueId> {
-        let (case, values) = (self.case, self.case.values());
+        let case = self.case;
+        let values = self.case.values();
         let mut updates_by_value = FxHashMap::<_, usize>::default();
         for (op, value) in self.successes() {
             *updates_by_value.entry(value).or_default() += usize::from(op.kind == Kind::Update);
@@ -355,7 +360,8 @@ impl<'a> Flag<'a> {
 
     /// Decides whether an update may have been refused, or may have failed.
     fn change_of_update(&self, op: Op<'_>, meaning: Meaning) -> Option<Change> {
-        let (is_conditional, refusal) = (op.kind == Kind::Conditional, self.case.refusal());
+        let is_conditional = op.kind == Kind::Conditional;
+        let refusal = self.case.refusal();
         match meaning {
             Meaning::Neutral => None,
             // A successful update may well return `{"ok":true,"found":false}`.

@@ -13,7 +13,8 @@ pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
     if !case.history.origin.is_inferred {
         return unused_fields(case.history);
     }
-    let (mut parts, mut ignored) = (Parts::default(), FxHashMap::default());
+    let mut parts = Parts::default();
+    let mut ignored = FxHashMap::default();
     for (place, field, value) in case.history.field_entries() {
         let is_ignored = *ignored.entry(field).or_insert_with(|| {
             let name = field_name(&case.values().words(field));
@@ -34,7 +35,9 @@ pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
 /// Lists the parts of the responses of plain updates, also where they repeat the argument, and
 /// their other fields.
 pub(super) fn of_updates(case: &Case<'_>) -> Vec<Part> {
-    let (history, values, mut parts) = (case.history, case.values(), Parts::default());
+    let history = case.history;
+    let values = case.values();
+    let mut parts = Parts::default();
     for op in case.successes(Kind::Update) {
         let response = history.recorded()[op.place].response;
         let output = case.rows.map_or(response, |rows| rows.all[op.place].output);

@@ -26,7 +26,8 @@ pub(super) fn decisive(case: &Case<'_>, history: &History, parts: &[Part]) -> Op
 
 /// Finds a key inside the argument of every operation, where it was read as a part of the value.
 pub(super) fn in_arguments(case: &Case<'_>) -> Option<String> {
-    let (rows, values) = (case.rows.filter(|_| case.returns_written())?, case.values());
+    let rows = case.rows.filter(|_| case.returns_written())?;
+    let values = case.values();
     let fields = |row: &Row| match values.shape(row.input) {
         Shape::Map(entries) if row.operation.key == ValueId::NIL => Some(entries.chunks_exact(2)),
         _ => None,
@@ -73,7 +74,8 @@ fn is_read_where_updated(case: &Case<'_>, part: &Part) -> bool {
 
 /// Whether it is the length of the value, plus a constant overhead for each function.
 fn is_size(case: &Case<'_>, part: &Part) -> bool {
-    let (values, mut overheads) = (case.values(), FxHashMap::default());
+    let values = case.values();
+    let mut overheads = FxHashMap::default();
     for (op, size) in case.entries(part).filter(|(op, _)| op.is_ok && op.name != "cas") {
         let Some(size) = values.as_integer(size) else { return false };
         let length = if op.value == ValueId::NIL { 0 } else { values.words(op.value).len() };

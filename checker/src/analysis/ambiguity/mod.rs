@@ -240,7 +240,8 @@ impl<'a> Case<'a> {
 
     /// Returns the history with these alternatives. The last change of an outcome wins.
     fn changed(&self, alternatives: &[Alternative]) -> History {
-        let (mut from_absent, mut outcomes) = (FxHashSet::default(), FxHashMap::default());
+        let mut from_absent = FxHashSet::default();
+        let mut outcomes = FxHashMap::default();
         for Alternative { places, change, .. } in alternatives {
             // One cas can have both: it expected no value, and it was refused.
             match change {
@@ -253,7 +254,8 @@ impl<'a> Case<'a> {
         rows.forget_outcomes(|place| outcomes.contains_key(&place));
         let names: Vec<_> = rows.functions().map(str::to_string).collect();
         other.read_rows(&rows, &names, |values, place, row| {
-            let (mut argument, mut output) = (row.input, row.output);
+            let mut argument = row.input;
+            let mut output = row.output;
             if let Some((_, new)) = values.pair(argument)
                 && from_absent.contains(&place)
             {

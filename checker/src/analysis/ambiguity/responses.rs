@@ -66,7 +66,8 @@ fn zeros_as_mismatches(case: &Case<'_>, rows: &Rows) -> Option<Alternative> {
 /// Reads a cas as refused if its response says no more than that of a write. If both return `{}`,
 /// the recorder may have omitted `"swapped":false`.
 pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Alternative> {
-    let (rows, values) = (case.rows?, case.values());
+    let rows = case.rows?;
+    let values = case.values();
     let swaps = case.ops().filter(|op| op.name == "cas");
     // A recorder that shows refusals as failures or as errors omits no flag.
     let has_failure = swaps.clone().any(|op| op.view.outcome() == Outcome::Fail);

@@ -170,7 +170,8 @@ impl<'a> Object<'a> {
 
     /// Whether a search finds an order of the steps before it reaches a limit.
     fn is_linearizable(&self, case: &Case<'_>, unknown_starts: &FxHashSet<ValueId>) -> bool {
-        let (mut history, mut steps) = (self.history.clone(), self.steps.iter());
+        let mut history = self.history.clone();
+        let mut steps = self.steps.iter();
         let changed = history.change_operations(|values, operation| {
             let step = steps.next()?;
             // Sums such as 6, 7, 8 may be versions. They may begin anywhere, and differ from reads.

@@ -43,12 +43,14 @@ pub(super) fn distant_ends(case: &Case<'_>) -> Option<Alternative> {
 /// Finds a more plausible unit that reverses the verdict. Two grants of a lease of 2 s at the times
 /// 0 and 5000 overlap in nanoseconds, but not in milliseconds.
 pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
-    let (history, origin) = (case.history, &case.history.origin);
+    let history = case.history;
+    let origin = &case.history.origin;
     let is_stated = origin.assumed_unit.is_none() && (origin.is_mapped || case.rows.is_some());
     let limit = limit(case).filter(|_| !is_stated)?;
     let latency = median_latency(case)? as f64;
     let is_too_fast = latency < LATENCIES.start;
-    let (first, last) = (history.time(0), history.time(history.events() - 1));
+    let first = history.time(0);
+    let last = history.time(history.events() - 1);
     let assumed = origin.assumed_unit.unwrap_or(1) as f64;
     let is_date_in = |unit: f64| DATES.contains(&(first as f64 / assumed * unit / SECOND));
     let has_dates = UNITS.iter().any(|(unit, _)| is_date_in(*unit));
@@ -74,8 +76,8 @@ pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
 
 /// Returns roughly the time that the check compares with; nothing if only the order matters.
 fn limit(case: &Case<'_>) -> Option<u64> {
-    let (options, deadlines) =
-        (&case.settings.options, ["stable_latency_max", "redelivers_within"]);
+    let options = &case.settings.options;
+    let deadlines = ["stable_latency_max", "redelivers_within"];
     let is_timed = matches!(case.model, Model::Lease | Model::Latency | Model::Availability)
         || deadlines.iter().any(|name| options.names().contains(*name));
     options.ttl.or(options.staleness_max).or_else(|| is_timed.then_some(SECOND as u64))

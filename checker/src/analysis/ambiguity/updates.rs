@@ -28,7 +28,8 @@ pub(super) fn contradictory(case: &Case<'_>, parts: &[Part]) -> Option<String> {
         let mut all = by_update(case, part).filter(|responses| may_be_states(case, responses));
         let responses = all.find(|responses| states::contradict(case, responses))?;
         let first = case.history.view(*responses.keys().min()?);
-        let (line, f) = (first.line(), name(first.f()));
+        let line = first.line();
+        let f = name(first.f());
         Some(format!(
             "line {line}: the history may be invalid if `{}` is the state before or after each \
              {f}, which {} does not check: a custom object can (docs/objects.md), and a map \
@@ -70,7 +71,8 @@ fn is_delete(case: &Case<'_>, place: usize) -> bool {
 
 /// Whether responses are more than a constant, statuses, or echoes of the arguments.
 fn may_be_states(case: &Case<'_>, responses: &Responses) -> bool {
-    let (recorded, values) = (case.history.recorded(), case.values());
+    let recorded = case.history.recorded();
+    let values = case.values();
     let distinct: FxHashSet<_> = responses.values().copied().collect();
     let are_deletes = responses.keys().next().is_some_and(|place| is_delete(case, *place));
     let are_statuses = distinct.iter().all(|it| match values.words(*it).as_str() {

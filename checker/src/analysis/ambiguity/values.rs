@@ -34,7 +34,8 @@ fn missing_arguments(case: &Case<'_>) -> Option<String> {
     let may_be_elsewhere = case.history.origin.is_mapped
         || case.history.field_entries().any(|(place, ..)| place == first.place)
         || case.ops().all(|op| op.value == ValueId::NIL);
-    let (line, f) = (first.view.line(), name(first.view.f()));
+    let line = first.view.line();
+    let f = name(first.view.f());
     (may_be_elsewhere && case.model != Model::Lease).then(|| {
         format!("line {line}: no {f} has a value (`argument`), so nothing can be compared")
     })

@@ -46,7 +46,8 @@ fn lost(history: &History, count: usize) -> Mutants<'_> {
     let mut places = ok_operations(history, "publish");
     places.retain(|place| delivered.contains(&words(*place, history.recorded()[*place].argument)));
     at_places(&places, count, move |place| {
-        let (key, message) = (history.operations()[place].key, history.recorded()[place].argument);
+        let key = history.operations()[place].key;
+        let message = history.recorded()[place].argument;
         let has_message = |place: &usize| {
             history.operations()[*place].key == key
                 && history.values().same(delivery(history, *place).1, message)
@@ -59,9 +60,12 @@ fn lost(history: &History, count: usize) -> Mutants<'_> {
 
 /// Lets a `receive` that found its queue empty return what `change` makes of the last delivery.
 fn from_empty_queue(history: &History, count: usize, change: fn(Value) -> Value) -> Mutants<'_> {
-    let (values, mut last, mut places) = (history.values(), FxHashMap::default(), Vec::new());
+    let values = history.values();
+    let mut last = FxHashMap::default();
+    let mut places = Vec::new();
     for place in ok_operations(history, "receive") {
-        let (key, response) = (history.operations()[place].key, history.recorded()[place].response);
+        let key = history.operations()[place].key;
+        let response = history.recorded()[place].response;
         match response == ValueId::NIL || values.list(response).is_some_and(<[_]>::is_empty) {
             true => places.extend(last.get(&key).map(|last| (place, *last))),
             false => drop(last.insert(key, response)),
@@ -71,7 +75,8 @@ fn from_empty_queue(history: &History, count: usize, change: fn(Value) -> Value)
 }
 
 fn ok_operations(history: &History, f: &str) -> Vec<usize> {
-    let (function, mut places) = (history.function(f), successes(history));
+    let function = history.function(f);
+    let mut places = successes(history);
     places.retain(|place| Some(history.operations()[*place].function) == function);
     places
 }
@@ -84,11 +89,13 @@ fn delivery(history: &History, place: usize) -> (ValueId, ValueId) {
 
 /// Returns the first `ack` or `nack` that names a delivery, if it succeeded.
 fn settlement(history: &History, place: usize) -> Option<usize> {
-    let (operations, (id, message)) = (history.operations(), delivery(history, place));
+    let operations = history.operations();
+    let (id, message) = delivery(history, place);
     let names = [id, message, history.recorded()[place].response];
     let functions = ["ack", "nack"].map(|f| history.function(f));
     let settles = |later: &usize| {
-        let (operation, argument) = (&operations[*later], history.recorded()[*later].argument);
+        let operation = &operations[*later];
+        let argument = history.recorded()[*later].argument;
         functions.contains(&Some(operation.function))
             && operation.key == operations[place].key
             && operation.invoked > operations[place].completed

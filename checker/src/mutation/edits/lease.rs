@@ -43,7 +43,8 @@ fn grant_while_held(history: &History, count: usize) -> Mutants<'_> {
 
 fn reused_token(history: &History, count: usize) -> Mutants<'_> {
     let acquire = history.function("acquire");
-    let (mut last, mut places) = (FxHashMap::default(), Vec::new());
+    let mut last = FxHashMap::default();
+    let mut places = Vec::new();
     for place in successes(history) {
         let operation = &history.operations()[place];
         let Recorded { argument, response: token } = history.recorded()[place];

@@ -91,7 +91,8 @@ fn of_one_key(history: &History, place: usize, response: &Value) -> History {
     let changed = &operations[place];
     let places = (0..).zip(operations).filter(|(_, operation)| operation.key == changed.key);
     let places: Vec<_> = places.map(|(place, _)| place).collect();
-    let (value, completed) = (response.clone(), changed.completed);
+    let value = response.clone();
+    let completed = changed.completed;
     let end = OtherEnd { value, outcome: Outcome::Ok, completed };
     history.excerpt(&places, NEVER - 1, &BTreeMap::from([(place as u32, end)]))
 }

@@ -29,7 +29,8 @@ pub(super) const CHANGED: Kind = Kind {
 fn stale(history: &History, count: usize) -> Mutants<'_> {
     let values = history.values();
     // The last response to each request, and the last one before it that differs.
-    let (mut responses, mut places) = (FxHashMap::default(), Vec::new());
+    let mut responses = FxHashMap::default();
+    let mut places = Vec::new();
     for place in successes(history) {
         let operation = &history.operations()[place];
         let Recorded { argument, response } = history.recorded()[place];
@@ -44,7 +45,8 @@ fn stale(history: &History, count: usize) -> Mutants<'_> {
 }
 
 fn changed(history: &History, count: usize) -> Mutants<'_> {
-    let (values, recorded) = (history.values(), history.recorded());
+    let values = history.values();
+    let recorded = history.recorded();
     let mut places = successes(history);
     // A completion that repeats its argument has no result.
     places.retain(|place| {

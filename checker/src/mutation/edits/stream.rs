@@ -76,7 +76,8 @@ impl Batch<'_> {
 
 /// Removes an entry from all polls that returned it.
 fn lost(history: &History, count: usize) -> Mutants<'_> {
-    let (values, batches) = (history.values(), batches(history));
+    let values = history.values();
+    let batches = batches(history);
     let mut places = places(&batches, 1);
     let mut seen = FxHashSet::default();
     places.retain(|(batch, at)| {
@@ -84,7 +85,8 @@ fn lost(history: &History, count: usize) -> Mutants<'_> {
         seen.insert((&batches[*batch].log, offset))
     });
     at_places(&places, count, move |(batch, at)| {
-        let (log, entry) = (&batches[batch].log, batches[batch].entries[at]);
+        let log = &batches[batch].log;
+        let entry = batches[batch].entries[at];
         let has_entry = |batch: &&Batch<'_>| {
             batch.log == *log && batch.entries.iter().any(|other| values.same(*other, entry))
         };
@@ -132,7 +134,8 @@ fn places(batches: &[Batch<'_>], length: usize) -> Vec<(usize, usize)> {
 }
 
 fn batches(history: &History) -> Vec<Batch<'_>> {
-    let (values, poll) = (history.values(), history.function("poll"));
+    let values = history.values();
+    let poll = history.function("poll");
     let mut batches = Vec::new();
     for operation in successes(history) {
         let Some(list) = values.list(history.recorded()[operation].response) else { continue };

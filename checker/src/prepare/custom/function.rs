@@ -44,7 +44,8 @@ type Tried<'a> = (usize, &'a Row);
 impl Function {
     /// Decides how each function of a history is read.
     pub(super) fn all<S: Specification + ?Sized>(probe: &Probe<'_, S>) -> Vec<Self> {
-        let (rows, values) = (probe.rows, probe.values);
+        let rows = probe.rows;
+        let values = probe.values;
         let is_like_outcome = |row: &Row| {
             row.output == ValueId::NIL
                 || (!row.has_outcome && outcome(values, row.output).is_some())
@@ -155,7 +156,8 @@ fn source<S: Specification + ?Sized>(
         may_be_in_input && !tried.iter().any(|(place, _)| probe.uses_argument(*place));
     let is_read = is_observer(&f.to_lowercase()) || probe.specification.is_reader(f);
     let accepts = |place, result| probe.accepts(place, Some(&probe.values.json(result)));
-    let (mut wrappers, mut found) = (Wrappers::default(), None);
+    let mut wrappers = Wrappers::default();
+    let mut found = None;
     for (place, row) in tried.iter().copied() {
         let (source, result) = match wrappers.parts(probe.values, row.output) {
             Some(wrapper) if wrapper.of_read(row.output) != row.output => {

@@ -83,7 +83,8 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
     }
 
     fn holds_nearby(&self, place: usize, holds: impl Fn(&S::State) -> bool) -> bool {
-        let (row, initial) = (&self.rows.all[place], [self.specification.initial()]);
+        let row = &self.rows.all[place];
+        let initial = [self.specification.initial()];
         let states = self.states.get(&row.operation.key).map_or(&initial[..], Vec::as_slice);
         let position = self.positions.get(place).copied().unwrap_or(states.len() - 1);
         states.iter().take(position + NEARBY + 1).skip(position.saturating_sub(NEARBY)).any(holds)
@@ -117,7 +118,8 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
                 .remove(&row.operation.key)
                 .unwrap_or_else(|| vec![self.specification.initial()]);
             self.positions.push(states.len() - 1);
-            let (state, f) = (&states[states.len() - 1], &self.names[row.function()]);
+            let state = &states[states.len() - 1];
+            let f = &self.names[row.function()];
             let output = self.values.json(row.output);
             let next = [Some(&output), None]
                 .into_iter()

@@ -15,8 +15,8 @@ use super::support::{events, history, order, sequential, whole};
 #[test]
 fn certificate_is_valid_only_for_its_history() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, file) =
-        (directory.path().join("history.jsonl"), directory.path().join("certificate"));
+    let path = directory.path().join("history.jsonl");
+    let file = directory.path().join("certificate");
     let write = |text: &str| {
         let lines = events(text).into_iter().map(|event| serde_json::to_string(&event).unwrap());
         std::fs::write(&path, lines.map(|line| line + "\n").collect::<String>()).unwrap();
@@ -149,8 +149,8 @@ fn valid_part_of_an_interrupted_run_proves_no_pass() {
 #[test]
 fn malformed_certificate_is_refused() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, file) =
-        (directory.path().join("history.jsonl"), directory.path().join("certificate"));
+    let path = directory.path().join("history.jsonl");
+    let file = directory.path().join("certificate");
     let line = serde_json::to_string(&events("0 invoke read null\n0 ok read null")[0]).unwrap();
     std::fs::write(&path, line + "\n").unwrap();
     let Judged { result, certificate, .. } = certified(&path);

@@ -14,7 +14,8 @@ use super::support::{Draw, check_random, consistency, core, history, whole, writ
 
 /// Draws an operation of a model, with one of a few results.
 fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
-    let (x, y) = (1 + draw.below(2), 1 + draw.below(2));
+    let x = 1 + draw.below(2);
+    let y = 1 + draw.below(2);
     let seen = draw.of(&[json!(null), json!(1), json!(2)]);
     let list = draw.of(&[json!([]), json!([x]), json!([x, 3 - x]), json!([1, 2])]);
     let reported = draw.of(&[json!(x), json!([x, true]), json!([x, false])]);
@@ -51,9 +52,11 @@ fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
 /// Draws a few operations of a model, concurrent or not, with any results.
 fn any_history(model: Model, bytes: &[u8]) -> History {
     let draw = &mut Draw::new(bytes);
-    let (count, overlap) = (2 + draw.below(4), draw.below(4));
+    let count = 2 + draw.below(4);
+    let overlap = draw.below(4);
     let mut open: Vec<(u64, &str, Value)> = Vec::new();
-    let (mut text, mut begun) = (String::new(), 0);
+    let mut text = String::new();
+    let mut begun = 0;
     while begun < count || !open.is_empty() {
         if begun < count && (open.is_empty() || draw.below(4) < overlap) {
             let (f, value) = any_operation(model, draw);

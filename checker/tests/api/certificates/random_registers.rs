@@ -34,7 +34,8 @@ struct Asked {
 
 impl Asked {
     fn draw(process: u64, choices: &Choices, draw: &mut Draw<'_>) -> Self {
-        let (f, key) = (draw.of(&["read", "write", "cas"]), draw.below(choices.keys));
+        let f = draw.of(&["read", "write", "cas"]);
+        let key = draw.below(choices.keys);
         let value = match f {
             "read" => Value::Null,
             "write" => draw.below(choices.values).into(),
@@ -83,7 +84,9 @@ impl Asked {
 /// changed results.
 fn random(bytes: &[u8]) -> Vec<Event> {
     let draw = &mut Draw::new(bytes);
-    let (keys, values, clients) = (1 + draw.below(2), 2 + draw.below(4), 1 + draw.below(4));
+    let keys = 1 + draw.below(2);
+    let values = 2 + draw.below(4);
+    let clients = 1 + draw.below(4);
     let choices = Choices { keys, values, refutes: draw.below(2) == 0, wrong: draw.below(4) };
     let mut registers = vec![Value::Null; keys.into()];
     let mut open: Vec<Option<Asked>> = vec![None; clients.into()];

@@ -36,7 +36,8 @@ pub(super) fn sequential(text: &str) -> History {
         let words: Vec<_> = line.split_whitespace().collect();
         let outcome = words.get(2).unwrap_or(&"ok");
         let error = words.get(3).unwrap_or(&"");
-        let (f, value) = (words[0], words[1]);
+        let f = words[0];
+        let value = words[1];
         lines +=
             &format!("{process} invoke {f} {value}\n{process} {outcome} {f} {value} {error}\n");
     }

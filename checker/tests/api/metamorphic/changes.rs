@@ -10,7 +10,8 @@ use super::random::Random;
 pub(super) fn corrupted(operations: &[Operation], random: &mut Random) -> Vec<Operation> {
     let mut changed = operations.to_vec();
     for _ in 0..3 {
-        let (a, b) = (random.below(changed.len()), random.below(changed.len()));
+        let a = random.below(changed.len());
+        let b = random.below(changed.len());
         if [a, b].iter().any(|place| changed[*place].outcome != EventType::Ok) {
             continue;
         }
@@ -32,7 +33,8 @@ pub(super) fn widened(operations: &[Operation], random: &mut Random) -> Vec<Oper
     let place = random.below(changed.len());
     let operation = &mut changed[place];
     // The distances are odd, so that no two events have the same time.
-    let (before, after) = (random.below(20) as u64, random.below(20) as u64);
+    let before = random.below(20) as u64;
+    let after = random.below(20) as u64;
     operation.invoked = operation.invoked.saturating_sub(1000 * before + 1 + place as u64);
     operation.completed += 1000 * after + 1 + place as u64;
     changed

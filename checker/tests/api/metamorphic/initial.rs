@@ -60,11 +60,14 @@ fn deleted_register_has_no_value() {
 
 /// Runs a few operations one after another. Returns them with the state that they lead to.
 fn one_by_one(simulated: &Simulated, random: &mut Random) -> (Vec<Operation>, State, u64) {
-    let (mut state, mut next, mut operations) = (State::default(), 0, Vec::new());
+    let mut state = State::default();
+    let mut next = 0;
+    let mut operations = Vec::new();
     for number in 0..8 {
         let (f, argument) = (simulated.invoke)(random, &mut next);
         let Some(result) = (simulated.apply)(&mut state, f, &argument) else { continue };
-        let (invoked, completed) = (2 * number, 2 * number + 1);
+        let invoked = 2 * number;
+        let completed = 2 * number + 1;
         let outcome = checker::history::EventType::Ok;
         operations.push(Operation { f, key: None, argument, result, outcome, invoked, completed });
     }

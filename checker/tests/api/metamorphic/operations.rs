@@ -76,7 +76,8 @@ pub(super) fn valid_from(
         if open.len() < CLIENTS && operations.len() < OPERATIONS && random.one_in(2) {
             let (f, argument) = (simulated.invoke)(random, &mut next);
             open.push((operations.len(), false));
-            let (result, outcome) = (Value::Null, EventType::Info);
+            let result = Value::Null;
+            let outcome = EventType::Info;
             let completed = u64::MAX;
             operations.push(Operation {
                 f,

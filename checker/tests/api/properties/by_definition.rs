@@ -34,7 +34,8 @@ fn random(
     end: impl Fn(&mut Random, &str, &str) -> String,
 ) -> String {
     let mut open: [Option<(u64, &str, String)>; 4] = Default::default();
-    let (mut text, mut next) = (String::new(), 0);
+    let mut text = String::new();
+    let mut next = 0;
     for _ in 0..6 + random.below(14) {
         let slot = random.below(4) as usize;
         match open[slot].take() {
@@ -88,7 +89,8 @@ fn set_by_definition(history: &History) -> [i64; 3] {
 
 #[test]
 fn sets_are_checked_as_they_are_defined() {
-    let (mut numbers, mut seen) = (Random(0x9e37_79b9_7f4a_7c15), [0; 3]);
+    let mut numbers = Random(0x9e37_79b9_7f4a_7c15);
+    let mut seen = [0; 3];
     for _ in 0..cases() {
         let text = random(
             &mut numbers,
@@ -118,7 +120,8 @@ fn sets_are_checked_as_they_are_defined() {
 
 #[test]
 fn counters_are_checked_as_they_are_defined() {
-    let (mut numbers, mut outside) = (Random(0x2545_f491_4f6c_dd1d), 0);
+    let mut numbers = Random(0x2545_f491_4f6c_dd1d);
+    let mut outside = 0;
     for _ in 0..cases() {
         let amount = |numbers: &mut Random| (numbers.below(7) as i64 - 3).to_string();
         let text = random(
@@ -133,7 +136,8 @@ fn counters_are_checked_as_they_are_defined() {
         let report = properties::check(&history, Model::CounterBounds, &Options::default());
         let wrong = history.views().filter(|view| ok(view, "read")).filter(|read| {
             let adds = history.views().filter(|a| a.f() == "add" && a.outcome() != Outcome::Fail);
-            let (mut lower, mut upper) = (0, 0);
+            let mut lower = 0;
+            let mut upper = 0;
             for add in adds.filter(|add| Some(add.invoked()) < read.completed()) {
                 let amount = add.value().as_i64().unwrap();
                 let certain = add.completed().is_some_and(|end| end < read.invoked());
@@ -150,7 +154,8 @@ fn counters_are_checked_as_they_are_defined() {
 
 #[test]
 fn forks_are_found_as_they_are_defined() {
-    let (mut numbers, mut forks) = (Random(0x5851_f42d_4c95_7f2d), 0);
+    let mut numbers = Random(0x5851_f42d_4c95_7f2d);
+    let mut forks = 0;
     for _ in 0..cases() {
         let count = 2 + numbers.below(4);
         let reads: Vec<[bool; 3]> =
@@ -177,7 +182,8 @@ fn forks_are_found_as_they_are_defined() {
 
 #[test]
 fn identifiers_are_checked_as_they_are_defined() {
-    let (mut numbers, mut wrong) = (Random(0x94d0_49bb_1331_11eb), 0);
+    let mut numbers = Random(0x94d0_49bb_1331_11eb);
+    let mut wrong = 0;
     for _ in 0..cases() {
         let text = random(
             &mut numbers,
@@ -231,7 +237,8 @@ fn staleness(writes: &[Write], source: &Write, at: i64) -> (i64, i64) {
 
 #[test]
 fn old_reads_are_checked_as_they_are_defined() {
-    let (mut numbers, mut seen) = (Random(0xd6e8_feb8_6659_fd93), [0; 3]);
+    let mut numbers = Random(0xd6e8_feb8_6659_fd93);
+    let mut seen = [0; 3];
     for _ in 0..cases() {
         let value = |numbers: &mut Random| ["null", "1", "2", "3"][numbers.below(4) as usize];
         let text = random(
@@ -247,7 +254,8 @@ fn old_reads_are_checked_as_they_are_defined() {
             },
         );
         let history = history(&text);
-        let (writes, mut expected) = (writes(&history), [0; 3]);
+        let writes = writes(&history);
+        let mut expected = [0; 3];
         for read in history.views().filter(|view| ok(view, "read")) {
             let end = read.completed().unwrap() as i64;
             let sources = writes.iter().filter(|w| w.0 == read.value() && w.1 < end);

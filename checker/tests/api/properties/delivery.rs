@@ -187,7 +187,8 @@ fn drained(guarantee: &str, text: &str) -> Result<CheckReport, String> {
     let mut lines = String::new();
     for (number, operation) in (text.to_string() + &ended).split(';').enumerate() {
         let words: Vec<_> = operation.split_whitespace().collect();
-        let (mut names, value) = (words[1].split('+'), words[2].parse::<Value>().unwrap());
+        let mut names = words[1].split('+');
+        let value = words[2].parse::<Value>().unwrap();
         let time = number as u64 * MS + if words[0] == "9" { 1000 * MS } else { 0 };
         let process: u64 = words[0].parse().unwrap();
         let mut line = json!({"process": process, "f": names.next(), "key": words.get(3)});
@@ -265,7 +266,8 @@ fn cumulative_reply_covers_what_its_consumer_holds() {
 
 #[test]
 fn each_of_equal_messages_must_come() {
-    let (first, again) = ("1 publish 7; 2 receive [1,7]; 2 ack 1;", "2 receive [2,7]; 2 ack 2");
+    let first = "1 publish 7; 2 receive [1,7]; 2 ack 1;";
+    let again = "2 receive [2,7]; 2 ack 2";
     expect("exactly-once", &format!("{first} 1 publish 7; {again}"), "valid");
     expect("at-least-once", &format!("{first} 1 publish 7"), "message 7 is lost");
     // It came twice before it was published again.
@@ -365,7 +367,8 @@ fn ack_that_counts_no_message_has_no_effect() {
             json!(["ack", 1, second]),
         ];
         let row = |(time, it): (usize, &Value)| {
-            let (start, end) = (2 * time, 2 * time + 1);
+            let start = 2 * time;
+            let end = 2 * time + 1;
             let row = json!({"client": 1, "op": it[0], "input": it[1], "output": it[2],
                 "start_ms": start, "end_ms": end});
             format!("{row}\n")

@@ -174,7 +174,8 @@ impl Run {
 
     /// Receives and acknowledges until the queue has stayed empty for long enough.
     fn drain(&mut self, process: u64) {
-        let (mut client, mut empty_since) = (Client { process, ..Client::default() }, None);
+        let mut client = Client { process, ..Client::default() };
+        let mut empty_since = None;
         while empty_since.is_none_or(|since| self.now < since + HOLD) {
             let began = self.now;
             self.says(process, "invoke", "receive", "null");

@@ -240,11 +240,13 @@ fn report_lines(mut settings: Settings, operations: &[&str]) -> Result<CheckRepo
     let mut text = String::new();
     for (process, operation) in operations.iter().enumerate() {
         let words: Vec<_> = operation.split(' ').collect();
-        let (start, f) = (words[0].parse::<u64>().unwrap() * 1_000_000_000, words[1]);
+        let start = words[0].parse::<u64>().unwrap() * 1_000_000_000;
+        let f = words[1];
         let fields = words.get(4).map(|fields| format!(",{fields}")).unwrap_or_default();
         for (end, kind) in [(0, "invoke"), (1, "ok")] {
-            let (index, time, value) =
-                (2 * process + end, start + end as u64 * 10_000_000, words[2 + end]);
+            let index = 2 * process + end;
+            let time = start + end as u64 * 10_000_000;
+            let value = words[2 + end];
             text += &format!(r#"{{"index":{index},"time":{time},"process":{process},"#);
             text += &format!("\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}{fields}}}\n");
         }
@@ -366,7 +368,8 @@ fn process_without_an_owner_may_renew_for_a_lost_acquisition() {
 
 #[test]
 fn history_may_begin_while_the_lease_is_held() {
-    let (held, next) = (renew(1, "a").repeat(2), acquire(2, "b", "2"));
+    let held = renew(1, "a").repeat(2);
+    let next = acquire(2, "b", "2");
     check_valid(100, &(held.clone() + &release(1, "a") + &next));
     let anonymous = |f| done(1, f, "null", "null", "");
     check_valid(100, &(anonymous("renew").repeat(2) + &anonymous("release") + &next));

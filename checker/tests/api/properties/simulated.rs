@@ -28,7 +28,9 @@ fn simulate(
     ask: Ask,
     mut serve: impl FnMut(&mut Random, u64, &Request) -> Result<String, ()>,
 ) -> String {
-    let (mut text, mut now, mut processes) = (String::new(), 0, 0);
+    let mut text = String::new();
+    let mut now = 0;
+    let mut processes = 0;
     let mut clients: [Option<Request>; 4] = Default::default();
     let mut idle = [None; 4];
     let mut lost: Vec<Request> = Vec::new();
@@ -94,7 +96,9 @@ fn leases(random: &mut Random, length: u64) -> String {
         let f = ["acquire", "acquire", "renew", "release"][random.below(4) as usize];
         (f, format!("\"c{client}\""))
     };
-    let (mut holder, mut until, mut token) = (None, 0, 0);
+    let mut holder = None;
+    let mut until = 0;
+    let mut token = 0;
     simulate(random, ask, |_, now, request| {
         let held = holder.filter(|_| now < until);
         match request.f {
@@ -154,7 +158,8 @@ fn old_reads_fail_only_replicas_that_lag_too_much() {
 /// A generator that gives each client so many identifiers at a time.
 fn sequence(random: &mut Random, cached: u64) -> String {
     let ask: Ask = |_, _| ("generate", "null".into());
-    let (mut next, mut caches) = (0, [0; 4]);
+    let mut next = 0;
+    let mut caches = [0; 4];
     simulate(random, ask, |_, _, request| {
         let cache = &mut caches[request.client];
         if *cache % cached == 0 {

@@ -15,7 +15,8 @@ fn verdicts(model: Model, text: &str) -> [Verdict; 2] {
             {text} later;
             nemesis info host-noise {{"from":0,"to":10000000000,"phase":"final-reads","scheduling":{spread},"fsync":{spread},"processors":{{"waited":0,"longest":{longest}}}}}"#
         );
-        let (slow_host, redelivers_within) = (Some(125_000_000), Some(5_000_000));
+        let slow_host = Some(125_000_000);
+let redelivers_within = Some(5_000_000);
         let latency_max = [("read".into(), [("max".into(), 1)].into())].into();
         let options = Options { slow_host, redelivers_within, latency_max, ..Options::default() };
         properties::check(&history(&text), model, &options).verdict

@@ -87,7 +87,8 @@ fn trace(node: &str, digests: &[(u64, u64)]) -> Trace {
 #[test]
 fn digests_of_traces_and_of_the_history_are_compared() {
     let evaluate = |history: &History, traces: &[Trace]| state_digests::check(history, traces);
-    let (none, n1) = (History::default(), trace("n1", &[(64, 0xaa), (128, 0xbb)]));
+    let none = History::default();
+    let n1 = trace("n1", &[(64, 0xaa), (128, 0xbb)]);
     let alike = evaluate(&none, &[n1.clone(), trace("n2", &[(64, 0xaa)])]);
     assert_eq!(alike.verdict, Verdict::Valid, "{alike:#?}");
     let unlike = evaluate(&none, &[n1.clone(), trace("n2", &[(128, 0xbc)])]);

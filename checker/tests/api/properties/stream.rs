@@ -312,7 +312,8 @@ fn consumer_that_sought_to_the_beginning_gets_the_first_entry() {
     let seek = |key| {
         ["invoke", "ok"].map(|it| format!("1 {it} assign nil :key {key} :seek-to-beginning? true"))
     };
-    let ([a, b], [c, d]) = (seek(1), seek(2));
+    let [a, b] = seek(1);
+    let [c, d] = seek(2);
     let polled = [&a, &b, &c, &d, "1 invoke poll nil :key 1", "1 ok poll [[1 2]] :key 1"];
     assert_eq!(of_file(&edn(&[&sent[..], &polled].concat()), "{}").unwrap().violations.len(), 1);
 }
@@ -412,7 +413,8 @@ fn options_permit_duplicates_and_gaps() {
         let polled = ["1 invoke poll 0", &format!("1 ok poll {entries}")];
         of_file(&edn(&[&sent[..], &polled].concat()), options).unwrap().verdict
     };
-    let (retries, compacted) = (r#"{"delivery":"at-least-once"}"#, r#"{"compacted":true}"#);
+    let retries = r#"{"delivery":"at-least-once"}"#;
+    let compacted = r#"{"compacted":true}"#;
     for (entries, permitted, other) in
         [("[[0 7] [1 7] [2 8]]", retries, compacted), ("[[2 8]]", compacted, retries)]
     {
@@ -588,7 +590,8 @@ fn exactly_once_forbids_a_group_to_skip_an_entry() {
         ];
         of_file(&edn(&events), options).unwrap().verdict
     };
-    let (once, txn) = (r#"{"delivery":"exactly-once"}"#, "2 invoke txn [[:poll]]");
+    let once = r#"{"delivery":"exactly-once"}"#;
+    let txn = "2 invoke txn [[:poll]]";
     for (between, expected) in [
         ([txn, "2 ok txn [[:poll {}]]"], Verdict::Invalid),
         ([txn, "2 fail txn [[:poll {1 [[1 8]]}]]"], Verdict::Invalid),

@@ -11,7 +11,8 @@ use checker::verdict::{CheckReport, Verdict, Violation};
 /// `nemesis f value [node]` is a line of the nemesis, with `fault/stage` before its `f` where it
 /// has one.
 pub(super) fn history(text: &str) -> History {
-    let (mut lines, mut later) = (String::new(), 0);
+    let mut lines = String::new();
+    let mut later = 0;
     let events = text.split([';', '\n']).map(str::trim).filter(|event| !event.is_empty());
     let mut index = 0;
     for event in events {

@@ -31,7 +31,8 @@ pub(super) fn verified(history: &History, level: Consistency) -> Findings {
 
 fn lines(history: &History) -> String {
     let line = |view: checker::history::View<'_>| {
-        let (from, to) = (view.invoked(), view.completed());
+        let from = view.invoked();
+        let to = view.completed();
         format!("{} {from}..{to:?} {:?} {}\n", view.process(), view.outcome(), view.value())
     };
     history.views().map(line).collect()
@@ -52,7 +53,8 @@ fn verdicts(transactions: &[Value]) -> [Verdict; 2] {
 
 #[test]
 fn read_of_null_sees_a_delete_however_it_is_spelled() {
-    let (write, again) = (json!([["w", "x", 1]]), json!([["w", "x", 2]]));
+    let write = json!([["w", "x", 1]]);
+    let again = json!([["w", "x", 2]]);
     let read = |value: Value| json!([["r", "x", value]]);
     for delete in [json!([["w", "x", null]]), json!([["d", "x"]]), json!([["delete", "x", null]])] {
         let mut all = vec![write.clone(), delete.clone(), read(Value::Null)];

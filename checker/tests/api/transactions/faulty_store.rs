@@ -21,7 +21,8 @@ pub(super) fn random_history(model: Model, random: &mut Random) -> History {
     let mut open: HashMap<u64, (Value, Option<Value>)> = HashMap::new();
     let mut number_of: HashMap<u64, u64> = (0..clients).map(|client| (client, client)).collect();
     let mut events = Vec::new();
-    let (mut begun, mut number) = (0, clients);
+    let mut begun = 0;
+    let mut number = clients;
     let transactions = 2 + random.below(5);
     while begun < transactions || (!open.is_empty() && !random.one_in(20)) {
         let client = random.below(clients);

@@ -13,7 +13,8 @@ const KEYS: usize = 4;
 /// Records overlapping transactions. Those that only read are up to `staleness` commits behind.
 /// With `timeouts`, some have an unknown outcome and take effect late, and some delete.
 fn recorded(count: u64, staleness: u64, timeouts: bool, random: &mut Random) -> History {
-    let (mut states, mut events) = (vec![vec![Value::Null; KEYS]], Vec::new());
+    let mut states = vec![vec![Value::Null; KEYS]];
+    let mut events = Vec::new();
     for number in 0..count {
         let step = |at| match (random.below(KEYS as u64), random.below(8)) {
             (key, 0) if timeouts => json!(["w", key, null]),

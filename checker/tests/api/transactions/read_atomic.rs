@@ -96,10 +96,13 @@ fn is_atomic(steps: &[Value], lists: &Lists) -> bool {
 fn concurrent_history(random: &mut Random) -> History {
     let count = 2 + random.below(4);
     let mut versions: BTreeMap<u64, Vec<Vec<u64>>> = BTreeMap::new();
-    let (mut invocations, mut completions) = (Vec::new(), Vec::new());
+    let mut invocations = Vec::new();
+    let mut completions = Vec::new();
     for process in 0..count {
         let mut seen: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        let (mut asked, mut steps, mut appended) = (Vec::new(), Vec::new(), Vec::new());
+        let mut asked = Vec::new();
+        let mut steps = Vec::new();
+        let mut appended = Vec::new();
         for step in 0..2 + random.below(3) {
             let key = random.below(3);
             let known = versions.entry(key).or_insert_with(|| vec![vec![]]);

@@ -54,7 +54,8 @@ fn scan_ends_at_the_row_that_reaches_its_limit() {
 
 #[test]
 fn monotonic_atomic_view_covers_the_inserts_of_an_observed_transaction() {
-    let (read, scan) = (json!(["r", 1, 5]), json!(["scan", [2, 9], []]));
+    let read = json!(["r", 1, 5]);
+    let scan = json!(["scan", [2, 9], []]);
     let history = |steps| [json!([["w", 1, 5], ["w", 2, 5]]), steps];
     assert_eq!(violation(&history(json!([scan, read])), MonotonicAtomicView), "");
     assert_eq!(violation(&history(json!([read, scan])), MonotonicAtomicView), "OTV");

@@ -150,7 +150,8 @@ impl Subject for Custom {
             let delays = [(); 3].map(|()| random.within(0..=40_000_000));
             slots.sort_by_key(|slot| slot.at + delays[slot.client as usize]);
         }
-        let (mut state, mut ops) = (self.object.initial(), Vec::new());
+        let mut state = self.object.initial();
+let mut ops = Vec::new();
         for slot in slots {
             let f = random.pick(self.object.operations());
             let argument = Object::argument(f, random);

@@ -66,7 +66,8 @@ impl Subject for Broker {
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
-        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let place = random.below(case.ops.len());
+let other = random.pick(&case.ops);
         let op = &mut case.ops[place];
         match (op.f.as_str(), random.below(4)) {
             ("ack" | "nack", 0) if op.fields.remove("multiple").is_some() => {}

@@ -45,7 +45,8 @@ impl Subject for Style {
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
-        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let place = random.below(case.ops.len());
+let other = random.pick(&case.ops);
         let op = &mut case.ops[place];
         match random.below(6) {
             0 | 1 if is_refused(op) => server::accept(*self, op, json!(random.within(1..=5))),

@@ -97,7 +97,8 @@ fn longest_gap(all: &[Op], f: Option<&str>) -> u64 {
     };
     let mut times: Vec<_> = all.iter().flat_map(|op| [op.start, op.end]).collect();
     times.sort_unstable();
-    let (mut gap, mut longest) = (0, 0);
+    let mut gap = 0;
+let mut longest = 0;
     for span in times.windows(2) {
         gap = if successes().any(|end| end == span[0]) { 0 } else { gap };
         gap = if is_down_after(span[0]) { gap + span[1] - span[0] } else { 0 };
@@ -123,7 +124,8 @@ impl Subject for Latency {
     }
 
     fn generate(&self, random: &mut Random) -> Case {
-        let (ops, (quantile, share)) = (operations(random), random.pick(&QUANTILES));
+        let ops = operations(random);
+let (quantile, share) = random.pick(&QUANTILES);
         let f = ops[0].f.as_str();
         let limits = ops.iter().map(|op| op.end - op.start);
         let limit = limits.filter(|limit| is_kept(&ops, f, share, *limit)).min();
@@ -168,13 +170,15 @@ impl Subject for StateDigests {
 
     fn generate(&self, random: &mut Random) -> Case {
         let mut case = Case::new(operations(random), json!({}));
-        let (has_index, mut applied) = (!random.one_in(3), [0; 3]);
+        let has_index = !random.one_in(3);
+let mut applied = [0; 3];
         for report in 0..9 {
             let node = if report < 6 { random.below(3) } else { report % 3 };
             // In the end all are quiet, and have applied everything.
             applied[node] = if report < 6 { (applied[node] + random.below(3)).min(4) } else { 4 };
             let index = random.pick(&[json!(applied[node]), json!(applied[node].to_string())]);
-            let (index, digest) = (has_index.then_some(index), &digests()[applied[node]]);
+            let index = has_index.then_some(index);
+let digest = &digests()[applied[node]];
             let value = json!({"node": format!("n{node}"), "applied": index, "digest": digest});
             case.nemesis.push((report as u64 * MS, "state-digest".into(), value));
         }

@@ -42,8 +42,10 @@ impl Subject for Object {
             0 if self.model != Model::MultiRegister => [json!("a"), json!(0)],
             _ => [Value::Null, Value::Null],
         };
-        let (clients, count) = (random.within(2..=4), random.within(4..=10));
-        let (mut values, mut states) = (Values::new(random), BTreeMap::new());
+        let clients = random.within(2..=4);
+let count = random.within(4..=10);
+        let mut values = Values::new(random);
+let mut states = BTreeMap::new();
         let mut ops = Vec::new();
         for slot in schedule(random, clients, count) {
             let key = random.pick(&keys);

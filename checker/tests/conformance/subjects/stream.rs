@@ -109,7 +109,8 @@ fn poll_another_entry(case: &mut Case, random: &mut Random) {
     let steps = case.ops.iter_mut().filter_map(|op| op.response.as_array_mut()).flatten();
     let mut polls: Vec<_> = steps.filter_map(|step| step.get_mut(1)?.as_object_mut()).collect();
     if !sent.is_empty() && !polls.is_empty() {
-        let (send, poll) = (random.pick(&sent), random.below(polls.len()));
+        let send = random.pick(&sent);
+let poll = random.below(polls.len());
         let list = polls[poll].entry(send[1].as_str().unwrap()).or_insert_with(|| json!([]));
         list.as_array_mut().unwrap().push(send[2].clone());
     }

@@ -56,7 +56,8 @@ impl Subject for Totals {
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
-        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let place = random.below(case.ops.len());
+let other = random.pick(&case.ops);
         match &mut case.ops[place] {
             op if op.f == "echo" && op.is_ok() => {
                 mutation::change_value(&mut op.response, &other.response, random);
@@ -79,7 +80,8 @@ impl Subject for Totals {
 
 /// Draws the requests of a few clients.
 fn requests(random: &mut Random) -> Vec<Slot> {
-    let (clients, count) = (random.within(1..=3), random.within(4..=10));
+    let clients = random.within(1..=3);
+let count = random.within(4..=10);
     schedule(random, clients, count)
 }
 

@@ -113,12 +113,14 @@ impl Subject for Database {
 
     fn generate(&self, random: &mut Random) -> Case {
         let count = random.within(3..=5);
-        let (slots, mut written) = (schedule(random, 3, count), [0; KEYS]);
+        let slots = schedule(random, 3, count);
+let mut written = [0; KEYS];
         let requests = slots.iter().map(|slot| {
             let steps = (0..random.within(1..=3)).map(|_| self.step(&mut written, random));
             slot.op("txn", steps.collect(), Value::Null)
         });
-        let (requests, mut log): (Vec<_>, _) = (requests.collect(), Log::new());
+        let requests: Vec<_> = requests.collect();
+let mut log = Log::new();
         let mut ops = requests.clone();
         for (place, request) in requests.iter().enumerate().filter(|(at, _)| slots[*at].is_executed)
         {
@@ -147,7 +149,8 @@ impl Subject for Database {
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
-        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let place = random.below(case.ops.len());
+let other = random.pick(&case.ops);
         let op = &mut case.ops[place];
         if random.one_in(3) || !op.is_ok() {
             return mutation::mutate(case, random);
@@ -156,7 +159,8 @@ impl Subject for Database {
         let (_, _, donor) = random.pick(&steps(&other.response).collect::<Vec<_>>());
         if op.response[at][0] == "scan" {
             let rows = op.response[at][2].as_array_mut().unwrap();
-            let (key, value) = (random.below(KEYS), random.pick(&[json!(0), json!(false)]));
+            let key = random.below(KEYS);
+let value = random.pick(&[json!(0), json!(false)]);
             match rows.binary_search_by_key(&Some(key as u64), |row| row[0].as_u64()) {
                 Ok(found) if rows[found][1] == value => drop(rows.remove(found)),
                 Ok(found) => rows[found][1] = value,
@@ -201,7 +205,8 @@ impl Database {
     /// Runs a transaction on any states that the level allows.
     fn execute(&self, log: &Log<'_>, op: &Op, random: &mut Random) -> Value {
         let states = self.visible_states(log, op);
-        let (mut snapshot, mut response) = (random.below(states.len()), op.argument.clone());
+        let mut snapshot = random.below(states.len());
+let mut response = op.argument.clone();
         for (at, (is_read, key, _)) in steps(&op.argument).enumerate() {
             if self.isolation == Committed {
                 snapshot = random.below(states.len());
@@ -342,7 +347,8 @@ fn reads(txn: &Value) -> Vec<(usize, usize, &Value)> {
             reads.push((at, key, seen));
             continue;
         }
-        let ((keys, limit), mut found) = (range(&txn[at][1]), 0);
+        let (keys, limit) = range(&txn[at][1]);
+let mut found = 0;
         for key in keys {
             if seen[found][0] == key {
                 reads.push((at, key, &seen[found][1]));

@@ -71,7 +71,8 @@ pub(super) fn losses(
     bound: u64,
     waits_count: impl Fn(usize) -> bool,
 ) -> Vec<Loss> {
-    let (mut losses, mut next) = (Vec::new(), u64::MAX);
+    let mut losses = Vec::new();
+    let mut next = u64::MAX;
     for (place, interval) in noise.iter().enumerate().rev() {
         let to_waits = if waits_count(place) { interval.lost_to_other_programs() } else { 0.0 };
         let share = to_waits.max(interval.lost_to_stalls(bound));

@@ -22,7 +22,9 @@ pub(super) struct Responses {
 impl Responses {
     pub(super) fn of(history: &History, noise: &[Noise], bound: u64) -> Self {
         let mut is_quick: Vec<BTreeMap<&str, bool>> = vec![BTreeMap::new(); noise.len()];
-        let (mut quick, mut slow, mut last) = (0_u128, 0_u128, 0);
+        let mut quick = 0_u128;
+        let mut slow = 0_u128;
+        let mut last = 0;
         for (operation, end) in history.views().zip(history.ends()) {
             let from = operation.invoked_time();
             let to = if end == NEVER { u64::MAX } else { history.time(end as usize) };

@@ -218,7 +218,8 @@ fn incompatible(a: &Transaction, b: &Transaction) -> bool {
 fn lost_update(facts: &Facts, a: &Transaction, b: &Transaction) -> bool {
     a.writes().filter(|(key, _)| b.writes().any(|other| other.0 == *key)).any(|(key, _)| {
         if facts.lists {
-            let (one, other) = (external_list(a, key), external_list(b, key));
+            let one = external_list(a, key);
+            let other = external_list(b, key);
             return one.is_some() && one == other;
         }
         let version = a.external_read(key).map(|value| (key, value));

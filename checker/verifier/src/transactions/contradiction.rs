@@ -30,7 +30,8 @@ impl Verifier<'_> {
         }
         let (level, time) = parts(self.consistency);
         let unknown = || {
-            let (count, consistency) = (core.len(), self.consistency);
+            let count = core.len();
+            let consistency = self.consistency;
             Err(Refusal::Undecided(format!(
                 "this verifier cannot try {count} transactions in every order for {consistency}"
             )))

@@ -83,7 +83,9 @@ struct Search {
 
 impl Search {
     fn new(facts: &Facts, core: &[u32], time: TimeOrder, snapshots: bool) -> Self {
-        let (members, keys, met) = (vec![], HashMap::new(), HashSet::new());
+        let members = vec![];
+        let keys = HashMap::new();
+        let met = HashSet::new();
         let mut search = Self { members, certain: 0, snapshots, keys, met };
         let transaction = |place: &u32| &facts.transactions[*place as usize];
         for (at, place) in core.iter().enumerate() {

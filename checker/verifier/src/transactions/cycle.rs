@@ -55,7 +55,8 @@ impl Verifier<'_> {
                 }
             }
             if !self.holds(facts, edge) {
-                let (from, to) = (self.describe(edge.from), self.describe(edge.to));
+                let from = self.describe(edge.from);
+                let to = self.describe(edge.to);
                 return refuse(format!(
                     "nothing proves that {from} must come before {to} ({})",
                     name(edge.kind)

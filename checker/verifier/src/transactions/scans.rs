@@ -18,7 +18,8 @@ type Rank<'a> = (Option<i64>, Option<&'a str>);
 /// Whether a successful scan returned a key twice (`duplicate-elements`), or a row that it did not
 /// ask for (`thin-air`). Every level forbids both.
 pub(super) fn has_stray_row(history: &History, place: u32, anomaly: &str) -> bool {
-    let (scans, values) = (Scans::new(history, false), history.values());
+    let scans = Scans::new(history, false);
+    let values = history.values();
     let shows = |scan: MicroOperation<'_>| {
         let ranks = values.list(scan.value)?.iter().map(|row| scans.rank(values.pair(*row)?.0));
         let ranks: Vec<_> = ranks.collect::<Option<_>>()?;
@@ -108,7 +109,8 @@ impl<'a> Scans<'a> {
     }
 
     fn reads(&self, scan: MicroOperation<'_>) -> Option<Vec<(ValueId, ValueId)>> {
-        let (values, (from, to, limit)) = (self.history.values(), self.request(scan.key)?);
+        let values = self.history.values();
+        let (from, to, limit) = self.request(scan.key)?;
         let is_within = |rank: Rank<'_>| from <= rank && to.is_none_or(|to| rank < to);
         let mut reads = BTreeMap::new();
         for row in values.list(scan.value)? {

@@ -120,7 +120,8 @@ impl Recorder {
     /// Reports how a node has treated the operations that began since a moment.
     pub fn service(&self, node: &str, since: Duration) -> Service {
         let state = self.lock();
-        let (since, now) = (since.as_nanos() as u64, self.now().as_nanos() as u64);
+        let since = since.as_nanos() as u64;
+        let now = self.now().as_nanos() as u64;
         let known = state.nodes.nodes.get(node);
         let is_later = |began: fn(&Node) -> Option<u64>| known.and_then(began) >= Some(since);
         let waits = |open: &Open| {
@@ -266,7 +267,8 @@ mod tests {
                 "hangs" => (EventType::Info, Some(Cause::Timeout)),
                 _ => (EventType::Info, Some(Cause::Error)),
             };
-            let (process, node) = (Process::Client(0), Some(node.to_string()));
+            let process = Process::Client(0);
+            let node = Some(node.to_string());
             let line = Line { process, node, ..Line::nemesis(f, json!(null)) };
             recorder.record(Line { event_type: EventType::Invoke, ..line.clone() });
             recorder.record(Line { event_type, cause, ..line });

@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn slow_time_during_a_wait_extends_it_to_twice_its_limit_at_most() {
-        let (slow, seconds) = (SlowTime::default(), Duration::from_secs);
+        let slow = SlowTime::default();
+        let seconds = Duration::from_secs;
         slow.add(seconds(7));
         let deadline = slow.deadline(seconds(10));
         assert_eq!(deadline.length(), seconds(10));

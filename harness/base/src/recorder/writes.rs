@@ -78,7 +78,8 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let recorder = Recorder::create(file.path()).unwrap();
         let record = |event_type, (f, value, node): &(&str, Value, &str)| {
-            let (process, node) = (Process::Client(0), Some(node.to_string()));
+            let process = Process::Client(0);
+            let node = Some(node.to_string());
             recorder.record(Line { process, event_type, node, ..Line::nemesis(f, value.clone()) });
         };
         let write = ("write", json!(1), "n1");

@@ -54,9 +54,15 @@ impl LogWriter {
         let times = times_of(path);
         times.parent().map(std::fs::create_dir_all).transpose()?;
         let open = |path: &Path| File::options().append(true).create(true).open(path);
-        let (text, times, before) = (open(path)?, open(&times)?, std::fs::read(path)?);
-        let (bytes, lines) = (before.len() as u64, line_ends(&before));
-        let (last_time, end, end_bytes, end_bytes_max) = (None, VecDeque::new(), 0, 0);
+        let text = open(path)?;
+        let times = open(&times)?;
+        let before = std::fs::read(path)?;
+        let bytes = before.len() as u64;
+        let lines = line_ends(&before);
+        let last_time = None;
+        let end = VecDeque::new();
+        let end_bytes = 0;
+        let end_bytes_max = 0;
         Ok(Self {
             text,
             times,

@@ -16,7 +16,9 @@ pub(super) fn made_unique(text: &str, budget: &Budget) -> Result<String> {
     let reused = reused_names(text);
     ensure!(reused.len() <= REUSES_MAX, "redefined anchors occur more than {REUSES_MAX} times");
     budget.spend(reused.len() * text.len())?;
-    let (mut unique, mut copied, mut latest) = (String::new(), 0, HashMap::new());
+    let mut unique = String::new();
+    let mut copied = 0;
+    let mut latest = HashMap::new();
     for (start, name) in reused.into_iter().filter(|(start, _)| begins_token(text, *start)) {
         if text[start..].starts_with('&') {
             latest.insert(name, format!("--defined-at-{start}"));

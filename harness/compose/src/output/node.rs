@@ -108,7 +108,9 @@ impl Nodes<'_> {
     }
 
     fn write_mounts(&self, text: &mut Text) {
-        let (first, mut files, mut mounts) = (&self.all[0], Vec::new(), Vec::new());
+        let first = &self.all[0];
+        let mut files = Vec::new();
+        let mut mounts = Vec::new();
         for target in first.mounts.keys() {
             mounts.push((target.clone(), self.name(|node| self.paths.show(&node.mounts[target]))));
         }

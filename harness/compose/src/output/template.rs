@@ -84,7 +84,8 @@ impl Addresses {
     }
 
     fn tokens<'a>(&'a self, text: &'a str) -> Vec<Token<'a>> {
-        let (mut tokens, mut start) = (Vec::new(), 0);
+        let mut tokens = Vec::new();
+        let mut start = 0;
         while let Some(first) = text[start..].chars().next() {
             let rest = &text[start..];
             let secret = placeholder_at(rest).map(|(key, length)| (Token::Secret(key), length));
@@ -206,7 +207,8 @@ fn join(pieces: Vec<Piece>) -> String {
 
 /// Keeps a text from being read as a template.
 fn escaped(text: &str) -> String {
-    let (mut escaped, mut chars) = (String::new(), text.chars().peekable());
+    let mut escaped = String::new();
+    let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
         match chars.next_if(|next| c == '{' && "{%#".contains(*next)) {
             Some(mark) => escaped.extend(["{{ '{", mark.encode_utf8(&mut [0; 4]), "' }}"]),

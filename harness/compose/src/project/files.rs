@@ -60,7 +60,8 @@ fn include(entry: Value, base: Base<'_>, including: &[&Path]) -> Result<Value> {
     let mut paths = |key| -> Result<Vec<PathBuf>> {
         Ok(entry.texts(key)?.iter().map(|path| base.path(path)).collect())
     };
-    let (files, mut env_files) = (paths("path")?, paths("env_file")?);
+    let files = paths("path")?;
+    let mut env_files = paths("env_file")?;
     let first = files.first().context("`include.path` is missing")?;
     let directory = paths("project_directory")?.pop().unwrap_or_else(|| parent(first).into());
     ensure!(entry.rest().is_empty(), "unknown key `{}`", entry.rest()[0]);
@@ -95,7 +96,8 @@ fn extended(file: &Value, name: &str, base: Base<'_>, depth: usize) -> Result<Va
     let extends = service.as_mapping_mut().and_then(|service| service.shift_remove("extends"));
     let Some(extends) = extends else { return Ok(service) };
     let mut extends = Section::or_short("extends", extends, "service")?;
-    let (name, path) = (extends.required("service")?, extends.text("file")?);
+    let name = extends.required("service")?;
+    let path = extends.text("file")?;
     ensure!(extends.rest().is_empty(), "unknown key `{}`", extends.rest()[0]);
     let mut merged = apply_tags(match path.map(|path| base.path(&path)) {
         None => extended(file, &name, base, depth + 1)?,

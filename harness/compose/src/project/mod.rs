@@ -84,7 +84,9 @@ impl Project {
         let active = variables.peek("COMPOSE_PROFILES").unwrap_or_default();
         let is_active =
             |profile: &String| active.split(',').any(|name| [profile, "*"].contains(&name.trim()));
-        let (mut enabled, mut disabled, mut inactive) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let mut enabled = Vec::new();
+        let mut disabled = Vec::new();
+        let mut inactive = BTreeSet::new();
         for (name, service) in services.entries() {
             let context = || format!("service `{name}`");
             let mut keys = Section::new("", service).with_context(context)?;
@@ -97,7 +99,8 @@ impl Project {
             }
         }
         if !disabled.is_empty() {
-            let (disabled, inactive) = (disabled.join(", "), Vec::from_iter(inactive).join(", "));
+            let disabled = disabled.join(", ");
+            let inactive = Vec::from_iter(inactive).join(", ");
             let advice = format!("COMPOSE_PROFILES selects among the profiles {inactive}");
             ensure!(!enabled.is_empty(), "no service is enabled; {advice}");
             self.warnings.push(format!("left out {disabled}; {advice}"));

@@ -11,7 +11,8 @@ use crate::section::Section;
 impl Service {
     /// `program` replaces the image's command too, as `entrypoint` does.
     pub(super) fn read_command(&mut self, keys: &mut Section) -> Result<()> {
-        let (entrypoint, command) = (self.words(keys, "entrypoint")?, self.words(keys, "command")?);
+        let entrypoint = self.words(keys, "entrypoint")?;
+        let command = self.words(keys, "command")?;
         if entrypoint.is_none() && command.as_ref().is_some_and(Vec::is_empty) {
             self.notes.push("`command` is empty, so the image's command applies".into());
         }
@@ -53,7 +54,9 @@ impl Service {
 /// Splits a command into words as Compose does. Unlike a shell it knows no comments, and it stops
 /// at the first operator, which is returned too.
 fn split(command: &str) -> Result<(Vec<String>, Option<char>)> {
-    let (mut words, mut word, mut chars) = (Vec::new(), None::<String>, command.chars());
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut chars = command.chars();
     while let Some(c) = chars.next() {
         let part = match c {
             ' ' | '\t' | '\r' | '\n' => {

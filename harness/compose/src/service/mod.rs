@@ -234,7 +234,8 @@ impl Service {
     }
 
     fn read_env_file(&mut self, mut file: Section, into: &mut Variables<'_>) -> Result<()> {
-        let (path, format) = (file.required("path")?, file.text("format")?);
+        let path = file.required("path")?;
+        let format = file.text("format")?;
         ensure!(matches!(format.as_deref(), None | Some("raw")), "`env_file.format` must be raw");
         match file.flag("required")? != Some(false) || Path::new(&path).exists() {
             true => into.read(Path::new(&path), format.is_some())?,
@@ -280,7 +281,8 @@ impl Service {
     }
 
     fn read_replicas(&mut self, keys: &mut Section, deploy: &mut Section) -> Result<()> {
-        let (scale, replicas) = (keys.number("scale")?, deploy.number("replicas")?);
+        let scale = keys.number("scale")?;
+        let replicas = deploy.number("replicas")?;
         ensure!(scale.or(replicas) == replicas.or(scale), "`scale` and `deploy.replicas` differ");
         self.replicas = Some(scale.or(replicas).unwrap_or(1))
             .filter(|replicas| *replicas <= REPLICAS_MAX)

@@ -93,7 +93,8 @@ impl Service {
 
 /// Reads `[[ADDRESS:]PUBLISHED:]PORT[-LAST][/PROTOCOL]`, or the long form.
 fn tcp_port(mut keys: Section) -> Result<Option<u16>> {
-    let (target, protocol) = (keys.required("target")?, keys.text("protocol")?);
+    let target = keys.required("target")?;
+    let protocol = keys.text("protocol")?;
     let default = protocol.as_deref().unwrap_or("tcp");
     let (ports, protocol) = target.split_once('/').unwrap_or((&target, default));
     let first = ports.rsplit(':').next().and_then(|range| range.split('-').next());

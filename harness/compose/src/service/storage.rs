@@ -135,7 +135,8 @@ impl Service {
         keys: &mut Section,
         all: &Definitions<'_>,
     ) -> Result<()> {
-        let (name, mut options) = (keys.text("source")?, keys.section("volume")?);
+        let name = keys.text("source")?;
+        let mut options = keys.section("volume")?;
         let definition = name.as_ref().and_then(|name| all.volumes.get(name));
         let has =
             |key: &str| definition.is_some_and(|keys| keys[key] != "false" && !keys[key].is_null());

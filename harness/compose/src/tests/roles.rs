@@ -60,7 +60,8 @@ fn no_text_changes_on_its_way_to_a_node() {
     };
     let mut values = [(); 3].map(|()| serde_json::Map::new());
     for key in 0..1_000 {
-        let (start, end) = (text(), text());
+        let start = text();
+        let end = text();
         for (values, name) in values.iter_mut().zip(names) {
             let middle = [text(), String::new(), name.into()];
             values.insert(format!("V{key}"), format!("{start}{}{end}", middle[key % 3]).into());

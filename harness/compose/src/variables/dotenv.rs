@@ -77,7 +77,8 @@ fn value<'t>(text: &'t str, variables: &Variables<'_>) -> Result<(String, &'t st
 
 /// Reads up to the closing quote. Within single quotes, only the quote has an escape.
 fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
-    let (mut value, mut chars) = (String::new(), text.chars());
+    let mut value = String::new();
+    let mut chars = text.chars();
     while let Some(c) = chars.next() {
         match c {
             _ if c == quote => return Ok((value, chars.as_str())),

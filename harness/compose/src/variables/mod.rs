@@ -16,7 +16,9 @@ use crate::budget::Budget;
 /// Returns a value of an env file as Compose expands it, with the environment and the `.env` of
 /// `project`. A value that depends on an unset variable is an error.
 pub fn env_file_value(name: &str, file: &Path, project: &Path) -> Result<String> {
-    let (budget, usage, secrets) = (Budget::default(), Usage::default(), Secrets::disabled());
+    let budget = Budget::default();
+    let usage = Usage::default();
+    let secrets = Secrets::disabled();
     let defaults =
         Vec::from_iter(Some(project.join(".env")).filter(|it| it.is_file() && it != file));
     let read = |unset: &BTreeSet<String>| {

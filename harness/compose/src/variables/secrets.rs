@@ -78,7 +78,8 @@ impl Secrets {
             return value;
         }
         let source = Source { variable: name.into(), env_file: env_file.map(PathBuf::from), value };
-        let (mut key, mut sources) = (identifier(name), self.sources.borrow_mut());
+        let mut key = identifier(name);
+        let mut sources = self.sources.borrow_mut();
         while *sources.entry(key.clone()).or_insert_with(|| source.clone()) != source {
             key.push('_');
         }

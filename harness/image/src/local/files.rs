@@ -134,7 +134,8 @@ fn cannot_read(path: &Path) -> String {
 }
 
 fn members(file: &File) -> Result<HashMap<PathBuf, Member>> {
-    let (limit, length) = (HeaderLimit::default(), file.metadata()?.len());
+    let limit = HeaderLimit::default();
+    let length = file.metadata()?.len();
     let mut archive = limit.archive(file);
     let mut entries = archive.entries_with_seek()?;
     let mut members = HashMap::new();

@@ -62,7 +62,8 @@ impl<'a> Registry<'a> {
             Version::Tag(_) => announced_digest(&reply),
         };
         let bytes = reply.into_document().context("its manifest")?;
-        let (document, digest) = (Document::parse(&bytes)?, Digest::of(&bytes));
+        let document = Document::parse(&bytes)?;
+        let digest = Digest::of(&bytes);
         if let Some(expected) = expected {
             expected.verify(&digest).context("its manifest")?;
         }

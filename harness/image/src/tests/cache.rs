@@ -12,7 +12,8 @@ use super::user::{User, loaded};
 
 #[test]
 fn hit_reads_no_layer_and_a_partly_removed_image_is_unpacked_again() {
-    let (user, draft) = (User::new(), Draft::version("1"));
+    let user = User::new();
+    let draft = Draft::version("1");
     user.layout().set(&draft);
     fs::remove_dir_all(user.get("oci:layout").unwrap().root).unwrap();
     assert_eq!(version(&user.get("oci:layout").unwrap().root), "1");
@@ -22,7 +23,9 @@ fn hit_reads_no_layer_and_a_partly_removed_image_is_unpacked_again() {
 
 #[test]
 fn replay_gets_its_image_from_the_cache_or_the_reference_and_never_another() {
-    let (user, old, new) = (User::new(), Draft::version("1"), Draft::version("2"));
+    let user = User::new();
+    let old = Draft::version("1");
+    let new = Draft::version("2");
     let exactly = |digest: &str| user.cache().get_exactly("oci:layout", user.home(), digest);
     user.layout().set(&new);
     assert_error(exactly(&old.digest()), &[&old.digest(), &new.digest()]);
@@ -47,12 +50,15 @@ fn parallel_processes_unpack_an_image_once() {
 
 #[test]
 fn work_of_a_killed_process_is_removed_but_not_that_of_a_living_one() {
-    let (user, draft) = (User::new(), Draft::version("1"));
+    let user = User::new();
+    let draft = Draft::version("1");
     let layout = user.layout();
     layout.set(&draft);
     let last_layer = layout.path(&draft.layers[1].1).file_name().unwrap().display().to_string();
-    let ((stall, stalled), (resume, resumed)) = (mpsc::channel(), mpsc::channel::<()>());
-    let (is_first, resumed) = (AtomicBool::new(true), Mutex::new(resumed));
+    let (stall, stalled) = mpsc::channel();
+    let (resume, resumed) = mpsc::channel::<()>();
+    let is_first = AtomicBool::new(true);
+    let resumed = Mutex::new(resumed);
     let registry = Server::start(move |request| {
         if request.line.contains(&last_layer) && is_first.swap(false, Ordering::SeqCst) {
             stall.send(()).unwrap();

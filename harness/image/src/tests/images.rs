@@ -61,12 +61,14 @@ pub(crate) fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 /// Describes a tree in the lines of [`layer`]. Long contents are replaced by their digest.
 pub(crate) fn listing(root: &Path) -> Vec<String> {
-    let (mut lines, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    let mut lines = Vec::new();
+    let mut pending = vec![root.to_owned()];
     while let Some(directory) = pending.pop() {
         for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
-            let (path, metadata) = (entry.path(), entry.metadata().unwrap());
-            let (name, mode) =
-                (path.strip_prefix(root).unwrap().display(), metadata.mode() & 0o7777);
+            let path = entry.path();
+            let metadata = entry.metadata().unwrap();
+            let name = path.strip_prefix(root).unwrap().display();
+            let mode = metadata.mode() & 0o7777;
             lines.push(match metadata.file_type() {
                 kind if kind.is_dir() => format!("d {name} {mode:o}"),
                 kind if kind.is_file() => format!("f {name} {mode:o} {}", contents(&path)),
@@ -161,7 +163,8 @@ impl Layout {
     /// Writes an index of images, each for a platform such as `linux/amd64/v2`.
     pub(super) fn index(&self, images: &[(&str, &Draft)]) -> Value {
         let entries = images.iter().map(|(platform, draft)| {
-            let (mut entry, parts) = (self.manifest(draft), Vec::from_iter(platform.split('/')));
+            let mut entry = self.manifest(draft);
+            let parts = Vec::from_iter(platform.split('/'));
             entry["platform"] =
                 json!({"os": parts[0], "architecture": parts[1], "variant": parts.get(2)});
             if parts[0] == "unknown" {
@@ -200,7 +203,8 @@ pub(super) fn saved(images: &[(&str, &Draft)]) -> Vec<u8> {
         header.set_cksum();
         archive.append(&header, bytes).unwrap();
     };
-    let (mut written, mut manifest) = (Vec::new(), Vec::new());
+    let mut written = Vec::new();
+    let mut manifest = Vec::new();
     for (tag, draft) in images {
         let mut layers = Vec::new();
         for (_, bytes) in &draft.layers {

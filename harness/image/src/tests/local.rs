@@ -14,7 +14,8 @@ use crate::digest::Digest;
 
 #[test]
 fn configuration_is_read_as_docker_writes_it() {
-    let (user, mut draft) = (User::new(), Draft::new(&[]));
+    let user = User::new();
+    let mut draft = Draft::new(&[]);
     draft.configuration["config"] = json!({
         "Entrypoint": null, "Cmd": ["a", "b c"], "Env": ["A=b=c", "B=", "C"], "User": "",
         "WorkingDir": "/w", "Volumes": {"/c": {}, "/a": {}, "/b": {}}, "StopSignal": "SIGINT",
@@ -35,7 +36,9 @@ fn configuration_is_read_as_docker_writes_it() {
 
 #[test]
 fn one_of_several_images_is_chosen_by_name_and_never_guessed() {
-    let (user, one, two) = (User::new(), Draft::version("1"), Draft::version("2"));
+    let user = User::new();
+    let one = Draft::version("1");
+    let two = Draft::version("2");
     let layout = user.layout();
     layout.tag(&[("db:1", layout.manifest(&one)), ("db:2", layout.manifest(&two))]);
     user.write("a.tar", saved(&[("db:1", &one), ("db:2", &two)]));
@@ -50,7 +53,8 @@ fn one_of_several_images_is_chosen_by_name_and_never_guessed() {
 
 #[test]
 fn archive_of_docker_25_is_read_in_both_of_its_formats() {
-    let (builder, draft) = (User::new(), Draft::version("1"));
+    let builder = User::new();
+    let draft = Draft::version("1");
     builder.layout().set(&draft);
     let path = |bytes: &[u8]| format!("blobs/sha256/{}", Digest::of(bytes).hex());
     let config = path(draft.configuration.to_string().as_bytes());
@@ -66,9 +70,13 @@ fn archive_of_docker_25_is_read_in_both_of_its_formats() {
 
 #[test]
 fn index_gives_the_baseline_image_for_this_host() {
-    let (user, ours, other) = (User::new(), Draft::version("ours"), Draft::version("other"));
-    let (layout, host) = (user.layout(), Arch::default());
-    let (windows, linux) = (format!("windows/{host}"), format!("linux/{host}"));
+    let user = User::new();
+    let ours = Draft::version("ours");
+    let other = Draft::version("other");
+    let layout = user.layout();
+    let host = Arch::default();
+    let windows = format!("windows/{host}");
+    let linux = format!("linux/{host}");
     let foreign = [("unknown/unknown", &other), ("linux/mips", &other), (&windows, &other)];
     let newer = format!("{linux}/v9");
     let all = [&foreign[..], &[(&newer, &other), (&linux, &ours)]].concat();
@@ -103,7 +111,8 @@ fn unusable_images_are_refused_and_leave_nothing_in_the_cache() {
 
 #[test]
 fn every_blob_of_a_layout_is_verified() {
-    let (user, draft) = (User::new(), Draft::version("1"));
+    let user = User::new();
+    let draft = Draft::version("1");
     user.layout().set(&draft);
     for entry in fs::read_dir(user.path("layout/blobs/sha256")).unwrap() {
         let path = entry.unwrap().path();
@@ -151,7 +160,8 @@ fn documents_are_limited_and_must_describe_an_image() {
 
 #[test]
 fn archive_that_is_cut_anywhere_is_called_truncated() {
-    let (user, archive) = (User::new(), saved(&[("db:1", &Draft::version("1"))]));
+    let user = User::new();
+    let archive = saved(&[("db:1", &Draft::version("1"))]);
     let end = archive.iter().rposition(|byte| *byte != 0).unwrap();
     for bytes in [&archive[..end], &gzip(&archive)] {
         for length in (0..bytes.len()).step_by(64) {
@@ -164,7 +174,8 @@ fn archive_that_is_cut_anywhere_is_called_truncated() {
 
 #[test]
 fn wrong_kind_of_source_is_explained() {
-    let (user, draft) = (User::new(), Draft::version("1"));
+    let user = User::new();
+    let draft = Draft::version("1");
     let archive = saved(&[("db:1", &draft)]);
     user.write("a.tar", &archive);
     user.write("b.tar", layer(&["f index.json"]));
@@ -236,7 +247,8 @@ fn entries_of_an_index_that_are_no_images_are_skipped() {
 
 #[test]
 fn configuration_may_have_nulls_and_the_kernels_architecture_but_needs_layers() {
-    let (user, mut draft) = (User::new(), Draft::new(&[]));
+    let user = User::new();
+    let mut draft = Draft::new(&[]);
     draft.configuration["architecture"] = std::env::consts::ARCH.into();
     draft.configuration["config"] = json!({"Volumes": {"/a": null}, "ExposedPorts": {"1": null}});
     user.layout().set(&draft);

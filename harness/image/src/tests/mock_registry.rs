@@ -60,7 +60,8 @@ fn moved_tag_is_noticed_even_if_the_registry_does_not_support_head() {
 
 #[test]
 fn cached_tag_is_used_with_a_warning_only_if_the_registry_is_unavailable() {
-    let (user, status) = (User::new(), Arc::new(AtomicU16::new(429)));
+    let user = User::new();
+    let status = Arc::new(AtomicU16::new(429));
     let current = status.clone();
     let (_, reference) = registry(&user, move |_, proper| match current.load(Ordering::SeqCst) {
         200 => proper,
@@ -81,7 +82,8 @@ fn cached_tag_is_used_with_a_warning_only_if_the_registry_is_unavailable() {
 
 #[test]
 fn store_of_blobs_gets_no_credentials_even_if_it_asks() {
-    let (user, asks) = (User::new(), Arc::new(AtomicBool::new(true)));
+    let user = User::new();
+    let asks = Arc::new(AtomicBool::new(true));
     let asking = asks.clone();
     let (store, _) = registry(&user, move |_, proper| match asking.load(Ordering::SeqCst) {
         true => response(401, "WWW-Authenticate: Basic", b""),
@@ -105,7 +107,8 @@ fn store_of_blobs_gets_no_credentials_even_if_it_asks() {
 
 #[test]
 fn identity_token_is_exchanged_again_when_the_access_token_expires() {
-    let (user, issued) = (User::new(), AtomicU16::new(0));
+    let user = User::new();
+    let issued = AtomicU16::new(0);
     let tokens = Server::start(move |_| {
         let token = json!({"access_token": issued.fetch_add(1, Ordering::SeqCst).to_string()});
         response(200, "", token.to_string().as_bytes())
@@ -126,7 +129,8 @@ fn identity_token_is_exchanged_again_when_the_access_token_expires() {
 
 #[test]
 fn broken_download_is_begun_again() {
-    let (user, is_first) = (User::new(), AtomicBool::new(true));
+    let user = User::new();
+    let is_first = AtomicBool::new(true);
     let (_, reference) = registry(&user, move |request, mut proper| {
         if is_for_last_layer(request) && is_first.swap(false, Ordering::SeqCst) {
             proper.truncate(proper.len() - 20);
@@ -189,7 +193,8 @@ fn endless_redirects_end() {
 
 #[test]
 fn each_request_is_repeated_after_the_pause_that_the_registry_asks_for() {
-    let (user, count) = (User::new(), AtomicU16::new(0));
+    let user = User::new();
+    let count = AtomicU16::new(0);
     let (_, reference) =
         registry(&user, move |_, proper| match count.fetch_add(1, Ordering::SeqCst) % 3 {
             0 => response(429, "Retry-After: 0", b""),
@@ -203,7 +208,8 @@ fn each_request_is_repeated_after_the_pause_that_the_registry_asks_for() {
 
 #[test]
 fn pauses_grow_even_if_the_registry_asks_for_none() {
-    let (user, count) = (User::new(), AtomicU16::new(0));
+    let user = User::new();
+    let count = AtomicU16::new(0);
     let (_, reference) =
         registry(&user, move |_, proper| match count.fetch_add(1, Ordering::SeqCst) {
             0..3 => response(429, "Retry-After: 0", b""),

@@ -106,8 +106,10 @@ fn tag_follows_the_registry_and_a_digest_does_not() {
 #[test]
 fn both_formats_of_index_give_the_image_for_this_host() {
     let Some(user) = user() else { return };
-    let (layout, registry) = (user.layout(), Registry::start(&user, json!({}), None));
-    let (ours, other) = (Draft::version("ours"), Draft::version("other"));
+    let layout = user.layout();
+    let registry = Registry::start(&user, json!({}), None);
+    let ours = Draft::version("ours");
+    let other = Draft::version("other");
     let host = format!("linux/{}", Arch::default());
     layout.tag(&[("latest", layout.index(&[("linux/mips", &other), (&host, &ours)]))]);
     for format in ["oci", "v2s2"] {
@@ -122,7 +124,8 @@ fn password_comes_from_the_configuration_of_docker_or_its_helper() {
     user.write("htpasswd", HTPASSWD);
     let auth = json!({"htpasswd": {"realm": "test", "path": "htpasswd"}});
     let registry = Registry::start(&user, json!({}), Some(auth));
-    let (reference, host) = (registry.push(&user, "--dest-creds user:secret"), &registry.host);
+    let reference = registry.push(&user, "--dest-creds user:secret");
+    let host = &registry.host;
     assert_error(user.pull(&reference), &["access was denied", &format!("docker login {host}")]);
     user.configure_docker(&json!({"auths": {host: {"auth": STANDARD.encode("user:wrong")}}}));
     assert_error(user.pull(&reference), &["401", "stored credentials were used"]);
@@ -183,7 +186,8 @@ fn https_needs_a_known_authority_and_goes_through_the_proxy_unless_on_loopback()
     tool(user.home(), CERTIFY);
     let tls = json!({"certificate": "host.cert", "key": "host.key"});
     let registry = Registry::start(&user, json!({"tls": tls}), None);
-    let (reference, proxy) = (registry.push(&user, ""), Server::proxy_to(registry.host.clone()));
+    let reference = registry.push(&user, "");
+    let proxy = Server::proxy_to(registry.host.clone());
     assert_error(user.pull(&reference), &["UnknownIssuer", "certs.d"]);
     let pull = |reference| {
         let proxy = format!("http://{}", proxy.host);

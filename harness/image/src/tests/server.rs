@@ -34,7 +34,8 @@ impl Server {
         Self::listen(move |_, mut client| {
             let mut server = TcpStream::connect(&host)?;
             client.write_all(b"HTTP/1.1 200 OK\r\n\r\n")?;
-            let (mut from, mut to) = (server.try_clone()?, client.try_clone()?);
+            let mut from = server.try_clone()?;
+            let mut to = client.try_clone()?;
             std::thread::spawn(move || io::copy(&mut from, &mut to));
             let _ = io::copy(&mut client, &mut server);
             server.shutdown(Shutdown::Both)
@@ -51,11 +52,13 @@ impl Server {
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let host = listener.local_addr().unwrap().to_string();
-        let (serve, requests) = (Arc::new(serve), Arc::new(Mutex::new(Vec::new())));
+        let serve = Arc::new(serve);
+        let requests = Arc::new(Mutex::new(Vec::new()));
         let server = Self { host, requests: requests.clone() };
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (serve, requests) = (serve.clone(), requests.clone());
+                let serve = serve.clone();
+                let requests = requests.clone();
                 std::thread::spawn(move || {
                     let request = read_request(&stream)?;
                     requests.lock().unwrap().push(request.clone());

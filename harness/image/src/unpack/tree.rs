@@ -143,7 +143,9 @@ impl Tree {
     /// Resolves the path of a directory. Returns None if there is no such directory.
     fn resolve(&mut self, path: &Path, purpose: Purpose) -> Result<Option<PathBuf>> {
         let parts = |path: &Path| Vec::from_iter(path.iter().rev().map(OsString::from));
-        let (mut resolved, mut pending, mut links) = (self.root.clone(), parts(path), 0);
+        let mut resolved = self.root.clone();
+        let mut pending = parts(path);
+        let mut links = 0;
         while let Some(part) = pending.pop() {
             match part.as_encoded_bytes() {
                 b"/" => resolved.clone_from(&self.root),

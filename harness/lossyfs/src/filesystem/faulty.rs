@@ -104,8 +104,8 @@ impl LossyFilesystem {
     }
 
     fn store(&self, write: Write, data: &[u8], injected: Result<(), Errno>, reply: ReplyWrite) {
-        let (Write { inode, handle, thread, offset, how, flags }, length) =
-            (write, data.len() as u32);
+        let Write { inode, handle, thread, offset, how, flags } = write;
+        let length = data.len() as u32;
         // The pages of a memory map keep their content when writing them fails.
         let allowed = if how.contains(WriteFlags::FUSE_WRITE_CACHE) { Ok(()) } else { injected };
         let stored = allowed.and_then(|()| {

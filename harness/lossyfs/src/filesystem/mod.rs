@@ -128,7 +128,8 @@ impl LossyFilesystem {
 
     /// Reserves blocks, zeroes a range, or punches a hole. The kernel refuses all other modes.
     fn allocate(&self, inode: Inode, offset: u64, length: u64, mode: i32) -> Result<(), Errno> {
-        let (mode, end) = (FallocateFlags::from_bits_retain(mode as u32), offset + length);
+        let mode = FallocateFlags::from_bits_retain(mode as u32);
+        let end = offset + length;
         self.with(|disk| {
             if mode.intersects(FallocateFlags::PUNCH_HOLE | FallocateFlags::ZERO_RANGE) {
                 disk.punch(inode, offset..end)?;

@@ -121,7 +121,8 @@ impl Disks {
             return;
         };
         let content = reference.contents.get_mut(&inode).unwrap();
-        let (size, needs_blocks) = (content.len(), journal.dirty.needs_blocks(inode));
+        let size = content.len();
+        let needs_blocks = journal.dirty.needs_blocks(inode);
         let zeros_from = match step {
             Step::Write(_, offset, ..) if *offset > size => size,
             Step::Resize(_, to) => size.min(*to),
@@ -151,7 +152,8 @@ impl Disks {
                 }
             }
             Step::Write(_, offset, length, byte) => {
-                let (end, range) = (offset + length, *offset as u64..(offset + length) as u64);
+                let end = offset + length;
+                let range = *offset as u64..(offset + length) as u64;
                 let old = journal.keep(inode, size as u64, &range, reader(content)).unwrap();
                 old.wrote(size as u64, range);
                 if end > size {

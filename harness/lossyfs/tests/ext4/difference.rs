@@ -54,7 +54,8 @@ fn ends_with_more_zeros(longer: &[u8], shorter: &[u8]) -> bool {
 
 /// Whether the model has an older state than ext4 of a name, or of any byte of its file.
 fn loses(path: &Path, model: &Tree, ext4: &Tree, seen: &[Tree]) -> bool {
-    let (ours, theirs) = (model.get(path), ext4.get(path));
+    let ours = model.get(path);
+    let theirs = ext4.get(path);
     let seen: Vec<_> = seen.iter().map(|tree| tree.get(path)).collect();
     let byte = |file: Option<&Vec<u8>>, at| file.and_then(|bytes| bytes.get(at).copied());
     let size = ours.into_iter().chain(theirs).map(Vec::len).max().unwrap_or(0);

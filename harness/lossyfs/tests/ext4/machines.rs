@@ -40,7 +40,8 @@ impl Ext4 {
             return None;
         }
         let ext4 = Self(tempfile::tempdir().unwrap());
-        let (image, directory) = (ext4.0.path().join("image"), ext4.0.path().join("mounted"));
+        let image = ext4.0.path().join("image");
+        let directory = ext4.0.path().join("mounted");
         std::fs::create_dir(&directory).unwrap();
         std::fs::File::create(&image).unwrap().set_len(16 << 20).unwrap();
         let options = ["-q", "-b", "4096", "-I", "256", "-E", "lazy_itable_init=0"];
@@ -67,7 +68,8 @@ impl Ext4 {
     pub(crate) fn run_with_faults(&self, operations: &[String]) -> Outcome {
         let place = tempfile::tempdir().unwrap();
         let [running, directory] = ["running", "mounted"].map(|name| place.path().join(name));
-        let (data, crashed) = (directory.join("data"), self.0.path().join("crashed"));
+        let data = directory.join("data");
+        let crashed = self.0.path().join("crashed");
         let execute = || {
             assert!(succeeds(Command::new("fstrim").arg(&directory)));
             execute(&data, Path::new("-"), operations, || copy(&running, &crashed))
@@ -88,9 +90,11 @@ impl Ext4 {
 /// Runs operations on a lossy disk. Also returns what the program saw before and after each.
 pub(crate) fn run_model(rule: DirectoryEntries, operations: &[String]) -> (Outcome, Vec<Tree>) {
     let place = tempfile::tempdir().unwrap();
-    let (data, states) = (&place.path().join("data"), &place.path().join("states"));
+    let data = &place.path().join("data");
+    let states = &place.path().join("states");
     fill(data);
-    let ((devices, device), (disks, disk)) = (channel(), channel::<LossyDisk>());
+    let (devices, device) = channel();
+    let (disks, disk) = channel::<LossyDisk>();
     let (errors, disk) = std::thread::scope(|scope| {
         let program = scope.spawn(move || {
             netns::leave_mounts().unwrap();
@@ -153,7 +157,8 @@ fn succeeds(command: &mut Command) -> bool {
 }
 
 fn read_tree(root: &Path) -> Tree {
-    let (mut tree, mut open) = (Tree::new(), vec![root.to_path_buf()]);
+    let mut tree = Tree::new();
+    let mut open = vec![root.to_path_buf()];
     while let Some(directory) = open.pop() {
         for entry in std::fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();

@@ -103,7 +103,8 @@ fn posix_keeps_nothing_without_a_sync_of_the_file_and_its_directory() {
 fn model_loses_nothing_that_ext4_keeps_in_random_sequences() {
     let Some(ext4) = Ext4::new() else { return };
     let cases = std::env::var("FAULTLINE_CASES").map_or(20, |cases| cases.parse().unwrap());
-    let (sequences, mut random) = (vec(operation(), 3..20), TestRunner::deterministic());
+    let sequences = vec(operation(), 3..20);
+    let mut random = TestRunner::deterministic();
     let mut counts = BTreeMap::<Difference, usize>::new();
     for _ in 0..cases {
         let operations = sequences.new_tree(&mut random).unwrap().current();
@@ -145,7 +146,8 @@ fn compare(ext4: &Ext4, operations: &[String]) -> Difference {
         }
     }
     let (found, real) = attempts.into_iter().min().unwrap();
-    let (operations, model) = (operations.join("; "), describe(&model.kept));
+    let operations = operations.join("; ");
+    let model = describe(&model.kept);
     println!("{found:?}: {operations}\n  model {model}\n  ext4  {real}");
     found
 }

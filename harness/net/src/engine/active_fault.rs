@@ -106,7 +106,8 @@ impl Fault {
             corrupt: CorrelatedRandom::new(seed, &of("corrupt"), correlation),
             bit: stream(seed, &of("bit")),
         };
-        let (id, tally) = (id.to_string(), Tally::default());
+        let id = id.to_string();
+        let tally = Tally::default();
         Self { id, number, tally, began: now, concern, rule, streams, busy_until: Duration::ZERO }
     }
 

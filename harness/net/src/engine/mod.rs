@@ -300,7 +300,8 @@ impl<T> Link<T> {
         self.arrivals += 1;
         let arrival = self.arrivals;
         let passage = Passage { times: 1, arrival, late_by: Vec::new(), ..original.clone() };
-        let (decided_until, held_by) = (self.begun, Vec::new());
+        let decided_until = self.begun;
+        let held_by = Vec::new();
         self.late
             .insert((due, arrival), Waiting { passage, item, decided_until, held_by, content });
     }

@@ -260,7 +260,8 @@ fn correlation_makes_streaks_without_raising_the_loss_rate() {
         lane.numbers().windows(2).filter(|pair| pair[1] - pair[0] > 1).count() as u64
     };
     // A streak ends with probability (1 - correlation) (1 - share).
-    let (alone, together) = (streaks(0.0), streaks(0.75));
+    let alone = streaks(0.0);
+    let together = streaks(0.75);
     assert!(alone > 3 * together, "{alone} {together}");
 }
 
@@ -415,7 +416,8 @@ fn overlapping_faults_count_only_their_own_effects() {
     lane.begin("f2", delay(5, 0, Distribution::Uniform));
     lane.send(1_000);
     lane.advance(milliseconds(5));
-    let (lossy, late) = (lane.end("f1").counters, lane.end("f2").counters);
+    let lossy = lane.end("f1").counters;
+    let late = lane.end("f2").counters;
     assert_eq!((lossy.seen, late.seen), (1_000, 1_000));
     assert_eq!((lossy.delayed, late.dropped), (0, 0));
     assert_eq!(late.delayed, 1_000 - lossy.dropped);

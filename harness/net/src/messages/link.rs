@@ -63,7 +63,8 @@ impl MessageLink {
     }
 
     pub(super) fn begin(&mut self, fault: &str, messages: &Messages, now: Duration) {
-        let (concern, rule) = (concern(messages), rule(messages));
+        let concern = concern(messages);
+        let rule = rule(messages);
         self.engine.begin_for(concern, fault, rule, now);
     }
 
@@ -91,7 +92,8 @@ impl MessageLink {
         frame: &[u8],
         now: Duration,
     ) -> (Result<(), Gone>, Option<&'static str>) {
-        let (bytes, class) = (frame.len(), message.kind.name());
+        let bytes = frame.len();
+        let class = message.kind.name();
         let item = Item { bytes, data: bytes, ecn: 0, class, single: message.single, ports: None };
         let keep = || LateMessage { message: message.clone(), frame: frame.to_vec(), sent: now };
         match self.engine.offer(item, now, keep) {
@@ -189,7 +191,8 @@ mod tests {
     fn send(link: &mut MessageLink, kinds: &[MessageKind]) -> Vec<(u128, u8)> {
         let mut seen = Vec::new();
         for (place, kind) in kinds.iter().enumerate() {
-            let (now, number) = (MS * place as u32, place as u8 + 1);
+            let now = MS * place as u32;
+            let number = place as u8 + 1;
             seen.extend(link.due(now).into_iter().map(|late| (now.as_millis(), late.frame[0])));
             if passes(link, *kind, &[number], now) {
                 seen.push((now.as_millis(), number));

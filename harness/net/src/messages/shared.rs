@@ -123,7 +123,8 @@ impl MessageLinks {
         if !self.is_disturbed.swap(false, Ordering::Relaxed) {
             return due;
         }
-        let (now, mut is_disturbed) = (self.journal.now(), false);
+        let now = self.journal.now();
+        let mut is_disturbed = false;
         for (name, link) in &self.links {
             let link = &mut link.lock().link;
             for late in link.due(now) {

@@ -121,7 +121,8 @@ impl PacketRelays {
             Way::There => (dialer, listener),
             Way::Back => (listener, dialer),
         };
-        let (pair, wire) = (self.pairs[name].clone(), self.wires[&link].clone());
+        let pair = self.pairs[name].clone();
+        let wire = self.wires[&link].clone();
         let flow = Flow { pair, way, wire, ignores_faults: self.ignores_faults };
         let task = tokio::spawn(flow.pass_on());
         if let Some(before) = self.relays.lock().expect(NO_PANIC).insert((name.clone(), way), task)

@@ -183,7 +183,8 @@ pub(super) struct Flow {
 impl Flow {
     pub(super) async fn pass_on(self) {
         let port = self.pair.receiver(self.way);
-        let (mut inbox, mut buffer) = (Inbox::new(), Vec::new());
+        let mut inbox = Inbox::new();
+        let mut buffer = Vec::new();
         loop {
             // An error concerns a datagram that was lost.
             if port.receive(&mut inbox).await.is_ok() {

@@ -105,7 +105,8 @@ fn link(from: &str, to: &str) -> LinkName {
 impl Ends {
     async fn open() -> Self {
         let network = PacketRelays::open(&[link("a", "b"), link("b", "a")], 1).unwrap();
-        let (a, b) = (End::open().await, End::open().await);
+        let a = End::open().await;
+        let b = End::open().await;
         network.set_address("a", a.address());
         network.set_address("b", b.address());
         Self { network, a, b }

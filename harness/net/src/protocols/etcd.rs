@@ -396,7 +396,10 @@ impl From<RaftMessage> for Message {
 
 /// Reads a `raftpb.Entry`.
 fn entry(bytes: &[u8]) -> Result<Entry, Unreadable> {
-    let (mut index, mut term, mut kind, mut content) = (0, 0, 0, DefaultHasher::new());
+    let mut index = 0;
+    let mut term = 0;
+    let mut kind = 0;
+    let mut content = DefaultHasher::new();
     for (number, value) in fields(bytes)? {
         match (number, value) {
             (2, value) => term = value.number(),
@@ -408,6 +411,7 @@ fn entry(bytes: &[u8]) -> Result<Entry, Unreadable> {
     }
     kind.hash(&mut content);
     // Members list each other in term 1, and the first election is that of term 2.
-    let (is_bootstrap, changes_members) = (kind > 0 && term == 1, kind > 0 && term != 1);
+    let is_bootstrap = kind > 0 && term == 1;
+    let changes_members = kind > 0 && term != 1;
     Ok(Entry { index, term, content: content.finish(), is_bootstrap, changes_members })
 }

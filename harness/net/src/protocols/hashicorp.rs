@@ -164,7 +164,8 @@ impl Hashicorp {
     }
 
     fn response(&mut self, mut bytes: &[u8]) -> Result<Message, Unreadable> {
-        let (_error, response) = (value(&mut bytes)?, value(&mut bytes)?);
+        let _error = value(&mut bytes)?;
+        let response = value(&mut bytes)?;
         let agrees = |name| field(&response, name) == Some(&ValueRef::Boolean(true));
         let asked = self.asked.pop_front().ok_or(Unreadable)?;
         let (kind, term, content) = match asked {
@@ -228,7 +229,8 @@ fn entries(request: &ValueRef<'_>) -> Vec<Entry> {
         };
         let kind = number(entry, "Type");
         (kind, data).hash(&mut content);
-        let (index, term) = (number(entry, "Index"), number(entry, "Term"));
+        let index = number(entry, "Index");
+        let term = number(entry, "Term");
         let is_configuration = CONFIGURATIONS.contains(&kind);
         let is_bootstrap = is_configuration && (index, term) == (1, 1);
         let changes_members = is_configuration && (!is_bootstrap || has_non_voters(data));
@@ -267,7 +269,8 @@ mod tests {
 
     /// Returns what is read of bytes that come one by one. All of them are passed on.
     fn read(decoder: &mut Hashicorp, from: End, sent: &[u8]) -> Vec<Message> {
-        let (mut messages, mut passed) = (Vec::new(), Vec::new());
+        let mut messages = Vec::new();
+        let mut passed = Vec::new();
         for piece in sent.iter().flat_map(|byte| decoder.read(from, &[*byte])) {
             match piece {
                 Piece::Message(message, bytes) => {
@@ -333,7 +336,8 @@ mod tests {
 
     #[test]
     fn unknown_request_ends_the_reading_and_is_passed_on() {
-        let (known, unknown) = (request(REQUEST_VOTE, &[]), request(9, &[]));
+        let known = request(REQUEST_VOTE, &[]);
+        let unknown = request(9, &[]);
         let sent = [known.clone(), unknown.clone(), known.clone()].concat();
         let pieces = Hashicorp::default().read(End::Dialer, &sent);
         assert_eq!(pieces[2..], [Piece::Bytes(unknown), Piece::Unreadable, Piece::Bytes(known)]);

@@ -253,7 +253,8 @@ mod tests {
         for unknown in ["?no chunk", "0\r\nTrailer: x\r\n\r\n"] {
             let all = [observed, tail, unknown].concat();
             let mut messages = Messages::new(true);
-            let (mut sent, mut failures) = (Vec::new(), 0);
+            let mut sent = Vec::new();
+            let mut failures = 0;
             messages.push(all.as_bytes());
             loop {
                 match messages.next() {

@@ -87,7 +87,8 @@ impl Connections {
     }
 
     fn take(&mut self, segment: Segment) {
-        let (from, to) = (segment.from, segment.to);
+        let from = segment.from;
+        let to = segment.to;
         let Reading { protocol, nodes, .. } = &self.transcript.reading;
         let Some(names) = nodes.get(from.ip()).zip(nodes.get(to.ip())) else { return };
         if segment.opens && !segment.responses {

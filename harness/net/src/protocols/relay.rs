@@ -308,8 +308,8 @@ mod tests {
             lanes: Mutex::default(),
             next_lane: AtomicU64::new(0),
         };
-        let ((mut sender, mut from), (mut to, mut receiver)) =
-            (connection().await, connection().await);
+        let (mut sender, mut from) = connection().await;
+        let (mut to, mut receiver) = connection().await;
         let torn = "POST /raft HTTP/1.1\r\nContent-Length: 9\r\n\r\nhalf";
         sender.write_all(torn.as_bytes()).await.unwrap();
         drop(sender);

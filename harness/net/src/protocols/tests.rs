@@ -112,7 +112,8 @@ pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     let nodes: HashMap<_, _> = (1..=5).map(|node| (address(node), format!("n{node}"))).collect();
     let names: Vec<_> = nodes.values().cloned().collect();
     let messages = MessageLinks::new(&names, 1, Journal::without_file(recorder.clone()));
-    let (protocol, directory) = (Protocol::EtcdRaft, place.join("wire"));
+    let protocol = Protocol::EtcdRaft;
+    let directory = place.join("wire");
     let reading = Reading { protocol, nodes, has_fixed_members: true, directory, recorder };
     (reading, Arc::new(messages))
 }
@@ -125,7 +126,8 @@ fn checked_bytes(observed: Vec<Sent>) -> Vec<CheckReport> {
 fn checked(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
     let place = tempfile::tempdir().unwrap();
     let (reading, messages) = reading(place.path());
-    let (directory, reading) = (reading.directory.clone(), Reading { protocol, ..reading });
+    let directory = reading.directory.clone();
+    let reading = Reading { protocol, ..reading };
     let (segments, received) = sync_channel(observed.len() * 2 + 1);
     let mut sent: HashMap<(u16, bool), u32> = HashMap::new();
     for Sent { connection, dialer, listener, responses, data } in observed {
@@ -266,7 +268,8 @@ fn term_that_goes_back_on_a_stream_is_found() {
 /// the relay sends on for all of it.
 fn relayed(observed: &[(End, Vec<u8>)]) -> (Vec<Message>, Vec<(End, Vec<u8>)>) {
     let mut decoder = super::decoder(Protocol::EtcdRaft);
-    let (mut messages, mut sent) = (Vec::new(), Vec::new());
+    let mut messages = Vec::new();
+    let mut sent = Vec::new();
     let parts =
         observed.iter().flat_map(|(end, data)| data.chunks(7).map(move |part| (*end, part)));
     for (end, piece) in parts.flat_map(|(end, part)| {

@@ -49,7 +49,8 @@ pub(super) struct Transcript {
 impl Transcript {
     pub(super) fn new(reading: Reading) -> Self {
         let wire_trace = WireTrace::new(reading.protocol, reading.nodes.values().cloned());
-        let (terms, late_leaders) = (Terms::default(), BTreeMap::new());
+        let terms = Terms::default();
+        let late_leaders = BTreeMap::new();
         Self { reading, wire_trace, terms, late_leaders, is_complete: true }
     }
 

@@ -59,7 +59,9 @@ impl WireTrace {
     pub(super) fn take(&mut self, link: &LinkName, time: Duration, observed: &Message) {
         self.voters.take(link, observed);
         let Message { term, content, .. } = observed;
-        let (term, from, to) = (*term, link.0.as_str(), link.1.as_str());
+        let term = *term;
+        let from = link.0.as_str();
+        let to = link.1.as_str();
         for name in [from, to].into_iter().filter(|_| matches!(content, Content::Leads { .. })) {
             if let Some(node) = self.nodes.get_mut(name) {
                 node.latest_leader = node.latest_leader.max(term);

@@ -65,7 +65,9 @@ impl StreamRelays {
             ((from.clone(), to.clone()), wire)
         });
         let wires = wires.collect();
-        let (range, ports, relays) = (0, ports.to_vec(), Vec::new());
+        let range = 0;
+        let ports = ports.to_vec();
+        let relays = Vec::new();
         let power = numbers.keys().map(|end| (end.clone(), watch::Sender::default())).collect();
         let mut streams = Self { range, numbers, wires, power, ports, relays };
         let listeners = streams.listen().context("cannot listen on loopback addresses")?;
@@ -80,8 +82,9 @@ impl StreamRelays {
         let links = self.wires.keys().filter(|(from, to)| from != CLIENTS && to != CLIENTS);
         for ((from, to), port) in links.flat_map(|it| self.ports.iter().map(move |port| (it, port)))
         {
-            let (address, node, recorder) =
-                (self.address(from, to), from.clone(), recorder.clone());
+            let address = self.address(from, to);
+            let node = from.clone();
+            let recorder = recorder.clone();
             // If another program has the port, the datagrams go there.
             let Ok(socket) = listen_for_datagrams((address, *port).into()) else { continue };
             self.relays.push(AbortOnDropHandle::new(tokio::spawn(async move {

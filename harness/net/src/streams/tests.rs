@@ -131,7 +131,8 @@ async fn delayed_data_arrives_late_and_in_order() {
 
 #[tokio::test]
 async fn runs_at_the_same_time_have_their_own_addresses() {
-    let (first, second) = (Ends::open().await, Ends::open().await);
+    let first = Ends::open().await;
+    let second = Ends::open().await;
     assert_ne!(first.streams.range, second.streams.range);
 }
 

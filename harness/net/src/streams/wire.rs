@@ -74,7 +74,8 @@ impl Wire {
 
     pub(super) fn begin(&self, id: &str, rule: Rule) {
         let random = stream(self.seed, &format!("{} {id}", self.name));
-        let (began, tally) = (self.epoch.elapsed(), Tally::default());
+        let began = self.epoch.elapsed();
+        let tally = Tally::default();
         self.lock().push(Fault { id: id.into(), rule, began, random, tally });
     }
 

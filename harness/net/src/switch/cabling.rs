@@ -86,7 +86,8 @@ pub(super) fn renew(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
 /// Returns the link-layer address of an end. Ends with the same address have the same one, so that
 /// they can stand in for each other.
 pub(super) fn link_layer_address(address: Ipv4Addr) -> [u8; 6] {
-    let ([first, second], [a, b, c, d]) = (LOCALLY_ADMINISTERED, address.octets());
+    let [first, second] = LOCALLY_ADMINISTERED;
+    let [a, b, c, d] = address.octets();
     [first, second, a, b, c, d]
 }
 

@@ -117,7 +117,8 @@ mod tests {
         let mut breaker = Breaker::new(how);
         let end = |number| SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, number), 1_000);
         let decide = |(from, flags, bytes): &(u8, &str, u64)| {
-            let (opens, resets) = (*flags == "SYN", *flags == "RST");
+            let opens = *flags == "SYN";
+            let resets = *flags == "RST";
             let segment =
                 Segment { from: end(*from), to: end(3 - from), opens, resets, bytes: *bytes };
             breaker.decide(segment, *from == 1)

@@ -130,7 +130,8 @@ impl<'a> Packets<'a> {
     fn read_ip(bytes: &'a [u8]) -> Option<Self> {
         let ip = IpHeader::read(bytes)?;
         // Ethernet pads short frames.
-        let (bytes, transport) = (&bytes[..ip.end], ip.payload);
+        let bytes = &bytes[..ip.end];
+        let transport = ip.payload;
         let header = match ip.protocol {
             _ if ip.fragment.is_some() => 0,
             TCP => Some(usize::from(bytes.get(transport + 12)? >> 4) * 4).filter(|n| *n >= 20)?,
@@ -244,8 +245,10 @@ impl<'a> Packets<'a> {
     /// beginning.
     pub(super) fn sent(&self) -> Option<protocols::Segment> {
         let Segment { from, to, .. } = self.segment()?;
-        let (flags, data) = (self.tcp_flags(), self.bytes[self.data..].to_vec());
-        let (opens, responses) = (flags & SYN != 0, flags & ACK != 0);
+        let flags = self.tcp_flags();
+        let data = self.bytes[self.data..].to_vec();
+        let opens = flags & SYN != 0;
+        let responses = flags & ACK != 0;
         (opens || !data.is_empty()).then(|| {
             let number = self.tcp_number(4);
             protocols::Segment { from, to, opens, responses, number, data }
@@ -423,7 +426,9 @@ pub(super) fn mark(frame: &mut [u8], ecn: u8) {
 /// the wrong data.
 pub(super) fn corrupt_unnoticed(frame: &mut [u8], bit: usize) {
     let Some(packets) = Packets::read(frame) else { return };
-    let (transport, data, is_tcp) = (packets.transport, packets.data, packets.is_tcp());
+    let transport = packets.transport;
+    let data = packets.data;
+    let is_tcp = packets.is_tcp();
     frame[data + bit / 8] ^= 1 << (bit % 8);
     expect_checksum(frame, transport, is_tcp);
 }

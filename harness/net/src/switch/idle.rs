@@ -48,7 +48,8 @@ impl Switch {
                 |it: &&LinkName| it.0 == *sender && !self.fabric.is_blocked(self.link(it));
             let peers =
                 Vec::from_iter(links.iter().filter(is_usable).map(|it| self.address(&it.1)));
-            let (end, proxy) = (&self.ends[sender], self.proxies.get(sender));
+            let end = &self.ends[sender];
+            let proxy = self.proxies.get(sender);
             let namespaces = [&end.namespace].into_iter().chain(proxy.map(|it| &it.namespace));
             for (namespace, port) in namespaces.zip(self.fabric.ports_of(end.port)) {
                 let all = namespace.within(sockets::connections)?.into_iter();
@@ -61,7 +62,8 @@ impl Switch {
 }
 
 fn syn_to([to, from]: [SocketAddrV4; 2]) -> Vec<u8> {
-    let (sequence, acknowledged) = (Sequence(0), Sequence(0));
+    let sequence = Sequence(0);
+    let acknowledged = Sequence(0);
     let syn =
         Tcp { from, to, sequence, acknowledged, flags: SYN, window: 0, data: Vec::new().into() };
     syn.frame([from, to].map(|end| link_layer_address(*end.ip())))

@@ -103,7 +103,9 @@ impl Switch {
         let hub = Namespace::create().context("cannot create a network namespace")?;
         let clients = CLIENTS.to_string();
         let mut names: Vec<_> = nodes.iter().chain([&clients]).cloned().collect();
-        let (mut ends, mut proxies, mut ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut ends = BTreeMap::new();
+        let mut proxies = BTreeMap::new();
+        let mut ports = Vec::new();
         for (port, name) in names.iter().enumerate() {
             let namespace = match name.as_str() {
                 CLIENTS => Namespace::current(),
@@ -116,7 +118,8 @@ impl Switch {
         }
         for node in nodes.iter().filter(|_| relayed.is_some()) {
             let namespace = Namespace::create().context("cannot create a network namespace")?;
-            let (address, namespace) = (ends[node].address, Arc::new(namespace));
+            let address = ends[node].address;
+            let namespace = Arc::new(namespace);
             ports.push(plug(&hub, ports.len(), &namespace, address)?);
             names.push(format!("{node} relay"));
             proxies.insert(node.clone(), Proxy { address, namespace });

@@ -20,7 +20,8 @@ pub fn try_switch() -> anyhow::Result<()> {
         let address = switch.address(node);
         switch.ends[node].namespace.within(|| UdpSocket::bind((address, PORT)))
     };
-    let (n1, n2) = (bind("n1")?, bind("n2")?);
+    let n1 = bind("n1")?;
+    let n2 = bind("n2")?;
     n2.set_read_timeout(Some(ARRIVAL_LIMIT))?;
     n1.send_to(&[1], n2.local_addr()?)?;
     let (length, _) = n2.recv_from(&mut [0; 2]).context("no packet passes the switch")?;

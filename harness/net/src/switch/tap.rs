@@ -57,7 +57,8 @@ impl Tap {
     /// Adds the network namespace of the calling thread, unless it is that of the machine.
     pub fn listen(&mut self) -> io::Result<()> {
         if is_private()? {
-            let (family, flags) = (AddressFamily::PACKET, SocketFlags::CLOEXEC);
+            let family = AddressFamily::PACKET;
+            let flags = SocketFlags::CLOEXEC;
             self.sockets.push(socket_with(family, SocketType::DGRAM, flags, Some(eth::ALL))?);
         }
         Ok(())
@@ -92,7 +93,8 @@ impl Tap {
     /// Discards the packets since the last call, and returns whether any had data or opened a
     /// connection. Does not wait.
     pub fn has_traffic(&self) -> bool {
-        let (mut start, mut has_traffic) = ([0; 128], false);
+        let mut start = [0; 128];
+        let mut has_traffic = false;
         for socket in &self.sockets {
             for _ in 0..PACKETS_MAX {
                 let Ok((length, _)) = recv(socket, &mut start[..], RecvFlags::DONTWAIT) else {
@@ -110,7 +112,8 @@ impl Tap {
         let header: &[u8; 20] = tcp.first_chunk()?;
         let [from, to] = [0, 2].map(|at| u16::from_be_bytes([header[at], header[at + 1]]));
         let number = |at: usize| header[at..].first_chunk().copied().map(u32::from_be_bytes);
-        let (sequence, acknowledged) = (number(4)?, number(8)?);
+        let sequence = number(4)?;
+        let acknowledged = number(8)?;
         if header[13] & (SYN | ACK) == SYN {
             self.servers.insert(to);
         }
@@ -124,7 +127,8 @@ impl Tap {
             let exchange = Exchange { client: from, server, ..Exchange::default() };
             let new = Pending { exchange, start: sequence, has_grown: true };
             let it = self.pending.entry((from, to, acknowledged)).or_insert(new);
-            let (request, offset) = (&mut it.exchange.request, sequence.wrapping_sub(it.start));
+            let request = &mut it.exchange.request;
+            let offset = sequence.wrapping_sub(it.start);
             append(request, offset, data, Self::REQUEST_BYTES);
             return Some(());
         }

@@ -103,7 +103,8 @@ impl Lab {
             socket.set_read_timeout(Some(PATIENCE)).unwrap();
             socket
         };
-        let (n1, n2) = (socket("n1"), socket("n2"));
+        let n1 = socket("n1");
+        let n2 = socket("n2");
         Self { switch, n1, n2 }
     }
 

@@ -14,7 +14,8 @@ const SCRATCH: [&str; 5] = ["etc", "run", "tmp", "var/log", "var/run"];
 impl Container {
     /// Returns a file outside the volumes that was just written, and may hold state.
     pub fn file_in_use_outside_volumes(&self) -> Option<PathBuf> {
-        let (layer, mut open) = (self.root.with_file_name(LAYER), vec![PathBuf::new()]);
+        let layer = self.root.with_file_name(LAYER);
+        let mut open = vec![PathBuf::new()];
         while let Some(path) = open.pop() {
             let Ok(found) = layer.join(&path).symlink_metadata() else { continue };
             let age = found.modified().ok().and_then(|time| time.elapsed().ok());

@@ -13,7 +13,9 @@ const LINKS_MAX: usize = 40;
 /// Follows the links in a path as a process with this root would. Returns the absolute path that
 /// such a process sees. The file need not exist.
 pub fn resolve(root: &Path, path: &Path) -> io::Result<PathBuf> {
-    let (mut resolved, mut open, mut links) = (PathBuf::new(), names_in_reverse(path), 0);
+    let mut resolved = PathBuf::new();
+    let mut open = names_in_reverse(path);
+    let mut links = 0;
     while let Some(name) = open.pop() {
         if name == ".." {
             resolved.pop();
@@ -58,7 +60,8 @@ fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        let kind = entry.file_type()?;
+        let copy = to.join(entry.file_name());
         if kind.is_dir() {
             copy_directory(&entry.path(), &copy)?;
         } else if kind.is_symlink() {

@@ -116,7 +116,8 @@ impl Root {
     }
 
     fn mount_root(&self) -> anyhow::Result<()> {
-        let (root, marker) = (self.mount_point(), self.directory.join("image"));
+        let root = self.mount_point();
+        let marker = self.directory.join("image");
         if fs::read_to_string(&marker).is_ok_and(|digest| digest != self.digest) {
             let _ = unmount(&root, UnmountFlags::DETACH); // A copied layer is not mounted.
             self.discard_layer().context("cannot remove the old writable layer")?;
@@ -155,7 +156,8 @@ impl Root {
             [&self.image, &self.directory.join(LAYER), &self.directory.join("work")]
                 .map(|path| escaped(path));
         let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr");
-        let (options, flags) = (CString::new(options)?, MountFlags::NODEV | MountFlags::NOSUID);
+        let options = CString::new(options)?;
+        let flags = MountFlags::NODEV | MountFlags::NOSUID;
         // The digest is the name of the mount, which `runs_image` looks for.
         mount(&self.digest, self.mount_point(), "overlay", flags, Some(options.as_c_str()))?;
         // The kernel makes it without permissions, so its owner could not remove the run.

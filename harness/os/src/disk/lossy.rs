@@ -80,7 +80,8 @@ impl LossyDisks {
         let unmountable = || format!("cannot mount the disk of node {node}");
         std::fs::create_dir_all(directory).with_context(unmountable)?;
         let directory = directory.canonicalize().with_context(unmountable)?;
-        let (place, is_first) = (directory.clone(), !self.has_namespace);
+        let place = directory.clone();
+        let is_first = !self.has_namespace;
         let device = spawner.call(move || {
             if is_first {
                 netns::leave_mounts()?;

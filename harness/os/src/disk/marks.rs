@@ -25,7 +25,8 @@ const LOW: usize = 4;
 /// Returns the numbers of clients that these bytes contain.
 fn numbers(bytes: &[u8]) -> Vec<u64> {
     let number = |found: regex::bytes::Match<'_>| {
-        let (start, end) = (found.start(), found.end());
+        let start = found.start();
+        let end = found.end();
         let before = || bytes.get(start.checked_sub(LOW)?..end);
         match found.as_bytes() {
             b"667430" => std::str::from_utf8(bytes.get(start..start + DIGITS)?).ok()?.parse().ok(),

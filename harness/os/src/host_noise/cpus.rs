@@ -86,8 +86,8 @@ impl Waits {
 }
 
 fn idle_time() -> Option<(f64, f64)> {
-    let (stat, allowed) =
-        (std::fs::read_to_string("/proc/stat").ok()?, sched_getaffinity(None).ok()?);
+    let stat = std::fs::read_to_string("/proc/stat").ok()?;
+    let allowed = sched_getaffinity(None).ok()?;
     let ticks = idle_ticks(&stat, |cpu| cpu < CpuSet::MAX_CPU && allowed.is_set(cpu));
     let seconds = ticks.iter().sum::<u64>() as f64 / clock_ticks_per_second() as f64;
     (!ticks.is_empty()).then_some((seconds, ticks.len() as f64))

@@ -60,11 +60,13 @@ impl HostNoise {
         let file = tempfile::tempfile_in(directory)?;
         let thread = |name: &str| std::thread::Builder::new().name(name.into());
         thread("host-syncs").spawn({
-            let (stop, syncs) = (stop.clone(), syncs.clone());
+            let stop = stop.clone();
+            let syncs = syncs.clone();
             move || measure_syncs(file, &syncs, &stop)
         })?;
         let naps = thread("host-naps").spawn({
-            let (stop, recorder) = (stop.clone(), recorder.clone());
+            let stop = stop.clone();
+            let recorder = recorder.clone();
             move || measure_naps(&recorder, &syncs, &stop, limit)
         })?;
         Ok(Self { stop, naps: Some(naps) })
@@ -87,7 +89,8 @@ impl Drop for HostNoise {
 
 fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, limit: Duration) {
     let mut from = recorder.now();
-    let (mut late, mut waits) = (Vec::new(), Waits::default().next());
+    let mut late = Vec::new();
+    let mut waits = Waits::default().next();
     loop {
         let begin = Instant::now();
         std::thread::sleep(NAP);

@@ -245,7 +245,8 @@ mod tests {
         shell.args(["-c", "sleep 60 & sleep 60 & echo; wait"]).stdout(std::process::Stdio::piped());
         let mut shell = shell.spawn().unwrap();
         std::io::Read::read_exact(shell.stdout.as_mut().unwrap(), &mut [0]).unwrap();
-        let (scanned, listed) = (scan_for_children(shell.id()), children(shell.id()));
+        let scanned = scan_for_children(shell.id());
+        let listed = children(shell.id());
         signal_each(listed.clone(), Signal::KILL);
         shell.wait().unwrap();
         assert_eq!((scanned.len(), scanned), (2, listed));

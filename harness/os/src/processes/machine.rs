@@ -57,7 +57,8 @@ impl Machine {
             }
             let booted =
                 (clock_gettime(ClockId::Monotonic).tv_sec as u64).saturating_sub(BOOT_SECONDS);
-            let (uts, mounts) = (visitor.namespace("uts")?, visitor.namespace("mnt")?);
+            let uts = visitor.namespace("uts")?;
+            let mounts = visitor.namespace("mnt")?;
             Ok(Self { boot, uts, mounts, tmp: Covered::default(), booted })
         })
     }

@@ -66,7 +66,8 @@ impl Visitor {
         self.returning(|| {
             unshare(UnshareFlags::NEWIPC)?;
             mount_empty()?;
-            let (ipc, mounts) = (self.namespace("ipc")?, self.namespace("mnt")?);
+            let ipc = self.namespace("ipc")?;
+            let mounts = self.namespace("mnt")?;
             Ok(Memory { ipc, mounts, of_host: Covered::default(), machine })
         })
     }
@@ -96,9 +97,11 @@ impl Visitor {
 
     /// Calls a function that moves this thread into other namespaces, and moves it back.
     pub(super) fn returning<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-        let (ipc, mounts) = (self.namespace("ipc")?, self.namespace("mnt")?);
+        let ipc = self.namespace("ipc")?;
+        let mounts = self.namespace("mnt")?;
         let uts = self.namespace("uts")?;
-        let (root, current) = (self.entry("root", OFlags::PATH)?, self.entry("cwd", OFlags::PATH)?);
+        let root = self.entry("root", OFlags::PATH)?;
+        let current = self.entry("cwd", OFlags::PATH)?;
         let go_back = || -> io::Result<()> {
             enter(&ipc)?;
             enter(&uts)?;

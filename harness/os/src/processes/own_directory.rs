@@ -46,7 +46,8 @@ fn show_host(place: &Path, files: &OwnedFd) -> Vec<OsString> {
 
 /// Copies an entry of the host, or creates a mount point for it. Returns whether it is the latter.
 fn add_entry(files: &OwnedFd, entry: &DirEntry) -> io::Result<bool> {
-    let (name, found) = (entry.file_name(), entry.metadata()?);
+    let name = entry.file_name();
+    let found = entry.metadata()?;
     let mode = Mode::from_raw_mode(found.mode());
     if found.is_symlink() {
         symlinkat(entry.path().read_link()?, files, name)?;

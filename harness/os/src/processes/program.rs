@@ -104,7 +104,8 @@ pub fn sha256(bytes: &[u8]) -> String {
 
 /// Reads in pieces, because each run hashes a binary of over 100 MB.
 fn sha256_of_file(path: &Path) -> std::io::Result<String> {
-    let (mut file, mut buffer) = (std::fs::File::open(path)?, vec![0; 1 << 16]);
+    let mut file = std::fs::File::open(path)?;
+    let mut buffer = vec![0; 1 << 16];
     let mut hash = digest::Context::new(&digest::SHA256);
     loop {
         match file.read(&mut buffer)? {

@@ -55,7 +55,8 @@ impl Streams {
     }
 
     fn pipes() -> io::Result<(Self, [OwnedFd; 3])> {
-        let (output, errors) = (io::pipe()?, io::pipe()?);
+        let output = io::pipe()?;
+        let errors = io::pipe()?;
         let sources = vec![(Stream::Output, output.0.into()), (Stream::Errors, errors.0.into())];
         let theirs = [stdin().as_fd().try_clone_to_owned()?, output.1.into(), errors.1.into()];
         Ok((Self { sources, terminal: None }, theirs))
@@ -63,7 +64,8 @@ impl Streams {
 
     fn terminal() -> io::Result<(Self, [OwnedFd; 3])> {
         let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
-        let (master, saved) = (openpt(flags)?, tcgetattr(stdin())?);
+        let master = openpt(flags)?;
+        let saved = tcgetattr(stdin())?;
         unlockpt(&master)?;
         let peer = ioctl_tiocgptpeer(&master, flags)?;
         tcsetattr(&peer, OptionalActions::Now, &saved)?;
@@ -104,7 +106,8 @@ impl Streams {
 
 impl Terminal {
     fn forward_input(&mut self) {
-        let (input, mut bytes) = (stdin(), [0; 4096]);
+        let input = stdin();
+        let mut bytes = [0; 4096];
         // The kernel signals the program only if the size has changed.
         let _ = tcgetwinsize(&input).and_then(|size| tcsetwinsize(&self.master, size));
         let is_readable =

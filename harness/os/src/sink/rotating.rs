@@ -122,7 +122,8 @@ impl RotatingFiles {
         watched.closes +=
             u64::from(event.intersects(ReadFlags::CLOSE_WRITE | ReadFlags::CLOSE_NOWRITE));
         watched.opens += u64::from(event.contains(ReadFlags::OPEN));
-        let (number, is_due) = (watched.number, watched.opens > 0 && watched.replaced.is_none());
+        let number = watched.number;
+        let is_due = watched.opens > 0 && watched.replaced.is_none();
         if is_due && has_room && self.create(number).is_ok() {
             self.watched.entry(watch).and_modify(|it| it.replaced = Some(Instant::now()));
         }
@@ -161,7 +162,8 @@ mod tests {
 
     /// Lets two writers write one after the other, and returns what arrives.
     fn received(truncates: bool, is_in_time: bool) -> String {
-        let (directory, text) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(String::new())));
+        let directory = tempfile::tempdir().unwrap();
+        let text = Arc::new(Mutex::new(String::new()));
         let mut files = RotatingFiles::new(directory.path(), text.clone()).unwrap();
         files.create(7).unwrap();
         for word in [b"a", b"b"] {
@@ -179,8 +181,8 @@ mod tests {
     #[test]
     fn file_that_is_removed_or_left_empty_is_reported() {
         for removes in [true, false] {
-            let (directory, text) =
-                (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(String::new())));
+            let directory = tempfile::tempdir().unwrap();
+            let text = Arc::new(Mutex::new(String::new()));
             let mut files = RotatingFiles::new(directory.path(), text.clone()).unwrap();
             files.create(7).unwrap();
             let path = directory.path().join("7");

@@ -26,7 +26,8 @@ impl About {
     /// Collects what is known of the system. `info` is that of the run in the bundle. The system is
     /// asked for its version only if it `may_run`.
     pub fn of(workload: &Workload, check: &str, info: &RunInfo, may_run: bool) -> Self {
-        let (system, kind) = (&workload.system, workload.workload.kind);
+        let system = &workload.system;
+        let kind = workload.workload.kind;
         let Some(file) = SystemFile::of(system) else {
             let path = system.maelstrom.as_ref().map(|program| Path::new(&program.program));
             let name = path.and_then(Path::file_name).map(|name| name.display().to_string());

@@ -29,7 +29,8 @@ pub(super) fn pack(directory: &Path, root: &str, time: u64, out: impl Write) -> 
 
 /// Returns all files and empty directories below a directory, in order.
 pub(super) fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut found, mut open) = (Vec::new(), vec![directory.to_path_buf()]);
+    let mut found = Vec::new();
+    let mut open = vec![directory.to_path_buf()];
     while let Some(directory) = open.pop() {
         let mut entries = std::fs::read_dir(&directory)?.peekable();
         if entries.peek().is_none() {

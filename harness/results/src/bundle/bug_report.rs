@@ -338,7 +338,8 @@ mod tests {
         .unwrap();
         let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
         let earlier: checker::verdict::Violation = serde_json::from_value(earlier).unwrap();
-        let (earlier, info) = (earlier.into(), RunInfo::sample("one"));
+        let earlier = earlier.into();
+        let info = RunInfo::sample("one");
         let text = happened(&About::default(), &info, &run_verdict, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);
         assert!(unknown(&run_verdict).contains("* `host`: slow"));

@@ -207,7 +207,8 @@ mod tests {
 
     #[test]
     fn system_file_of_a_run_keeps_the_paths_in_its_images() {
-        let (run, text) = (tempfile::tempdir().unwrap(), "data: [/data]");
+        let run = tempfile::tempdir().unwrap();
+        let text = "data: [/data]";
         std::fs::write(run.path().join("system.yaml"), text).unwrap();
         let machine = Machine { directories: ["data".into()].into(), ..Machine::this() };
         let mut bundle = Directory::new(run.path().join("bundle"), Redactor::new(machine, text));

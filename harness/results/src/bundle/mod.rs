@@ -134,8 +134,8 @@ impl Bundle {
         copy_tree(&self.directory.file("system"), &root.join("system"))?;
         let passwords = &self.directory.passwords;
         for file in passwords.files.iter().map(|name| root.join(name)) {
-            let (text, permissions) =
-                (std::fs::read_to_string(&file)?, file.metadata()?.permissions());
+            let text = std::fs::read_to_string(&file)?;
+            let permissions = file.metadata()?.permissions();
             std::fs::remove_file(&file)?; // It may be read-only.
             std::fs::write(&file, passwords.restore(text))?;
             std::fs::set_permissions(file, permissions)?;
@@ -185,8 +185,8 @@ impl Bundle {
         if system.exists() {
             copy_tree(&system, &self.directory.file(HISTORY).join(COPIES))?;
         }
-        let (info, run_verdict) =
-            (serde_json::from_str(&info)?, serde_json::from_str(&run_verdict)?);
+        let info = serde_json::from_str(&info)?;
+        let run_verdict = serde_json::from_str(&run_verdict)?;
         let page = report::write(&self.directory.file(HISTORY), &info, &run_verdict);
         page.context("the history no longer parses after host details were redacted")?;
         Ok((info, run_verdict))
@@ -275,7 +275,8 @@ pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
     while let Some(directory) = open.pop() {
         for entry in std::fs::read_dir(&directory)? {
             let entry = entry?;
-            let (kind, path) = (entry.file_type()?, entry.path());
+            let kind = entry.file_type()?;
+            let path = entry.path();
             ensure!(
                 !kind.is_symlink(),
                 "{} is a symbolic link, which a run never creates",

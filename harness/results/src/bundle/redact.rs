@@ -129,7 +129,8 @@ impl Redactor {
 
     /// Returns the numbers of the lines that look as if they had a secret.
     pub(super) fn suspicious_lines(&self, text: &str) -> Vec<usize> {
-        let (mut starts, mut end) = (literals(text).into_iter().map(|it| it.start).peekable(), 0);
+        let mut starts = literals(text).into_iter().map(|it| it.start).peekable();
+        let mut end = 0;
         let is_suspicious = |(_, line): &(usize, &str)| {
             end += line.len();
             std::iter::from_fn(|| starts.next_if(|start| *start < end)).count() > 0
@@ -252,8 +253,8 @@ fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
     let variables = variables.into_iter().map(|(name, it)| (format!("the value of {name}"), it));
     let written = literals(words).into_iter();
     let written = written.map(|range| ("a literal password".into(), words[range].to_string()));
-    let (mut all, words) =
-        (Vec::from_iter(variables.chain(written)), secrets::without_literals(words));
+    let mut all = Vec::from_iter(variables.chain(written));
+    let words = secrets::without_literals(words);
     all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
     // One may contain another.
     all.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));

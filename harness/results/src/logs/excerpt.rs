@@ -150,7 +150,9 @@ impl Excerpt<'_> {
         let width = self.rows.iter().map(|row| row.source().chars().count()).max().unwrap_or(0);
         let chars_max = if self.selection.is_unfolded { usize::MAX } else { CHARS_MAX };
         self.rows.iter().map(move |row| {
-            let (time, mark, source) = (row.time(), row.mark(), row.source());
+            let time = row.time();
+            let mark = row.mark();
+            let source = row.source();
             format!("{time:>8} {mark} {source:width$}  {}", row.shortened(chars_max))
         })
     }

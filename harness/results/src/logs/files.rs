@@ -30,7 +30,8 @@ pub(super) fn lines(
     lines_max: usize,
     caveats: &mut Vec<String>,
 ) -> Vec<Line> {
-    let (mut lines, mut names) = (Vec::new(), logs::names(run));
+    let mut lines = Vec::new();
+    let mut names = logs::names(run);
     names.shared_sort_by_key(|name| {
         let times = LineTimes::read(&run.join("logs").join(name))?;
         Some(times.of(1).saturating_sub(moment).max(moment.saturating_sub(times.of(usize::MAX))))
@@ -61,7 +62,8 @@ pub(super) fn lines(
 }
 
 fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::Result<Vec<Line>> {
-    let (text, times) = (logs::read(path)?, LineTimes::read(path));
+    let text = logs::read(path)?;
+    let times = LineTimes::read(path);
     let in_file = |source| {
         Rc::new(Source {
             file: Some(format!("logs/{name}")),
@@ -70,7 +72,8 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
         })
     };
     let (source, incarnation) = writer(name.trim_end_matches(".log"), &info.nodes);
-    let (mut source, timestamps) = (in_file(source), Timestamps::of(info, history));
+    let mut source = in_file(source);
+    let timestamps = Timestamps::of(info, history);
     let mut time = match times {
         Some(_) => 0,
         None => {

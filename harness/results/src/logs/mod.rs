@@ -129,7 +129,8 @@ impl MergedLog {
         traces: &[Trace],
         lines_max: usize,
     ) -> Self {
-        let (story, mut caveats) = (Story::of(verdict, &info.nodes), Vec::new());
+        let story = Story::of(verdict, &info.nodes);
+        let mut caveats = Vec::new();
         let shutdown = events::shutdown(history).unwrap_or(u64::MAX);
         let around_violation = story.entries.first().map(|first| {
             let around = Selection::leading_to(first);
@@ -143,8 +144,8 @@ impl MergedLog {
         assign_series(&mut lines, run, &info.nodes);
         lines.extend(events::of_run(history, verdict));
         // Proofs may share operations.
-        let (proofs, mut seen) =
-            (story.entries.iter().flat_map(events::of_violation), HashSet::new());
+        let proofs = story.entries.iter().flat_map(events::of_violation);
+        let mut seen = HashSet::new();
         lines.extend(proofs.filter(|line| seen.insert(line.text.clone())));
         lines.sort_by_key(|line| line.time);
         let worst = verdict.incidents.iter().max_by_key(|incident| incident.write_gap_ns);
@@ -182,7 +183,8 @@ impl MergedLog {
     }
 
     fn mark(&mut self, run: &Path, shutdown: u64) {
-        let (passing, mut first_seen) = (kinds::of_passing_runs(run), HashMap::new());
+        let passing = kinds::of_passing_runs(run);
+        let mut first_seen = HashMap::new();
         for line in self.lines.iter_mut().filter(|line| !line.is_event()) {
             let incident = self.incidents.partition_point(|began| *began <= line.time);
             line.is_new = *first_seen.entry(line.kind).or_insert(incident) == incident
@@ -196,7 +198,8 @@ impl MergedLog {
 
 impl Line {
     fn new(time: u64, source: &Rc<Source>, number: usize, text: &str) -> Self {
-        let (source, kind) = (source.clone(), kinds::kind(text));
+        let source = source.clone();
+        let kind = kinds::kind(text);
         Self {
             time,
             source,
@@ -220,7 +223,8 @@ impl Line {
 
 impl Source {
     fn new(origin: Origin, name: &str, node: Option<&str>) -> Self {
-        let (name, node) = (name.into(), node.map(String::from));
+        let name = name.into();
+        let node = node.map(String::from);
         Self { origin, name, node, file: None, has_estimated_times: false, execution: None }
     }
 }

@@ -45,8 +45,8 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
             format!(" {:<5} {}\n{}", group.runs, line(&group.cause), String::from_iter(also))
         };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
-        let (rows, commands) =
-            (String::from_iter(groups.iter().map(row)), String::from_iter(commands));
+        let rows = String::from_iter(groups.iter().map(row));
+        let commands = String::from_iter(commands);
         text += &format!(" runs  {title}\n{rows}again\n{commands}\n");
     }
     if !summary.never.is_empty() {
@@ -101,7 +101,8 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
     for (title, groups) in summary.sections() {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
-            let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
+            let cause = markdown(&group.cause);
+            let command = markdown_code(&group.command);
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.runs);
             text.extend(
                 group.also.iter().map(|also| format!("| also: {} | | |\n", markdown(also))),
@@ -206,7 +207,8 @@ mod tests {
     #[test]
     fn reports_group_failures_and_count_what_is_unknown_as_an_error() {
         let place = tempfile::tempdir().unwrap();
-        let (results, known) = (examples::mixed(), Known::default());
+        let results = examples::mixed();
+        let known = Known::default();
         let summary = Summary::of(&results, &known, None);
         let compared = Compared { summary: &summary, earlier: None };
         write_campaign(place.path(), &results, &known, &compared).unwrap();

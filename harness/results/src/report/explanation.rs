@@ -22,7 +22,8 @@ pub(super) fn parts(violation: &Violation, class: Class) -> Vec<Part<'_>> {
     if let (Class::Crash, Some((title, log))) = (class, violation.explanation.split_first()) {
         return vec![Part::Title(title), Part::Output(log.iter().map(String::as_str).collect())];
     }
-    let (mut parts, mut number) = (Vec::new(), 1);
+    let mut parts = Vec::new();
+    let mut number = 1;
     for lines in violation.explanation.chunk_by(|a, b| a.starts_with(QUOTE) == b.starts_with(QUOTE))
     {
         match lines.iter().map(|line| line.strip_prefix(QUOTE)).collect() {

@@ -82,7 +82,8 @@ impl GitHub {
         let title = format!("{}: {}, seed {}", run.word(), run.workload, run.seed);
         let title = workflow_property(&line(&title));
         let message = format!("{}\nagain with: {}", line(&text), line(&run.command));
-        let (at, message) = (line_of(run), workflow_message(&message));
+        let at = line_of(run);
+        let message = workflow_message(&message);
         format!("::{level} file={file},line={at},title={title}::{message}")
     }
 }
@@ -156,7 +157,8 @@ mod tests {
     #[test]
     fn summary_of_a_step_with_many_commands_stays_below_the_limit_of_github() {
         let place = tempfile::tempdir().unwrap();
-        let (junit, summary) = (place.path().join("junit.xml"), place.path().join("summary.md"));
+        let junit = place.path().join("junit.xml");
+        let summary = place.path().join("summary.md");
         let github = GitHub { workspace: place.path().into(), summary: Some(summary.clone()) };
         let files = ReportFiles { junit: Some(junit), summary: None };
         let mut invocation = Invocation::begin(1, files).unwrap();

@@ -91,7 +91,8 @@ impl Invocation {
         }
         let mut table = table(&["verdict", "workload", "seed", "violated"], screen);
         for run in &self.runs {
-            let (workload, seed) = (run.workload.clone(), run.seed.to_string());
+            let workload = run.workload.clone();
+            let seed = run.seed.to_string();
             table.add_row([run.word().to_string(), workload, seed, run.violated().join(", ")]);
         }
         let reached = self

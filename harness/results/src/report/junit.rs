@@ -42,7 +42,8 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
             Outcome::Checked { run_verdict, .. } => Ok(run_verdict),
             Outcome::Failed(reason) => Err(reason.as_str()),
         };
-        let (command, took) = (run.command.clone(), run.took);
+        let command = run.command.clone();
+        let took = run.took;
         let entry = Suite { name, run: Some(run), command, took, outcome };
         report.add_test_suite(entry.suite());
     }

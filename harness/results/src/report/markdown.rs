@@ -58,7 +58,8 @@ fn table(runs: &[RunRecord], left: u64) -> String {
     let mut text = "| result | workload | seed | reason |\n|---|---|---|---|\n".to_string();
     for run in runs {
         let notes: String = run.notes().map(|note| format!("; {}", markdown(&note))).collect();
-        let (workload, reason) = (markdown(&run.workload), markdown(&run.reason()) + &notes);
+        let workload = markdown(&run.workload);
+        let reason = markdown(&run.reason()) + &notes;
         let _ = writeln!(text, "| {} | {workload} | {} | {reason} |", run.word(), run.seed);
     }
     if left > 0 {
@@ -71,7 +72,8 @@ fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> Strin
     match &run.outcome {
         Outcome::Checked { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
         Outcome::Failed(reason) => {
-            let (workload, reason) = (markdown(&run.workload), markdown(reason));
+            let workload = markdown(&run.workload);
+            let reason = markdown(reason);
             let again = markdown_code(&run.command);
             format!("\n## ERROR: {workload}\n\n{reason}\n\nSeed {}; again with {again}\n", run.seed)
         }
@@ -147,7 +149,8 @@ pub(crate) fn steps(
 pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     let mut text = heading(info, run_verdict) + "| verdict | check | details |\n|---|---|---|\n";
     for row in skipped::rows(run_verdict) {
-        let (name, detail) = (markdown(&row.name), markdown(&row.detail));
+        let name = markdown(&row.name);
+        let detail = markdown(&row.detail);
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
     }
     for check in &run_verdict.checks {
@@ -158,7 +161,8 @@ pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
         for fault in &run_verdict.faults {
             let when = span(fault.began, fault.ended);
             let effect = if fault.effective { "" } else { "**without effect**: " };
-            let (action, did) = (markdown(&fault.action), markdown(&fault.effect));
+            let action = markdown(&fault.action);
+            let did = markdown(&fault.effect);
             let _ =
                 writeln!(text, "| {} | {action} | {when} | {effect}{did} |", markdown(&fault.id));
         }

@@ -52,7 +52,8 @@ pub use terminal::{table, terminal};
 
 /// Writes `report.html` and `summary.md` into a run directory.
 pub fn write(directory: &Path, info: &RunInfo, run_verdict: &RunVerdict) -> anyhow::Result<()> {
-    let (info, run_verdict) = (&sanitize::texts(info), &sanitize::texts(run_verdict));
+    let info = &sanitize::texts(info);
+    let run_verdict = &sanitize::texts(run_verdict);
     let page = html::page(directory, Some(info), "", run_verdict, &ReadOptions::default())?;
     for (name, text) in
         [("report.html", page), ("summary.md", markdown::summary(info, run_verdict))]
@@ -138,7 +139,8 @@ pub(crate) fn runs_page(
 pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     match read_verdict(&run.path)? {
         Some(run_verdict) if !run.is_running() => {
-            let (info, run_verdict) = (sanitize::texts(&run.info), sanitize::texts(&run_verdict));
+            let info = sanitize::texts(&run.info);
+            let run_verdict = sanitize::texts(&run_verdict);
             html::page(&run.path, Some(&info), "", &run_verdict, &(*limits).into())
         }
         _ => html::unfinished_page(run, limits),
@@ -406,7 +408,8 @@ mod tests {
         let [page, summary] = ["report.html", "summary.md"].map(file);
         let mut run = run_record::tests::record(None);
         (run.workload, run.command) = (FORGED.into(), hostile.command.clone());
-        let (directory, info) = (dir.path().to_path_buf(), Box::new(hostile.clone()));
+        let directory = dir.path().to_path_buf();
+        let info = Box::new(hostile.clone());
         run.outcome = Outcome::Checked { directory, info, run_verdict: checked.clone() };
         let runs = [run];
         let reports =
@@ -449,7 +452,8 @@ mod tests {
             panic!("{run:?}")
         };
         let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
-        let (info, with_faults) = (info.clone(), run_verdict.clone());
+        let info = info.clone();
+        let with_faults = run_verdict.clone();
         run_verdict.faults.clear();
         let bare = run_verdict.clone();
         run_verdict.checks.push(check("faults-effective", Verdict::Valid, "nothing to judge"));

@@ -29,7 +29,8 @@ pub(super) fn in_markdown(nights: &Nights) -> String {
         let [what, count, builds] =
             [failure.fingerprint.clone(), count(failure), builds(failure)].map(|it| markdown(&it));
         let run = failure.run.as_ref().map(|run| markdown_code(&run.to_string_lossy()));
-        let (again, run) = (markdown_code(&failure.command), run.unwrap_or_default());
+        let again = markdown_code(&failure.command);
+        let run = run.unwrap_or_default();
         let status = word(failure.status);
         text += &format!("| **{status}** | {what} | {count} | {builds} | {again} | {run} |\n");
     }
@@ -61,7 +62,8 @@ pub(super) fn word(status: Status) -> &'static str {
 /// Says how often a failure happened, and what that means for this result.
 pub(super) fn count(failure: &Failure) -> String {
     let Failure { runs, all_runs, passes, .. } = *failure;
-    let (earlier, passed) = (counted(all_runs, "earlier run"), counted(passes, "run"));
+    let earlier = counted(all_runs, "earlier run");
+    let passed = counted(passes, "run");
     let count = match failure.status {
         Status::Gone => format!("in {earlier}; {passed} of its workloads passed on later builds"),
         Status::NotSeen if passes == 0 => {

@@ -38,7 +38,8 @@ fn damaged_files(verdict: &RunVerdict) -> Option<String> {
     let violations = verdict.checks.iter().flat_map(|check| &check.violations);
     let first = violations.filter_map(|violation| violation.time).min().unwrap_or(u64::MAX);
     verdict.faults.iter().rev().find_map(|fault| {
-        let (began, files) = (fault.began?, check.attachments.damaged_files.get(&fault.id)?);
+        let began = fault.began?;
+        let files = check.attachments.damaged_files.get(&fault.id)?;
         (began <= first).then(|| format!("by the power loss at {} s: {files}", seconds(began)))
     })
 }

@@ -192,8 +192,9 @@ fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
 
 fn covered(summary: &Summary, figures: bool) -> Vec<String> {
     let time = humantime::format_duration(Duration::from_secs(summary.seconds as u64));
-    let (runs, starting, seed) =
-        (counted(summary.runs, "cluster"), 100.0 * summary.starting, summary.seed);
+    let runs = counted(summary.runs, "cluster");
+    let starting = 100.0 * summary.starting;
+    let seed = summary.seed;
     let mut lines = vec![
         format!("{runs} in {time}, {starting:.0} % of their time starting; seed {seed}"),
         format!("the system {}", summary.learned),

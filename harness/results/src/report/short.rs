@@ -35,12 +35,14 @@ pub fn short(
     verdict: &RunVerdict,
     screen: &Screen,
 ) -> String {
-    let (info, verdict) = (info.map(sanitize::texts), &sanitize::texts(verdict));
+    let info = info.map(sanitize::texts);
+    let verdict = &sanitize::texts(verdict);
     let story = Story::of(verdict, &nodes_of(info.as_ref(), directory));
     // The prompt takes a line too.
     let on_screen = screen.height.map_or(usize::MAX, |lines| usize::from(lines).saturating_sub(2));
     let all = if verdict.verdict == Verdict::Valid { PASS_LINES } else { OTHER_LINES };
-    let (mut text, plain) = (String::new(), Screen { colours: false, ..*screen });
+    let mut text = String::new();
+    let plain = Screen { colours: false, ..*screen };
     for remark_lines in REMARK_LINES {
         let closing = |screen| closing(info.as_ref(), directory, verdict, remark_lines, screen);
         let closing_lines = height(&closing(&plain), screen);
@@ -67,7 +69,9 @@ fn height(text: &str, screen: &Screen) -> usize {
 
 /// Breaks a line between words, and indents the continuations. It ends with `…` after `lines_max`.
 fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> String {
-    let (width, mut text, mut rest) = (usize::from(screen.width), String::new(), line.to_string());
+    let width = usize::from(screen.width);
+    let mut text = String::new();
+    let mut rest = line.to_string();
     for number in 1.. {
         let Some((end, _)) = rest.char_indices().nth(width) else { break };
         if number >= lines_max {
@@ -297,8 +301,8 @@ mod tests {
 
     #[test]
     fn long_run_fits_on_a_screen_and_keeps_its_worst_outage() {
-        let (pass, mut failure) =
-            (with_incidents(Verdict::Valid, 99), with_incidents(Verdict::Invalid, 99));
+        let pass = with_incidents(Verdict::Valid, 99);
+        let mut failure = with_incidents(Verdict::Invalid, 99);
         failure.checks[0].violations[0].explanation = vec!["a long step ".repeat(50); 50];
         failure.checks = vec![failure.checks[0].clone(); 12];
         for width in [60, 80, 200] {

@@ -48,7 +48,8 @@ pub(super) fn rows(run_verdict: &RunVerdict) -> Vec<Row> {
 /// Describes the result of a skipped check.
 pub(super) fn result(check: &Report) -> String {
     let first = check.violations.first().map(|first| format!("; first: {}", first.summary));
-    let (state, first) = (state(check.verdict), first.unwrap_or_default());
+    let state = state(check.verdict);
+    let first = first.unwrap_or_default();
     format!("left out by `checks`, and {state}: {}{first}", check.detail)
 }
 

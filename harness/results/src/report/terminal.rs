@@ -29,7 +29,8 @@ pub fn terminal(
     run_verdict: &RunVerdict,
     screen: &Screen,
 ) -> String {
-    let (info, run_verdict) = (info.map(sanitize::texts), &sanitize::texts(run_verdict));
+    let info = info.map(sanitize::texts);
+    let run_verdict = &sanitize::texts(run_verdict);
     let mut text = String::new();
     if !run_verdict.faults.is_empty() {
         let _ = writeln!(text, "\nFaults\n{}", faults(run_verdict, screen));
@@ -227,7 +228,8 @@ mod tests {
             let screen = Screen { width, height: None, colours: width == 80 };
             let mut text = String::new();
             for verdict in [Verdict::Valid, Verdict::Invalid, Verdict::Unknown] {
-                let (info, directory) = (info(), Path::new("runs/x"));
+                let info = info();
+                let directory = Path::new("runs/x");
                 text += &terminal(Some(&info), Some(directory), &run_verdict(verdict), &screen);
             }
             // Colours as something that a reader of the snapshot can see.

@@ -79,7 +79,8 @@ impl Sums {
             file.seek(SeekFrom::Start(self.offset))?;
             return self.read_lines(file);
         }
-        let (mut plain, before) = (MultiGzDecoder::new(file), self.offset);
+        let mut plain = MultiGzDecoder::new(file);
+        let before = self.offset;
         io::copy(&mut plain.by_ref().take(before), &mut io::sink())?;
         self.read_lines(plain)?;
         self.is_complete = self.offset == before;

@@ -87,9 +87,11 @@ fn values<'a>(words: &'a Words, name: &'a str) -> impl Iterator<Item = &'a str> 
 /// Lists the campaigns and the runs.
 async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
     let first = |name| values(&words, name).next().unwrap_or_default().to_string();
-    let (search, result) = (first("search"), first("result"));
+    let search = first("search");
+    let result = first("result");
     let page = move |directory: &Path| {
-        let (campaigns, runs) = (campaigns::names(directory)?, list(directory)?);
+        let campaigns = campaigns::names(directory)?;
+        let runs = list(directory)?;
         Ok(Html(report::runs_page(&campaigns, &runs, &search, &result)).into_response())
     };
     response(&server, page).await
@@ -223,7 +225,8 @@ async fn response(
     server: &Server,
     build: impl FnOnce(&Path) -> Result<Response, Failure> + Send + 'static,
 ) -> Response {
-    let (turn, directory) = (server.turn.clone().lock_owned().await, server.directory.clone());
+    let turn = server.turn.clone().lock_owned().await;
+    let directory = server.directory.clone();
     let built = tokio::task::spawn_blocking(move || {
         let _turn = turn; // A reader who leaves early does not end the work.
         build(&directory)

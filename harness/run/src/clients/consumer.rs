@@ -10,7 +10,8 @@ use super::runner::ClientProcess;
 impl ClientProcess {
     /// Performs an operation, and what a consumer does with the response.
     pub(super) async fn perform_as_consumer(&mut self, operation: Operation) -> Outcome {
-        let (key, action) = (operation.key.clone(), operation.action.clone());
+        let key = operation.key.clone();
+        let action = operation.action.clone();
         let outcome = self.perform(operation).await;
         match action {
             Action::Receive(consumer) => self.dispose(key, consumer, &outcome).await,

@@ -59,7 +59,8 @@ impl ClientPool {
     ) -> Vec<String> {
         let drain =
             Arc::new(Drain::new(workload, takes, self.drain_progress.clone(), &self.recorder.slow));
-        let (clients, queues) = (workload.clients.count as usize, drain.queues.len());
+        let clients = workload.clients.count as usize;
+        let queues = drain.queues.len();
         let clients = clients.min(CLIENTS_MAX);
         let mut draining = JoinSet::new();
         for index in 0..clients {
@@ -72,7 +73,8 @@ impl ClientPool {
                 false => queue % clients == index,
             };
             let own = (0..queues).filter(is_own).collect();
-            let (drain, stop) = (drain.clone(), stop.clone());
+            let drain = drain.clone();
+            let stop = stop.clone();
             draining.spawn(async move { drain.empty(client, own, &stop).await });
         }
         while let Some(ended) = draining.join_next().await {
@@ -99,8 +101,8 @@ impl Drain {
         };
         let queues: Vec<_> = takes.into_iter().map(|take| Mutex::new(queue(take))).collect();
         *locked(&progress) = DrainProgress { queues: queues.len(), ..DrainProgress::default() };
-        let (quiet_time, deadline) =
-            (slow.deadline(workload.quiet_time()), slow.deadline(workload.drains_within()));
+        let quiet_time = slow.deadline(workload.quiet_time());
+        let deadline = slow.deadline(workload.drains_within());
         Self { quiet_time, deadline, queues, progress }
     }
 
@@ -196,7 +198,8 @@ mod tests {
             let taken = queue.note(Instant::now(), outcome, quiet_time);
             (taken, queue.is_drained)
         };
-        let (empty, element) = (Outcome::ok(Value::Null), Outcome::ok(json!(5)));
+        let empty = Outcome::ok(Value::Null);
+        let element = Outcome::ok(json!(5));
         assert_eq!(look(&empty, 2 * second), (false, false));
         tokio::time::advance(second).await;
         // It was redelivered, and another one may be in flight with no consumer to receive it.

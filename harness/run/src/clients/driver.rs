@@ -73,7 +73,8 @@ impl ClientPool {
         if workload.clients.rate == 0.0 {
             return;
         }
-        let (shared, start) = (Arc::new(Shared::new(self, workload)), Instant::now());
+        let shared = Arc::new(Shared::new(self, workload));
+        let start = Instant::now();
         let mut clients = tokio::task::JoinSet::new();
         for (index, runner) in opened.into_iter().enumerate() {
             let plan = OperationStream::new(workload, seed, index);

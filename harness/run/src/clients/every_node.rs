@@ -38,11 +38,13 @@ impl ClientPool {
         limit: Duration,
         stop: &CancellationToken,
     ) {
-        let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
+        let mut readers = self.readers(workload, nodes);
+        let mut reads = final_reads(workload);
         if let Some(first) = readers.first_mut().filter(|_| self.has_succeeded("add")) {
             self.steering.unless_held("add", change_last(first, workload)).await;
         }
-        let (start, rounds) = (Instant::now(), rounds(workload, limit));
+        let start = Instant::now();
+        let rounds = rounds(workload, limit);
         let ends = rounds.iter().copied().skip(1).chain([limit + LAST_ROUND_LIMIT]);
         for (begin, end) in rounds.iter().zip(ends) {
             tokio::select! {
@@ -71,8 +73,11 @@ impl ClientPool {
         faults_end: &CancellationToken,
         stop: &CancellationToken,
     ) -> Option<Duration> {
-        let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
-        let (mut responding, mut deadline, mut pause) = (None, None, PAUSE);
+        let mut readers = self.readers(workload, nodes);
+        let mut reads = final_reads(workload);
+        let mut responding = None;
+        let mut deadline = None;
+        let mut pause = PAUSE;
         loop {
             let responses;
             (readers, responses) =
@@ -154,7 +159,8 @@ async fn read_all(
 ) -> (Vec<ClientProcess>, Vec<Responses>) {
     let mut reading = JoinSet::new();
     for (index, mut reader) in readers.into_iter().enumerate() {
-        let (reads, stop) = (reads.to_vec(), stop.clone());
+        let reads = reads.to_vec();
+        let stop = stop.clone();
         reading.spawn(async move {
             let responses = read_each_once(&mut reader, &reads, deadline, &stop).await;
             (index, reader, responses)
@@ -231,7 +237,8 @@ mod tests {
         let names: Vec<_> = ["n1", "n2", "n3"].map(String::from).into();
         let recorder = Arc::new(Recorder::create(file.path()).unwrap());
         let pool = ClientPool::new(recorder, Box::new(|_| Box::new(WithoutN3)), names.clone());
-        let (limit, stop) = (Duration::from_secs(2), CancellationToken::new());
+        let limit = Duration::from_secs(2);
+        let stop = CancellationToken::new();
         pool.read_every_node(&workload, &names, limit, &stop).await;
         let history = std::fs::read_to_string(file.path()).unwrap();
         let lines: Vec<Value> =

@@ -80,7 +80,8 @@ mod tests {
 
     /// Performs a step, and returns what was asked for: `acquire p3-1`.
     fn perform(leases: &mut Leases, step: LeaseStep, is_granted: bool) -> String {
-        let (owner, ttl) = (String::new(), Duration::from_secs(2));
+        let owner = String::new();
+        let ttl = Duration::from_secs(2);
         let mut lease = Lease { step, owner, ttl };
         leases.fill_in(3, "k0", &mut lease);
         let operation = Operation::on("k0", Action::Lease(lease.clone()));

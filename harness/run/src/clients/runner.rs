@@ -74,7 +74,8 @@ pub struct ClientProcess {
 
 impl ClientProcess {
     pub(super) fn new(pool: &ClientPool, index: usize, workload: &Workload, seed: u64) -> Self {
-        let (nodes, work) = (pool.names.clone(), &workload.workload);
+        let nodes = pool.names.clone();
+        let work = &workload.workload;
         let may_lag = work.is_eventual() || work.kind.profile().is_log;
         Self {
             recorder: pool.recorder.clone(),

@@ -70,7 +70,8 @@ impl Worker {
 
     /// Works from `start` until `stop`.
     pub(super) async fn work(mut self, start: Instant, stop: CancellationToken) {
-        let (mut pace, steering) = (self.plan.pace(), self.shared.steering.clone());
+        let mut pace = self.plan.pace();
+        let steering = self.shared.steering.clone();
         while let Some(operation) = self.plan.next() {
             let due = start + pace.due();
             // Timers have a resolution of a millisecond, so an operation that is due uses none.
@@ -148,7 +149,8 @@ impl Worker {
     /// In this order the wrong one is also refused where an adapter compares the revision of its
     /// last read instead of the value.
     async fn compare_and_set(&mut self, cas: Operation) {
-        let (read, wrong) = (read_of(&cas), self.plan.wrong_cas());
+        let read = read_of(&cas);
+        let wrong = self.plan.wrong_cas();
         // A cas expects the value that its client saw last. Read long ago, that is replaced by now.
         self.runner.perform(read.clone()).await;
         let outcome = self.runner.perform(cas.clone()).await;

@@ -85,7 +85,8 @@ impl NodeClocks {
         pid: u32,
         change: ClockChange,
     ) -> anyhow::Result<ClocksBegan> {
-        let ((requests, queue), (started, is_started)) = (channel(), oneshot::channel());
+        let (requests, queue) = channel();
+        let (started, is_started) = oneshot::channel();
         let fault = ActiveFault {
             clocks: self.clocks.clone(),
             main: pid,
@@ -149,8 +150,9 @@ impl ActiveFault {
             return drop(started.send(began));
         }
         let _ = started.send(began);
-        let (mut is_set_forward, mut next_strobe, mut looked) =
-            (true, Instant::now(), Instant::now());
+        let mut is_set_forward = true;
+        let mut next_strobe = Instant::now();
+        let mut looked = Instant::now();
         loop {
             if looked.elapsed() >= LOOK {
                 self.look();

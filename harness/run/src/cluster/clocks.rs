@@ -66,7 +66,8 @@ impl Cluster {
         match self.clocks.get_mut(name)? {
             ChangedClocks::OfProcesses(clocks) => clocks.heal().await,
             ChangedClocks::Simulated(simulation, asked) => {
-                let (clock, asked) = (simulation.change_clock(name, None), *asked);
+                let clock = simulation.change_clock(name, None);
+                let asked = *asked;
                 self.clocks.remove(name);
                 let end = Ok((measured(clock.before_ns), measured(clock.after_ns)));
                 Some(ClockReport { asked: clock.asked - asked, processes: 1, end })
@@ -76,7 +77,8 @@ impl Cluster {
 }
 
 fn began(pid: u32, clock: SimulatedClock) -> ClocksBegan {
-    let (before, during) = (measured(clock.before_ns), measured(clock.after_ns));
+    let before = measured(clock.before_ns);
+    let during = measured(clock.after_ns);
     ClocksBegan { pid, before, during }
 }
 

@@ -54,12 +54,14 @@ impl Cluster {
         let may_miss_state = loses_power && !self.system.follows_node_contract();
         for name in names {
             let operations = intercepted_operations(workload, &name);
-            let (node, recorder) = (name.clone(), recorder.clone());
+            let node = name.clone();
+            let recorder = recorder.clone();
             let unsupported =
                 Unsupported::new(move |what| recorder.record_unsupported(&node, what));
             self.disks.report_to(&name, unsupported.clone());
             self.node_mut(&name).unsupported = unsupported.clone();
-            let (mut has_optional_disk, mut blocked_by_mount) = (false, Unsupported::default());
+            let mut has_optional_disk = false;
+            let mut blocked_by_mount = Unsupported::default();
             if let OptionalDisks::Mount(blocked) = optional.clone()
                 && prefers_lossy_disk(workload, &name)
                 && !self.disks.may_fail(&name)

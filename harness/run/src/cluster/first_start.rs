@@ -66,7 +66,8 @@ impl Cluster {
         let mut waiting = self.order.clone();
         // One node may get ready only after the start of a node that waits for another. So all are
         // awaited at once.
-        let (mut awaited, mut others) = (JoinSet::new(), Vec::new());
+        let mut awaited = JoinSet::new();
+        let mut others = Vec::new();
         let mut deadlines = BTreeMap::new();
         loop {
             let running = self.running();

@@ -74,7 +74,8 @@ fn change_others(main: u32, new: impl Fn(u32, u64) -> Option<u64>) -> BTreeMap<u
         kernel::limit_open_files(pid, new(pid, old)?).ok().map(|()| (pid, old))
     };
     loop {
-        let (pids, count) = (kernel::descendants(main).into_iter(), replaced.len());
+        let pids = kernel::descendants(main).into_iter();
+        let count = replaced.len();
         let changed: Vec<_> =
             pids.filter(|pid| !replaced.contains_key(pid)).filter_map(change).collect();
         replaced.extend(changed);

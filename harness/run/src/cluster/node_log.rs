@@ -66,7 +66,8 @@ impl LastOutput {
         end: &ProcessEnd,
         last_error: &LastError,
     ) -> Self {
-        let (now, times) = (monotonic().saturating_sub(epoch), LineTimes::read(log));
+        let now = monotonic().saturating_sub(epoch);
+        let times = LineTimes::read(log);
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
         let crash = Crash::find(&logs::read(log).unwrap_or_default(), &last_error.get(), end, &age);
@@ -107,14 +108,17 @@ pub(super) fn follow_output(
     starter: &Starter<'_>,
     last_error: LastError,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
-    let (system, NodeStart { node, incarnation, .. }) = (starter.system, starter.start);
+    let system = starter.system;
+    let NodeStart { node, incarnation, .. } = starter.start;
     let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
     let copy =
         |source: Box<dyn Read + Send>, line_bytes_max, last_line: Option<LastError>, take: Take| {
-            let (log, system, node) = (log.clone(), system.clone(), node.to_string());
+            let log = log.clone();
+            let system = system.clone();
+            let node = node.to_string();
             let watches = starter.log_watches.clone();
             std::thread::Builder::new().name("log".into()).spawn(move || {
                 let take = |line: &[u8]| {

@@ -56,11 +56,13 @@ impl Cluster {
             self.nodes[name].state.process().context("it is up")?.end_by(Signal::KILL);
         }
         drop(off);
-        let (mut lost, mut forgetting) = (Vec::new(), JoinSet::new());
+        let mut lost = Vec::new();
+        let mut forgetting = JoinSet::new();
         for name in names {
             let process = self.nodes[name].state.process().context("it is up")?;
             let spared = process.container().and_then(|it| it.file_in_use_outside_volumes());
-            let (pid, status) = (process.pid(), process.ended_within(KILL_LIMIT).await);
+            let pid = process.pid();
+            let status = process.ended_within(KILL_LIMIT).await;
             let Some(status) = status else {
                 self.links.power_on(name);
                 let ended = Ended::alive(pid);
@@ -71,7 +73,8 @@ impl Cluster {
             self.node_mut(name).has_lost_power = true;
             // A simulation has no connections, and another thread would make it nondeterministic.
             if let Platform::Machine(_) = self.platform {
-                let (links, name) = (self.links.clone(), name.clone());
+                let links = self.links.clone();
+                let name = name.clone();
                 forgetting.spawn_blocking(move || links.forget_connections(&name));
             }
             let torn = torn.map(|torn| (torn, &mut *draw as Draw<'_>));
@@ -79,7 +82,8 @@ impl Cluster {
                 Platform::Machine(spawner) => self.disks.lose(spawner, name, torn)?,
                 Platform::Simulation(simulation) => simulation.lose_power(name, torn)?,
             };
-            let (ended, loss) = (Ended { pid, status }, Some(loss));
+            let ended = Ended { pid, status };
+            let loss = Some(loss);
             lost.push(PowerLost { node: name.clone(), ended, loss, spared });
         }
         for forgotten in forgetting.join_all().await {

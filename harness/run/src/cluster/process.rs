@@ -144,7 +144,8 @@ impl Process {
     /// Starts the programs of a node, bound to the life of the harness.
     pub(super) fn start(starter: &Starter<'_>, launch: Launch, log: &Path) -> anyhow::Result<Self> {
         let Starter { spawner, start, .. } = *starter;
-        let (node, incarnation) = (start.node.to_string(), start.incarnation);
+        let node = start.node.to_string();
+        let incarnation = start.incarnation;
         let Launch { main, sidecars, stop, configuration } = launch;
         // Until the node is ready, its end is reported by `ready`.
         let family = spawner.create_family(start.memory.map(Arc::as_ref));
@@ -183,15 +184,20 @@ impl Process {
         log: &Path,
         exits: mpsc::UnboundedSender<Exit>,
     ) -> Self {
-        let (node, incarnation, pid) = (start.node.to_string(), start.incarnation, process.pid);
+        let node = start.node.to_string();
+        let incarnation = start.incarnation;
+        let pid = process.pid;
         let fate = Arc::new(Fate { expected: true.into(), ..Fate::default() });
         let ended = process.status.clone();
         tokio::spawn({
-            let (node, fate, log) = (node.clone(), fate.clone(), log.to_path_buf());
+            let node = node.clone();
+            let fate = fate.clone();
+            let log = log.to_path_buf();
             async move {
                 let Some(status) = await_end(ended).await else { return };
                 if !fate.expected.load(Ordering::SeqCst) {
-                    let (sidecar_of, output) = (None, LastOutput::read(&log));
+                    let sidecar_of = None;
+                    let output = LastOutput::read(&log);
                     let _ = exits.send(Exit {
                         node,
                         sidecar_of,

@@ -19,7 +19,8 @@ impl Cluster {
     /// Resolves when most of these nodes are down. Those that may exit because of a past disk
     /// fault, or have a restart policy, do not count, since they are restarted.
     pub(crate) fn majority_lost(&self, voters: &[String]) -> impl Future<Output = ()> + use<> {
-        let (mut exits, mut up) = (JoinSet::new(), 0);
+        let mut exits = JoinSet::new();
+        let mut up = 0;
         for voter in voters {
             let Some(process) = self.nodes[voter].state.process() else { continue };
             up += 1;
@@ -48,7 +49,8 @@ impl Cluster {
         let Some(process) = self.nodes[name].state.process() else {
             anyhow::bail!("{name} is down already");
         };
-        let (pid, grace) = (process.pid(), process.stop().grace);
+        let pid = process.pid();
+        let grace = process.stop().grace;
         let grace = if holds_data { grace } else { grace.min(WAITING_GRACE) };
         if let Some(status) = process.terminate(grace).await {
             self.set_down(name);

@@ -16,9 +16,11 @@ impl Cluster {
         self.links.power_on(name); // Commands of `before_start` may need peers.
         let memory = self.memory(name);
         let Node { upgraded, joins, .. } = self.nodes[name];
-        let (bootstrap, memory) = (self.bootstrap.as_deref(), memory.as_ref());
+        let bootstrap = self.bootstrap.as_deref();
+        let memory = memory.as_ref();
         let start = NodeStart { node: name, incarnation, upgraded, joins, bootstrap, memory };
-        let (log, exits) = (self.directory.log(name, incarnation), self.exits.clone());
+        let log = self.directory.log(name, incarnation);
+        let exits = self.exits.clone();
         let calls = self.intercepted.get(name).cloned();
         if let Some(calls) = &calls {
             calls.suspend();
@@ -42,7 +44,8 @@ impl Cluster {
         launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
         launch.main.calls.clone_from(&calls);
         let namespace = self.links.namespace_of(name);
-        let (system, log_watches) = (&self.system, &self.log_watches);
+        let system = &self.system;
+        let log_watches = &self.log_watches;
         let starter =
             Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
         let process = Process::start(&starter, launch, &log)?;

@@ -185,7 +185,8 @@ impl Waiter {
             Some(name) => (format!("{} ({name})", self.node), Some(self.node.clone())),
             None => (self.node.clone(), None),
         };
-        let (incarnation, pid) = (self.incarnation, self.pid);
+        let incarnation = self.incarnation;
+        let pid = self.pid;
         let output = LastOutput::after_end(&self.log, self.epoch, &status, &self.last_error);
         let _ = self.exits.send(Exit {
             node,

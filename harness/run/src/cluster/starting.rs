@@ -31,7 +31,8 @@ struct Start {
 impl StartingNodes {
     /// Returns the names of those that are not overdue.
     pub(crate) fn names(&self) -> BTreeSet<String> {
-        let (nodes, now) = (self.lock(), Instant::now());
+        let nodes = self.lock();
+        let now = Instant::now();
         let still_starts = |start: &Start| !start.task.is_finished() && now < start.deadline;
         let starting = nodes.iter().filter(|(_, start)| start.as_ref().is_none_or(still_starts));
         starting.map(|(name, _)| name.clone()).collect()
@@ -51,7 +52,8 @@ impl StartingNodes {
     /// Waits for a node until it is ready.
     pub(super) fn follow(&self, system: &Arc<dyn System>, node: &str, incarnation: u64) {
         let deadline = Instant::now() + system.ready_limit_of(node);
-        let (system, name) = (system.clone(), node.to_string());
+        let system = system.clone();
+        let name = node.to_string();
         let ready = async move { drop(system.ready(&name, incarnation).await) };
         let task = AbortOnDropHandle::new(tokio::spawn(ready));
         self.lock().insert(node.to_string(), Some(Start { task, deadline }));

@@ -71,7 +71,8 @@ async fn starve(
     stopped_for: Duration,
     stop: CancellationToken,
 ) -> Starved {
-    let (begin, used) = (Instant::now(), control.cpu_time().unwrap_or_default());
+    let begin = Instant::now();
+    let used = control.cpu_time().unwrap_or_default();
     let mut starved = Starved::default();
     while !stop.is_cancelled() && control.state().is_some() {
         control.signal(Signal::STOP);

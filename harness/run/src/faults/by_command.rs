@@ -57,7 +57,8 @@ pub(super) fn resolve(
     if let Fault::Partition(partition) = fault {
         return cut(partition, commands, view, roles).map(Some);
     }
-    let (hook, silences) = (fault.hook_name().to_string(), !matches!(fault, Fault::Hook(_)));
+    let hook = fault.hook_name().to_string();
+    let silences = !matches!(fault, Fault::Hook(_));
     let (Some(_), &[(_, target)]) = (commands.find(&hook), fault.targets().as_slice()) else {
         return Ok(None);
     };
@@ -106,7 +107,8 @@ impl CommandPlan {
         for (node, _) in &nodes {
             usual = usual.max(calm(commands, &hook, node).await?);
         }
-        let (recorder, observer) = (operator.recorder.clone(), operator.observer.clone());
+        let recorder = operator.recorder.clone();
+        let observer = operator.observer.clone();
         let mut fault = CommandFault {
             commands: commands.clone(),
             hook,
@@ -120,10 +122,12 @@ impl CommandPlan {
         // A command that restarts a node may end when the node is back.
         let watches: Vec<_> = nodes.iter().map(|(node, _)| fault.watch(node, usual)).collect();
         let begins = nodes.iter().cloned().map(|(node, others)| {
-            let (commands, hook) = (commands.clone(), fault.hook.clone());
+            let commands = commands.clone();
+            let hook = fault.hook.clone();
             async move { commands.begin(&hook, &node, &others).await }
         });
-        let (mut failures, mut first_failure) = (Vec::new(), None);
+        let mut failures = Vec::new();
+        let mut first_failure = None;
         for (((node, _), watch), begun) in nodes.iter().zip(watches).zip(on_all(begins).await) {
             match begun {
                 Ok(begun) => {
@@ -213,14 +217,17 @@ struct AffectedNode {
 
 impl CommandFault {
     fn watch(&self, node: &str, usual: Duration) -> Watch {
-        let (commands, hook, node) = (self.commands.clone(), self.hook.clone(), node.to_string());
+        let commands = self.commands.clone();
+        let hook = self.hook.clone();
+        let node = node.to_string();
         Watch::start(commands, hook, node, self.recorder.clone(), usual)
     }
 
     /// Runs the commands that end the fault.
     async fn end_all(&mut self) {
         let ends = self.affected.iter().map(|affected| {
-            let (commands, begun) = (self.commands.clone(), affected.begun.clone());
+            let commands = self.commands.clone();
+            let begun = affected.begun.clone();
             async move { commands.end(&begun).await }
         });
         let ends = on_all(ends).await;
@@ -260,7 +267,8 @@ impl CommandFault {
 
     /// Says why the fault may have tested less on a node than it seems.
     fn warning(&self, affected: &AffectedNode) -> Option<String> {
-        let (node, hook) = (&affected.node, &self.hook);
+        let node = &affected.node;
+        let hook = &self.hook;
         if hook == PARTITION && affected.clients.is_some_and(|clients| !clients.served) {
             return Some(format!(
                 "{node} served no client during the partition, so its stale reads could not have \
@@ -297,8 +305,10 @@ impl Injected for CommandFault {
 
     async fn settle(&mut self) {
         let waits = self.affected.iter().map(|affected| {
-            let (commands, hook) = (self.commands.clone(), self.hook.clone());
-            let (node, clock) = (affected.node.clone(), Instant::now());
+            let commands = self.commands.clone();
+            let hook = self.hook.clone();
+            let node = affected.node.clone();
+            let clock = Instant::now();
             async move { commands.comes_back(&hook, &node).await.then(|| clock.elapsed()) }
         });
         let waits = on_all(waits).await;

@@ -30,8 +30,8 @@ impl FaultInjector {
         let layout = &self.system.layout;
         let damage = self.active.iter().fold(Damage::default(), |sum, it| sum.with(&it.damage));
         let mut nodes = damage.untouched(layout);
-        let (voters, left) =
-            (layout.voters().len(), nodes.iter().filter(|it| layout.votes(it)).count());
+        let voters = layout.voters().len();
+        let left = nodes.iter().filter(|it| layout.votes(it)).count();
         // It is unknown what a node that neither votes nor serves does for the others.
         let is_missed = |node: &String| !layout.serves(node) && !nodes.contains(node);
         if self.active.iter().any(|active| matches!(active.planned.fault.harm(), Harm::Unknown))

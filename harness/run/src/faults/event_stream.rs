@@ -87,7 +87,8 @@ impl EventStream {
     }
 
     fn new_probe(&self) -> Option<Probe> {
-        let (events, seed) = (&self.events, self.seed);
+        let events = &self.events;
+        let seed = self.seed;
         match &self.trigger {
             Trigger::Served(Served { writes, without }) => {
                 let without = match without {

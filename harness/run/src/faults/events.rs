@@ -248,8 +248,10 @@ impl Events {
 
     /// Resolves targets by what nodes last reported.
     fn view<T>(&self, seed: u64, resolve: impl FnOnce(&ClusterView<'_>) -> T) -> T {
-        let (leader, candidates) = (self.observer.leader(), self.observer.candidates());
-        let (running, names) = (self.layout.nodes.clone(), self.names.clone());
+        let leader = self.observer.leader();
+        let candidates = self.observer.candidates();
+        let running = self.layout.nodes.clone();
+        let names = self.names.clone();
         let key_leaders = self.system.key_leaders();
         let roles = Roles { running, candidates, names, key_leaders, ..Roles::default() };
         resolve(&roles.led_by(leader, &self.observer).view(&self.layout, seed))

@@ -52,8 +52,8 @@ impl FullRecovery {
         if self.replicas.len() < 2 || self.recorder.first_fault().is_none() {
             return true;
         }
-        let (pause, deadline) =
-            (Pause::begin(&self.steering), self.recorder.slow.deadline(CATCH_UP_LIMIT));
+        let pause = Pause::begin(&self.steering);
+        let deadline = self.recorder.slow.deadline(CATCH_UP_LIMIT);
         while self.digests().await.len() > 1 {
             if deadline.has_passed() {
                 std::mem::forget(pause);

@@ -59,7 +59,8 @@ impl FaultInjector {
         let is_healed = self.active.iter().all(|fault| fault.forever) && self.under_way.is_empty();
         let heal = self.last_heal.take_if(|heal| is_healed && heal.held_since.is_some());
         if let Some(LastHeal { held_since: Some(held_since), healed, .. }) = heal {
-            let (mut nodes, running) = (self.expected_nodes(), self.system.cluster.running());
+            let mut nodes = self.expected_nodes();
+            let running = self.system.cluster.running();
             nodes.retain(|node| running.contains(node));
             let _ = healed.send(Healed { held_since, nodes });
         }

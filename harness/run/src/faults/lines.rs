@@ -82,7 +82,8 @@ pub(super) fn record(
     let kind = planned.fault.history_kind();
     let line =
         Line::nemesis(if stage == Stage::End { kind.stop() } else { kind.start() }, value.into());
-    let (fault, stage) = (Some(planned.id.clone()), Some(stage));
+    let fault = Some(planned.id.clone());
+    let stage = Some(stage);
     recorder.record(Line { fault, stage, error, ..line });
 }
 

@@ -61,7 +61,9 @@ impl Injected for MembershipChange {
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
         let Self { before, after, restored, .. } = *self;
         let mut evidence = change_line(&before, &after);
-        let (from, to, index) = (words(&before), words(&after), after.index);
+        let from = words(&before);
+        let to = words(&after);
+        let index = after.index;
         let mut effect = format!("voters {from}, with entry {index} {to}");
         let healed = !matches!(restored, Some(Err(_)));
         match restored {
@@ -99,9 +101,11 @@ fn resolve(
             (format!("{id} votes"), votes(id.clone()), Some(learns(id)))
         }
         Members::Replace { node, by } => {
-            let (out, new) = (voter(node, &now.voters, view)?, newcomer(by)?);
+            let out = voter(node, &now.voters, view)?;
+            let new = newcomer(by)?;
             let swap = |to: &String, from: &String| {
-                let (voters, learners) = (vec![to.clone()], vec![from.clone()]);
+                let voters = vec![to.clone()];
+                let learners = vec![from.clone()];
                 Edit { voters, learners, ..Edit::default() }
             };
             (format!("{new} votes instead of {out}"), swap(&new, &out), Some(swap(&out, &new)))
@@ -171,7 +175,8 @@ mod tests {
             Ok((voters, learners)) => {
                 let (_, edit, back) = resolved.unwrap();
                 let set = |list: &[u32]| ids(list).into_iter().collect();
-                let (voters, learners) = (set(voters), set(learners));
+                let voters = set(voters);
+                let learners = set(learners);
                 let there = Roster { voters, learners };
                 assert_eq!(edit.of(&now), there, "{members:?}");
                 // To ask twice is to ask once, and the way back ends with the voters there were.

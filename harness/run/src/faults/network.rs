@@ -301,7 +301,9 @@ fn cut_words(mode: Mode, total: &Tally, touched: usize, all: usize) -> String {
             format!("refused on {all}, {dropped} under way dropped")
         }
         Mode::Hold => {
-            let (held, released, dropped) = (counters.held, counters.released, counters.dropped);
+            let held = counters.held;
+            let released = counters.released;
+            let dropped = counters.dropped;
             let lost = if dropped > 0 { format!(", {dropped} lost") } else { String::new() };
             let held = counted(held, "packet");
             format!("{held} held and {released} released on {touched}{lost}")

@@ -67,8 +67,11 @@ impl OccurrenceTask {
         commands: &mpsc::Sender<Command>,
         report: &mpsc::UnboundedSender<Report>,
     ) -> Self {
-        let (events, commands, report) = (events.clone(), commands.clone(), report.clone());
-        let (ends, injected) = (JoinSet::new(), Vec::new());
+        let events = events.clone();
+        let commands = commands.clone();
+        let report = report.clone();
+        let ends = JoinSet::new();
+        let injected = Vec::new();
         Self {
             number,
             rule: 0,
@@ -263,7 +266,8 @@ impl OccurrenceTask {
         limit: Option<Duration>,
     ) -> Result<Arrival, String> {
         let Some(limit) = limit else { return Ok(stream.next().await) };
-        let (event, began) = (stream.trigger().clone(), Instant::now());
+        let event = stream.trigger().clone();
+        let began = Instant::now();
         let line = || FaultLine::default().event(&event).waited_ns(began.elapsed());
         // The task is dropped when the faults end, and an outage may be in progress then.
         let cut_short = scopeguard::guard((), |()| {
@@ -295,7 +299,8 @@ impl OccurrenceTask {
         limit: Duration,
         wait: impl Future<Output = T>,
     ) -> Result<T, Elapsed> {
-        let (began, deadline) = (Instant::now(), self.events.recorder.slow.deadline(limit));
+        let began = Instant::now();
+        let deadline = self.events.recorder.slow.deadline(limit);
         let mut wait = pin!(wait);
         loop {
             let ended = timeout_at(began + deadline.length(), &mut wait).await;

@@ -46,7 +46,8 @@ struct Outage {
 impl OutageMonitor {
     /// Begins to probe the nodes. None if the system has no runbook.
     pub(super) fn start(system: &TestedSystem) -> Option<Self> {
-        let (runbook, recorder) = (system.system.runbook()?.clone(), system.recorder.clone());
+        let runbook = system.system.runbook()?.clone();
+        let recorder = system.recorder.clone();
         let (sender, outage) = watch::channel(None);
         let probes = tokio::spawn(probe(runbook.clone(), recorder.clone(), sender));
         Some(Self {
@@ -112,7 +113,8 @@ async fn probe(
         let writes = || successes(&recorder, |f| Access::of(f).is_write());
         let before = writes();
         tokio::time::sleep(PROBE_PAUSE).await;
-        let (to, has_written) = (Instant::now(), || writes() > before);
+        let to = Instant::now();
+        let has_written = || writes() > before;
         let works = has_written() || runbook.is_any_healthy().await || has_written();
         outage.send_modify(|outage| {
             let from = outage.map_or_else(Instant::now, |outage| outage.from);

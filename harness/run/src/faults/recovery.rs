@@ -36,7 +36,8 @@ impl FaultInjector {
         if !(bootstraps || is_calm && outages.needs_restarts()) {
             return false;
         }
-        let (runbook, exited) = (outages.runbook.clone(), Vec::from_iter(outages.exited.clone()));
+        let runbook = outages.runbook.clone();
+        let exited = Vec::from_iter(outages.exited.clone());
         let mut work = Intervention::new(self, runbook, stop);
         match bootstraps {
             true => work.bootstrap().await,
@@ -136,7 +137,8 @@ impl<'a> Intervention<'a> {
         runbook: Arc<Runbook>,
         stop: &'a CancellationToken,
     ) -> Self {
-        let (positions, nodes) = (BTreeMap::new(), Vec::new());
+        let positions = BTreeMap::new();
+        let nodes = Vec::new();
         Self { injector, runbook, stop, began: Instant::now(), positions, nodes }
     }
 

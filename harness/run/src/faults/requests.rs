@@ -100,7 +100,8 @@ impl Requests {
         is_optional: bool,
     ) -> Option<Result<FaultSummary, String>> {
         let id = format!("r{}", self.count.fetch_add(1, Ordering::Relaxed) + 1);
-        let (seed, rule) = (stream(self.seed, &id).next_u64(), RuleOccurrence::default());
+        let seed = stream(self.seed, &id).next_u64();
+        let rule = RuleOccurrence::default();
         let planned = PlannedFault { id: id.clone(), fault, seed, rule };
         let roles = self.events.find_roles(std::slice::from_ref(&planned));
         let (roles, ()) = tokio::join!(biased; roles, async { self.events.observer.poll_now() });
@@ -132,7 +133,8 @@ impl Requests {
     /// Waits for restarted nodes, unless another fault may keep them from getting ready. Returns
     /// one that has not become ready in its time, or within `limit` if it keeps exiting.
     pub(crate) async fn await_restarts(&self, limit: Duration) -> Option<String> {
-        let (mut restarted, began) = (self.starting.names(), Instant::now());
+        let mut restarted = self.starting.names();
+        let began = Instant::now();
         while self.active().is_empty() {
             let returning = self.ask(Command::ListReturning).await;
             let mut returning = returning.unwrap_or_else(|| self.starting.names());

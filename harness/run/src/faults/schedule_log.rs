@@ -56,7 +56,9 @@ impl ScheduleLog {
             Some(Condition::Event(trigger)) => Some(trigger.clone()),
             Some(Condition::Progress(_)) | None => None,
         };
-        let (step, forever, action) = (due.step, due.forever, action.to_string());
+        let step = due.step;
+        let forever = due.forever;
+        let action = action.to_string();
         let began = FaultBegan { id, moment, step, rule, on, fault, seed, forever, action };
         self.write(&ScheduleLine::Began(Box::new(began)));
     }

@@ -135,7 +135,9 @@ impl Scheduler {
         commands: &mpsc::Sender<Command>,
     ) -> Self {
         let (report, reports) = mpsc::unbounded_channel();
-        let (mut tasks, mut chain, mut chained) = (JoinSet::new(), Vec::new(), Vec::new());
+        let mut tasks = JoinSet::new();
+        let mut chain = Vec::new();
+        let mut chained = Vec::new();
         let mut timed = Vec::new();
         let mut previous_ends = BTreeMap::new();
         for (number, occurrence) in schedule.occurrences.into_iter().enumerate() {
@@ -169,7 +171,8 @@ impl Scheduler {
     /// Ends the tasks. `is_needed` indicates whether the run must not end before a timed fault.
     pub(super) fn stop(mut self, is_needed: impl Fn(&PlannedFault) -> bool) -> Remainder {
         self.tasks.abort_all();
-        let (mut waiting, mut skipped) = (BTreeMap::new(), BTreeMap::new());
+        let mut waiting = BTreeMap::new();
+        let mut skipped = BTreeMap::new();
         let mut not_due = self.chained;
         not_due.extend(self.timed.into_iter().filter(is_needed));
         while let Ok(report) = self.reports.try_recv() {

@@ -33,7 +33,8 @@ pub(crate) struct Access {
 impl Access {
     /// Writes the scripts beside the socket: in `bin` for the host, and in `image-bin` for images.
     pub(super) fn install(directory: &Path, spawner: Spawner) -> io::Result<Self> {
-        let (program, libraries) = (std::env::current_exe()?, libraries()?);
+        let program = std::env::current_exe()?;
+        let libraries = libraries()?;
         write_scripts(&directory.join("bin"), &quoted(&program))?;
         write_scripts(&directory.join("image-bin"), &command_in_image(&program, &libraries))?;
         let files = libraries.into_iter().chain([program]).collect();
@@ -52,7 +53,8 @@ impl Access {
             }
             Some(_) => return,
         };
-        let (directory, path) = (directory.display(), search_path(&program.environment).or(path));
+        let directory = directory.display();
+        let path = search_path(&program.environment).or(path);
         let path = path.as_deref().unwrap_or("/usr/local/bin:/usr/bin:/bin");
         program.environment.extend([
             ("PATH".into(), format!("{directory}/{bin}:{path}")),

@@ -72,7 +72,8 @@ impl Handler {
         if node == CLIENTS {
             return Ok(Default::default());
         }
-        let (system, names) = (&self.workload.system, self.workload.system.node_names());
+        let system = &self.workload.system;
+        let names = self.workload.system.node_names();
         ensure!(
             !system.is_existing_cluster(),
             "Faultline cannot enter nodes that it did not start"

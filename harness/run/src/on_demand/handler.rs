@@ -115,7 +115,8 @@ impl Handler {
         if let Fault::PowerLoss(_) = fault {
             self.system.check_power_loss().map_err(|error| format!("{error:#}"))?;
         }
-        let (kind, is_existing) = (fault.kind(), self.workload.system.is_existing_cluster());
+        let kind = fault.kind();
+        let is_existing = self.workload.system.is_existing_cluster();
         if !Fault::kinds_to_prepare(is_existing).contains(&kind) || self.workload.prepares_for(kind)
         {
             return Ok(fault);

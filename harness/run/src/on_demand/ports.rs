@@ -27,7 +27,8 @@ pub struct Publication {
 impl Publication {
     /// Returns the nodes whose port it is, or why the system cannot publish it.
     pub fn nodes(&self, workload: &Workload) -> anyhow::Result<Vec<String>> {
-        let (system, layout) = (&workload.system, workload.system.layout());
+        let system = &workload.system;
+        let layout = workload.system.layout();
         let file = SystemFile::of(system).filter(|file| !file.is_existing_cluster());
         let file = file.context("it needs nodes that Faultline starts from a system file")?;
         let is_relayed = system.links != Some(LinkKind::Proxy) || file.ports().contains(&self.port);

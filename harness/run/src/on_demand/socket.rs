@@ -37,7 +37,8 @@ pub(crate) struct Server {
 impl Server {
     /// Returns it, and how commands reach it.
     pub(crate) fn start(run: &Path, handler: Handler) -> io::Result<(Self, Access)> {
-        let (directory, handler) = (std::path::absolute(run.join(DIRECTORY))?, Arc::new(handler));
+        let directory = std::path::absolute(run.join(DIRECTORY))?;
+        let handler = Arc::new(handler);
         let mut server = Self { directory, handler: handler.clone(), task: None };
         DirBuilder::new().mode(0o700).create(&server.directory)?;
         let listener = UnixListener::bind(short_path(&File::open(&server.directory)?))?;
@@ -86,7 +87,8 @@ async fn accept(listener: &UnixListener, handler: Arc<Handler>, access: Access) 
     if stream.peer_cred()?.uid() != geteuid().as_raw() {
         return Ok(());
     }
-    let (stream, runtime) = (stream.into_std()?, Handle::current());
+    let stream = stream.into_std()?;
+    let runtime = Handle::current();
     stream.set_nonblocking(false)?;
     std::thread::Builder::new().name("request".into()).spawn(move || {
         // Without a buffer, which would swallow the descriptors that follow.

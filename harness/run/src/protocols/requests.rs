@@ -138,7 +138,8 @@ fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
 
 /// A message has a letter, its length in four bytes, and its content.
 fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
-    let (mut kinds, mut parsed) = (Vec::new(), Vec::new());
+    let mut kinds = Vec::new();
+    let mut parsed = Vec::new();
     while let [letter @ b'A'..=b'Z', 0, rest @ ..] = request {
         let [high, middle, low] = *rest.first_chunk()?;
         let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;

@@ -81,7 +81,8 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
         [b'Q', 0, _, _, _, query @ ..] => vec![sql_verb(query)],
         [b'P', 0, _, _, _, named @ ..] => {
             let mut parts = named.split(is_nul);
-            let (name, word) = (parts.next()?, sql_verb(parts.next()?));
+            let name = parts.next()?;
+            let word = sql_verb(parts.next()?);
             prepared.insert(name.into(), word.clone());
             // A read-only server still prepares an `INSERT`.
             let has_result = code.is_some() || postgres_message(response, b'2').is_some();

@@ -38,8 +38,11 @@ impl TestBed {
             self.injector.hold_writes_at_last_heal(schedule, self.clients.steering.clone());
         let start_limit = self.readiness_limit(workload).max(catch_up_limit(workload));
         let limit = catch_up_limit(workload);
-        let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
-        let (faults_end, mut running) = (CancellationToken::new(), self.injector.watch_running());
+        let pool = self.clients.clone();
+        let workload = workload.clone();
+        let stop = stop.clone();
+        let faults_end = CancellationToken::new();
+        let mut running = self.injector.watch_running();
         let has_ended = faults_end.clone();
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             let mut healed = healed.await.ok()?;

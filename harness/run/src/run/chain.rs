@@ -34,7 +34,8 @@ impl TestBed {
         faults_end: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chain = workload.faults.iter().all(|rule| rule.when.is_chained());
-        let (crashed, faults_end) = (self.injector.has_lost_node.clone(), faults_end.clone());
+        let crashed = self.injector.has_lost_node.clone();
+        let faults_end = faults_end.clone();
         (workload.expect.recovers_between_rules && is_chain).then(|| {
             AbortOnDropHandle::new(tokio::spawn(async move {
                 crashed.cancelled().await;

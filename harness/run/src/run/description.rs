@@ -241,7 +241,8 @@ fn names(checks: &[Check]) -> Vec<String> {
 /// Returns the share of mutants of each kind that the run must detect, in percent. Where the seed
 /// draws the objects, they need not detect what only others can show.
 fn least_noticed(workload: &Workload) -> BTreeMap<String, f64> {
-    let (mutations, is_drawn) = (workload.mutations(), workload.draws_objects());
+    let mutations = workload.mutations();
+    let is_drawn = workload.draws_objects();
     let expected = workload.expect.notices.iter();
     let expected = expected.filter(|(name, _)| !is_drawn || mutations.contains(&name.as_str()));
     expected.map(|(name, share)| (name.clone(), 100.0 * share.0)).collect()

@@ -32,7 +32,8 @@ struct Sampler {
 impl TestBed {
     /// Takes samples until the tasks are dropped.
     pub(super) fn sample_digests(&self, workload: &Workload) -> JoinSet<()> {
-        let (mut tasks, start) = (JoinSet::new(), Instant::now() + INTERVAL);
+        let mut tasks = JoinSet::new();
+        let start = Instant::now() + INTERVAL;
         let Some(file) = SystemFile::of(&workload.system) else { return tasks };
         let cluster = self.injector.cluster();
         for node in self.names.iter().filter(|node| file.has_digest_with_index(node)) {
@@ -78,7 +79,8 @@ impl Sampler {
     /// Also returns how long the quicker one took. The other may have waited for a fault to end.
     async fn two_digests(&mut self) -> Option<(StateDigest, StateDigest, Duration)> {
         let began = Instant::now();
-        let (first, between) = (self.digest().await?, Instant::now());
+        let first = self.digest().await?;
+        let between = Instant::now();
         let second = self.digest().await?;
         Some((first, second, (between - began).min(between.elapsed())))
     }

@@ -287,7 +287,8 @@ impl TestBed {
         // A majority can serve while a link or a node is still broken, so look at each.
         self.verify_links(passed, interrupt).await;
         if let Some(suite) = &self.suite {
-            let (nodes, has_leader) = (self.injector.expected_nodes(), self.system.has_leaders());
+            let nodes = self.injector.expected_nodes();
+            let has_leader = self.system.has_leaders();
             let work = suite.await_work(nodes, has_leader, recovery_limit(workload));
             self.injector.while_alive(work).await;
         } else if !workload.system.is_reference() {
@@ -420,7 +421,8 @@ impl TestBed {
         &self,
         stop: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
-        let (violated, stop) = (self.suite.as_ref()?.violated().clone(), stop.clone());
+        let violated = self.suite.as_ref()?.violated().clone();
+        let stop = stop.clone();
         Some(AbortOnDropHandle::new(tokio::spawn(async move {
             violated.cancelled().await;
             stop.cancel();
@@ -479,7 +481,8 @@ impl TestBed {
 
     /// Returns those of them that clients draw from the mix. Others follow from a response.
     fn generated_kinds(&self, workload: &Workload) -> BTreeSet<String> {
-        let (mut kinds, mix) = (self.needed_kinds(workload), workload.workload.weights());
+        let mut kinds = self.needed_kinds(workload);
+        let mix = workload.workload.weights();
         kinds.retain(|kind| mix.iter().any(|(name, weight)| name == kind && *weight > 0));
         kinds
     }
@@ -539,8 +542,8 @@ impl TestBed {
     }
 
     fn silent_links(&self, before: &BTreeMap<LinkName, u64>) -> Vec<String> {
-        let (mut running, passed) =
-            (self.injector.connected_majority(), self.injector.network().passed());
+        let mut running = self.injector.connected_majority();
+        let passed = self.injector.network().passed();
         running.push(CLIENTS.to_string());
         let between = |(from, to): &&LinkName| running.contains(from) && running.contains(to);
         let links = before.keys().filter(between).filter(|link| passed[*link] == before[*link]);
@@ -554,7 +557,8 @@ fn not_drained(workload: &Workload, left: &[String]) -> String {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let (first, limit) = (&left[0], duration_words(workload.drains_within()));
+    let first = &left[0];
+    let limit = duration_words(workload.drains_within());
     let quiet = match workload.quiet_time() {
         Duration::ZERO => String::new(),
         time => format!(" for {}", duration_words(time)),

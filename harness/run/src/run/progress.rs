@@ -91,7 +91,9 @@ fn fitting(snapshot: &Snapshot, width: usize) -> String {
 /// Returns the progress in a line: in full, shorter, and as short as possible.
 fn lines(snapshot: &Snapshot) -> [String; 3] {
     let Snapshot { elapsed, total, phase, operations, rate, ok, fail, info, leader, .. } = snapshot;
-    let (elapsed, total, faults) = (elapsed.as_secs_f64(), total.as_secs(), &snapshot.faults);
+    let elapsed = elapsed.as_secs_f64();
+    let total = total.as_secs();
+    let faults = &snapshot.faults;
     let phase = snapshot.draining.as_ref().unwrap_or(phase);
     let leader = leader.as_deref().unwrap_or("no leader");
     let faults = if faults.is_empty() { "no fault".into() } else { faults.join("; ") };

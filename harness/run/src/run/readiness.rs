@@ -36,7 +36,8 @@ impl TestBed {
         };
         let recorder = self.recorder.clone();
         let shortfall = |node: &String| recorder.shortfall(node, leaders, IDLE_MAX);
-        let (mut silent, began) = (self.injector.expected_nodes(), Instant::now());
+        let mut silent = self.injector.expected_nodes();
+        let began = Instant::now();
         while !silent.is_empty() && began.elapsed() < limit {
             self.injector.while_alive(tokio::time::sleep(PAUSE)).await;
             let running = self.injector.cluster().running();
@@ -54,7 +55,8 @@ impl TestBed {
     /// Waits until every node is ready that no fault touches any more.
     pub(super) async fn await_readiness(&mut self, workload: &Workload, stop: &CancellationToken) {
         self.injector.restart_late_deaths().await;
-        let (limit, began) = (self.readiness_limit(workload), Instant::now());
+        let limit = self.readiness_limit(workload);
+        let began = Instant::now();
         for node in self.injector.expected_nodes() {
             if self.has_stalled_node(workload) {
                 return;
@@ -120,7 +122,8 @@ impl TestBed {
         }
         let response = self.system.unready_response(Some(node)).unwrap_or_default();
         let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
-        let (limit, response) = (duration_words(limit), response.unwrap_or_default());
+        let limit = duration_words(limit);
+        let response = response.unwrap_or_default();
         Some(Err(format!("was not ready {limit} after the heal{response}")))
     }
 

@@ -80,7 +80,8 @@ impl TestBed {
         workload: &Workload,
         options: &Options,
     ) -> impl Future<Output = ()> + use<> {
-        let (limit, owns_output) = (workload.duration, options.progress);
+        let limit = workload.duration;
+        let owns_output = options.progress;
         let down =
             workload.is_detached().then(CancellationToken::new).inspect(|it| self.accept_down(it));
         if let Some(ready) = &options.ready {

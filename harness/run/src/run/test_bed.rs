@@ -144,7 +144,8 @@ impl TestBed {
 
     /// Shows the progress of the run until the task is aborted.
     pub(super) fn show_progress(&self, workload: &Workload) -> AbortOnDropHandle<()> {
-        let (recorder, observer) = (self.recorder.clone(), self.observer.clone());
+        let recorder = self.recorder.clone();
+        let observer = self.observer.clone();
         let drain = self.clients.drain_progress.clone();
         let actions = self.injector.actions();
         let total = workload.duration;
@@ -259,7 +260,8 @@ impl Surroundings {
         let is_isolated = options.sabotage != Some(Sabotage::NoPidNamespace)
             && !workload.system.is_existing_cluster();
         let spawner = spawner(directory, &*links, is_isolated)?;
-        let (programs, plant) = (&options.programs, options.plant.as_deref());
+        let programs = &options.programs;
+        let plant = options.plant.as_deref();
         let is_prepared = names.iter().all(|name| directory.data(name).exists());
         if is_prepared {
             recorder.record(Line::nemesis("prepared", json!({})));
@@ -368,7 +370,8 @@ fn readable_switch(
 /// Returns the disks of the nodes that may lose their power.
 fn disks(workload: &Workload, schedule: &Schedule, recorder: &Arc<Recorder>) -> LossyDisks {
     let names = workload.system.node_names();
-    let (entries, writeback) = (directory_entries(workload), workload.system.writeback);
+    let entries = directory_entries(workload);
+    let writeback = workload.system.writeback;
     match workload.follows_writes() {
         true => LossyDisks::new(names.into_iter().collect(), entries, writeback)
             .record_writes(recorder.clone()),
@@ -425,7 +428,9 @@ fn snapshot(
     let elapsed = recorder.now();
     let counts = recorder.counts();
     let sum = |of: fn(&OutcomeCounts) -> u64| counts.values().map(of).sum::<u64>();
-    let (ok, fail, info) = (sum(|c| c.ok), sum(|c| c.fail), sum(|c| c.info));
+    let ok = sum(|c| c.ok);
+    let fail = sum(|c| c.fail);
+    let info = sum(|c| c.info);
     let operations = ok + fail + info;
     let since = elapsed.saturating_sub(last.0).as_secs_f64();
     let rate = if since > 0.0 { (operations - last.1) as f64 / since } else { 0.0 };
@@ -436,7 +441,8 @@ fn snapshot(
         Some(all) => format!("leaders {}", all.join(", ")),
         None => newest.to_string(),
     };
-    let (phase, leader) = (recorder.phase(), observer.leader().map(describe));
+    let phase = recorder.phase();
+    let leader = observer.leader().map(describe);
     let draining = None;
     Snapshot { elapsed, total, phase, draining, operations, rate, ok, fail, info, leader, faults }
 }

@@ -41,12 +41,13 @@ impl TestBed {
     ) -> Throughput {
         self.await_starts(workload, stop).await;
         let share = demands(workload).share_of_baseline();
-        let (began, before) =
-            (self.recorder.now(), Counted::ALL.map(|of| self.recorder.successes(of)));
+        let began = self.recorder.now();
+        let before = Counted::ALL.map(|of| self.recorder.successes(of));
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
         let mut windows = Windows::default();
         while self.is_as_before_faults() && !stop.is_cancelled() {
-            let (since, now) = (self.injector.unchanged_since(), self.recorder.now());
+            let since = self.injector.unchanged_since();
+            let now = self.recorder.now();
             if windows.show_recovery(self.recorder.is_back_at_baseline(share, since), since, now) {
                 return Throughput::Reached { baseline };
             }

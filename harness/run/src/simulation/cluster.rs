@@ -92,7 +92,8 @@ impl Simulation {
             setup.directory_entries,
         ));
         let clock = tokio::spawn({
-            let (world, recorder) = (world.clone(), setup.recorder.clone());
+            let world = world.clone();
+            let recorder = setup.recorder.clone();
             async move {
                 loop {
                     tokio::time::sleep(STEP).await;
@@ -143,7 +144,8 @@ impl Simulation {
         let trace = File::create(&path);
         let trace = trace.with_context(|| format!("cannot write {}", path.display()))?;
         let trace = Box::new(BufWriter::with_capacity(1 << 16, trace));
-        let (number, world) = (self.number(node), self.world.clone());
+        let number = self.number(node);
+        let world = self.world.clone();
         let log = self.directory.log(node, incarnation);
         let start = HostStart { options: (&options, &self.limits), trace, calls, log };
         let (pid, status) = world.lock().start(number, start);

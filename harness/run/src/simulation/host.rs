@@ -92,7 +92,8 @@ impl Host {
     ) -> watch::Receiver<Option<ProcessEnd>> {
         let HostStart { options, trace, calls, log } = start;
         self.clock.set(now);
-        let (directory, clock) = (self.disk.directory(calls, now), &self.clock.shown);
+        let directory = self.disk.directory(calls, now);
+        let clock = &self.clock.shown;
         let started = catch_unwind(AssertUnwindSafe(|| {
             SimulatedNode::start_with(options, directory, clock, trace)
         }));

@@ -82,7 +82,8 @@ pub(super) struct SimulatedNetwork {
 
 impl SimulatedNetwork {
     pub(super) fn new(ends: Vec<String>, seed: u64) -> Self {
-        let (mesh, random) = (Mesh::new(ends, seed), stream(seed, "latency"));
+        let mesh = Mesh::new(ends, seed);
+        let random = stream(seed, "latency");
         Self { mesh, flights: BTreeMap::new(), sent: 0, random }
     }
 

@@ -118,7 +118,8 @@ impl World {
         request: &Request,
     ) -> (u64, oneshot::Receiver<Heard>) {
         self.last_call += 1;
-        let (call, request) = (self.last_call, Box::new(request.clone()));
+        let call = self.last_call;
+        let request = Box::new(request.clone());
         let (sender, heard) = oneshot::channel();
         self.calls.insert(call, sender);
         let clients = self.hosts.len();

@@ -30,7 +30,8 @@ impl SuiteRunner {
         let serving = self.serving.get_or_init(|| Serving { nodes, since: self.now(), has_leader });
         self.recorder.record(Line::nemesis(Serving::F, json!(serving)));
         lock(&self.untried).extend(self.pairs(serving));
-        let (deadline, began) = (self.recorder.slow.deadline(limit), Instant::now());
+        let deadline = self.recorder.slow.deadline(limit);
+        let began = Instant::now();
         let mut was_complete = false;
         while self.awaits_drivers() {
             let has_tried_all = self.has_tried_all(serving);
@@ -64,7 +65,8 @@ impl SuiteRunner {
 
     /// Asks the check about the executions so far. None before the heal.
     pub(super) fn work<T>(&self, ask: impl FnOnce(&Work<'_>) -> T) -> Option<T> {
-        let (serving, first_fault) = (self.serving.get()?, self.recorder.first_fault());
+        let serving = self.serving.get()?;
+        let first_fault = self.recorder.first_fault();
         // A singleton may have ended before.
         let healed = if self.outline.is_singleton { 0 } else { *self.heal_began.get()? };
         let executions = &self.journal().executions;

@@ -157,7 +157,8 @@ impl SuiteRunner {
 
     /// Executes a command without the nodes. Fails if something else kept it from a result.
     fn control(&self, command: &Command) -> anyhow::Result<Execution> {
-        let (suite, node) = (&self.suite, command.nodes.first().map(String::as_str));
+        let suite = &self.suite;
+        let node = command.nodes.first().map(String::as_str);
         let (mut program, placement) = self.program(command, node, 0)?;
         let file = suite.sdk.attach(&mut program, CONTROL.into(), Some(Execution::default()))?;
         let mut processes =
@@ -165,8 +166,8 @@ impl SuiteRunner {
         let deadline = Instant::now() + self.control_limit(command);
         let status = processes.wait(|| Instant::now() > deadline || self.interrupt.is_cancelled());
         processes.finish(|| true);
-        let (mut control, output) =
-            (suite.sdk.execution(file).unwrap_or_default(), processes.output.text());
+        let mut control = suite.sdk.execution(file).unwrap_or_default();
+        let output = processes.output.text();
         suite.sdk.detach(file);
         ensure!(!self.interrupt.is_cancelled(), "interrupted");
         (control.f, control.command) = (CONTROL.into(), command.name.clone());

@@ -58,7 +58,8 @@ impl SuiteRunner {
 
     fn pool(&self, prefixes: &[Prefix], seed: u64) -> Option<Arc<Pool>> {
         let all: Vec<_> = self.suite.with(prefixes).into_iter().cloned().collect();
-        let (random, mut pace) = (stream(seed, all.first()?.prefix.f()), interval(self.interval));
+        let random = stream(seed, all.first()?.prefix.f());
+        let mut pace = interval(self.interval);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let deck = Mutex::new(Deck { all, left: Vec::new(), random, pace });
         Some(Arc::new(Pool { deck, turn: RwLock::new(()) }))

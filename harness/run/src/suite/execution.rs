@@ -35,7 +35,8 @@ impl Job {
     /// Executes and records it. Returns when the command itself has ended.
     pub(super) async fn run(self) -> End {
         let (done, end) = oneshot::channel();
-        let (runner, tracked) = (self.runner.clone(), self.group.threads.token());
+        let runner = self.runner.clone();
+        let tracked = self.group.threads.token();
         let started = std::thread::Builder::new().name("command".into()).spawn(move || {
             self.execute(done);
             drop(tracked);
@@ -65,7 +66,8 @@ impl Job {
 
     /// Returns the processes, and the number of the file with their SDK records.
     fn start(&self, execution: &Execution) -> anyhow::Result<(Processes, u64)> {
-        let (suite, node) = (&self.runner.suite, self.node.as_deref());
+        let suite = &self.runner.suite;
+        let node = self.node.as_deref();
         let (mut program, placement) = self.runner.program(&self.command, node, self.client)?;
         program.calls.clone_from(&self.host.calls);
         // What `first` writes is state too, unlike the files of the node's own start.
@@ -80,7 +82,9 @@ impl Job {
     }
 
     fn follow(&self, mut processes: Processes, file: u64, done: oneshot::Sender<End>) {
-        let (runner, prefix, began) = (&self.runner, self.command.prefix, Instant::now());
+        let runner = &self.runner;
+        let prefix = self.command.prefix;
+        let began = Instant::now();
         let is_late = || runner.timeout(prefix).is_some_and(|limit| began.elapsed() > limit);
         if prefix == Prefix::Singleton {
             self.follow_faults(&mut processes);
@@ -135,7 +139,8 @@ impl Job {
 
     /// Waits for a singleton, whose output counts as work only after the last fault.
     fn follow_faults(&self, processes: &mut Processes) {
-        let (mut seen, mut is_running) = (None, true);
+        let mut seen = None;
+        let mut is_running = true;
         while is_running && !self.group.kill.is_cancelled() {
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();

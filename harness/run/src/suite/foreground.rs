@@ -29,8 +29,8 @@ impl SuiteRunner {
     pub(crate) async fn run_test(self: Arc<Self>, limit: Duration, owns_output: bool) {
         let run = move || {
             let command = self.suite.with(&[Prefix::Test])[0];
-            let (mut execution, mut output) =
-                (self.journal().begin(0, command, None), Output::default());
+            let mut execution = self.journal().begin(0, command, None);
+            let mut output = Output::default();
             let status = self.attend(command, &execution, limit, owns_output, &mut output);
             execution.output = ESCAPES.replace_all(&output.text(), "").into();
             execution.has_ok_output = self.rules.shows_work(&execution.output);

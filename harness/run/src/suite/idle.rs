@@ -24,7 +24,8 @@ impl SuiteRunner {
         if !are_outside || tap.listen().is_err() {
             return;
         }
-        let (mut last, mut was_probing): (Option<Duration>, _) = (None, false);
+        let mut last: Option<Duration> = None;
+        let mut was_probing = false;
         loop {
             sleep(PAUSE).await;
             let now = self.recorder.now();

@@ -128,7 +128,8 @@ impl SuiteRunner {
         let group = || Group { threads: TaskTracker::new(), kill: stop.child_token() };
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let clients = workload.clients.count as usize;
-        let (outline, voters) = (suite.outline(), workload.system.layout().voters());
+        let outline = suite.outline();
+        let voters = workload.system.layout().voters();
         Ok(Arc::new(Self {
             outline,
             is_existing_cluster: workload.system.is_existing_cluster(),
@@ -318,7 +319,9 @@ impl SuiteRunner {
             true => (None, Host::default()),
             false => command.nodes.iter().find_map(up)?,
         };
-        let (runner, command, group) = (self.clone(), command.clone(), group.clone());
+        let runner = self.clone();
+        let command = command.clone();
+        let group = group.clone();
         Some(Job { runner, command, client, node, host, group, had_disk_error: Arc::default() })
     }
 

@@ -199,12 +199,14 @@ mod tests {
 
     #[test]
     fn only_a_stated_cause_excuses_a_failure_and_none_excuses_a_crash_or_a_foreign_kill() {
-        let (info_exits, info_output) = (Some(vec![2]), Some("^refused$".into()));
+        let info_exits = Some(vec![2]);
+        let info_output = Some("^refused$".into());
         let rules = Rules::of(&Suite { info_exits, info_output, ..Suite::default() });
         let last = Circumstances::default();
         let driver = Circumstances { may_lose_connection: true, ..last };
         let on_bad_disk = Circumstances { had_disk_error: true, ..driver };
-        let (exit, signal) = (|code: i32| ExitStatus::from_raw(code << 8), ExitStatus::from_raw);
+        let exit = |code: i32| ExitStatus::from_raw(code << 8);
+        let signal = ExitStatus::from_raw;
         for (status, output, circumstances, end) in [
             (exit(0), "refused", driver, End::Ok),
             (exit(1), "Too many open files", driver, End::Failed),

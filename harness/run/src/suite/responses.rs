@@ -295,7 +295,8 @@ mod tests {
         {
             assert_eq!(responses.rejecting_node(), None);
             responses.phase = if is_healed { Phase::Healed } else { Phase::BeforeFaults };
-            let (request, response) = ("GET / HTTP/1.1".into(), format!("HTTP/1.1 {code}").into());
+            let request = "GET / HTTP/1.1".into();
+            let response = format!("HTTP/1.1 {code}").into();
             let server = Some(Ipv4Addr::new(10, 0, 0, node));
             responses.add(&Exchange { client: 1, server, request, response });
         }

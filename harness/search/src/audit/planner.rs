@@ -35,7 +35,8 @@ impl Audit {
     /// Starts or resumes an audit. `inputs` identifies its binaries and workloads. Results of other
     /// ones are an error, because they say nothing about these.
     pub fn open(directory: &Path, inputs: &str) -> anyhow::Result<Self> {
-        let (mut outcomes, mut is_new) = (Outcomes::new(), true);
+        let mut outcomes = Outcomes::new();
+        let mut is_new = true;
         let mut log = Log::open(&Owner::Campaign.log(directory), "audit", |line| {
             is_new = false;
             match serde_json::from_str(line)? {
@@ -65,7 +66,8 @@ impl Audit {
     ) -> anyhow::Result<()> {
         let longest = series.iter().map(|series| series.plans.len()).max().unwrap_or_default();
         let round = |round| series.iter().filter_map(move |one| Some((one, one.plans.get(round)?)));
-        let (plans, out) = (Box::new((0..longest).flat_map(round)), self.directory.clone());
+        let plans = Box::new((0..longest).flat_map(round));
+        let out = self.directory.clone();
         let mut planner = AuditPlanner { audit: self, series, plans, until_found, show };
         runner.run_processes(&mut planner, &out)
     }
@@ -139,8 +141,8 @@ mod tests {
     #[test]
     fn audit_continues_after_a_torn_line() {
         let directory = tempfile::tempdir().unwrap();
-        let (open, path) =
-            (|| Audit::open(directory.path(), "x").unwrap(), Owner::Campaign.log(directory.path()));
+        let open = || Audit::open(directory.path(), "x").unwrap();
+        let path = Owner::Campaign.log(directory.path());
         let plan = |seed| RunPlan { workload: "a.yaml".into(), seed, variant: Default::default() };
         let outcome = Outcome { decided: false, violated: [].into(), seconds: 2.0 };
         for seed in [1, 2] {

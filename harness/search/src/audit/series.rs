@@ -103,7 +103,8 @@ impl Series {
         };
         let checks: Vec<_> = outcome.violated.iter().map(String::as_str).collect();
         let why = run.error.clone().unwrap_or_else(|| checks.join(", "));
-        let (name, seed) = (run.plan.name(), run.plan.seed);
+        let name = run.plan.name();
+        let seed = run.plan.seed;
         let line =
             format!("{word:<14}  {subject}: {name}, seed {seed}, {:.0} s  {why}", outcome.seconds);
         sanitize::line(&line.trim_end())
@@ -131,7 +132,8 @@ mod tests {
             let run_verdict = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
             RunResult { directory: PathBuf::new(), run_verdict }
         });
-        let (took, dir) = (Duration::from_secs(10), PathBuf::new());
+        let took = Duration::from_secs(10);
+        let dir = PathBuf::new();
         Run {
             plan: plan(seed),
             exit_code,

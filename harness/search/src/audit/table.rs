@@ -80,7 +80,8 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
         efforts.shared_sort_by(|a, b| value(a).total_cmp(&value(b)));
         value(&efforts[rank])
     };
-    let (runs, seconds) = (at(|effort| effort.runs as f64), at(|effort| effort.seconds));
+    let runs = at(|effort| effort.runs as f64);
+    let seconds = at(|effort| effort.seconds);
     match runs.is_finite() {
         true => format!("{} and {seconds:.0} s", counted(runs as u64, "run")),
         false => "not reached".into(),

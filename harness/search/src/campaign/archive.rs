@@ -81,7 +81,8 @@ impl Archive {
     /// Adds the results of shards. What an earlier merge has left here of another build no longer
     /// counts. Returns why some shards are of no use.
     pub fn merge(&mut self, parts: &[PathBuf]) -> anyhow::Result<Vec<String>> {
-        let (mut shards, mut errors) = (Vec::new(), Vec::new());
+        let mut shards = Vec::new();
+        let mut errors = Vec::new();
         for part in parts {
             match Results::read(part) {
                 Ok(results) => {
@@ -154,7 +155,8 @@ impl Archive {
         mut is_other_build: impl FnMut(&Case) -> bool,
     ) -> anyhow::Result<()> {
         let named = BTreeSet::from_iter(current.iter().map(|case| &case.workload));
-        let (current, before) = (BTreeSet::from_iter(current), &self.state.replaced);
+        let current = BTreeSet::from_iter(current);
+        let before = &self.state.replaced;
         let mut earlier = BTreeSet::from_iter(self.state.plans.iter().flat_map(|plan| &plan.cases));
         // A violation of an unknown build is merged without its plan.
         let executed = BTreeSet::from_iter(self.state.runs.values().map(|it| Case::of(&it.plan)));

@@ -62,7 +62,8 @@ fn missing_runs(
     for record in results.runs() {
         seeds.entry(case_of(&record.plan)).or_default().insert(record.plan.seed);
     }
-    let (mut missing, mut untested) = (BTreeSet::new(), BTreeMap::new());
+    let mut missing = BTreeSet::new();
+    let mut untested = BTreeMap::new();
     for plan in plans {
         if plan.is_timed() {
             let first = plan.first_runs(part).filter(counts);
@@ -83,7 +84,8 @@ fn missing_runs(
 /// Names the shards without results, and those that were killed. A campaign with a last seed
 /// lacks a shard only if it lacks runs: a shard may have had none.
 fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) -> Vec<String> {
-    let (mut campaigns, mut latest) = (BTreeMap::<_, BTreeSet<u64>>::new(), BTreeMap::new());
+    let mut campaigns = BTreeMap::<_, BTreeSet<u64>>::new();
+    let mut latest = BTreeMap::new();
     let mut plans = Vec::from(plans);
     plans.shared_sort_by_key(|plan| &plan.origin);
     for plan in plans {

@@ -151,7 +151,8 @@ fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
 /// a limit that fails with the chance of fewer than k heads in as many throws of a coin.
 fn median_interval(sorted: &[f64]) -> Option<[f64; 2]> {
     let count = sorted.len();
-    let (mut logarithm, mut chance) = (-(count as f64) * std::f64::consts::LN_2, 0.0);
+    let mut logarithm = -(count as f64) * std::f64::consts::LN_2;
+    let mut chance = 0.0;
     let mut outside = 0;
     for heads in 0..count {
         chance += f64::exp(logarithm);

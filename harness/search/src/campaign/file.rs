@@ -84,7 +84,8 @@ pub fn seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     let wrong = || SEEDS_SHAPE.to_string();
     let (first, last) = text.split_once("..").ok_or_else(wrong)?;
     let number = |text: &str| text.parse::<u64>().map_err(|_| wrong());
-    let (first, last) = (number(first)?, number(last)?);
+    let first = number(first)?;
+    let last = number(last)?;
     if first > last { Err(wrong()) } else { Ok(first..=last) }
 }
 

@@ -61,7 +61,8 @@ impl Inventory {
     /// Adds the files that only a workload names. Returns their hash, if there are any.
     pub(super) fn add_workload(&mut self, workload: &Workload) -> Option<String> {
         let object = workload.workload.custom.iter().map(|it| ("the object file", it.text.clone()));
-        let (texts, file) = (Vec::from_iter(object), SystemFile::of(&workload.system));
+        let texts = Vec::from_iter(object);
+        let file = SystemFile::of(&workload.system);
         let files = file.map(|file| file.inputs_of_workload(workload)).unwrap_or_default();
         (texts.len() + files.len() > 0).then(|| self.add(&texts, &files))
     }

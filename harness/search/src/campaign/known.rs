@@ -194,7 +194,8 @@ mod tests {
 
     #[test]
     fn either_exact_line_of_a_crash_accepts_it_and_released_lines_keep_their_meaning() {
-        let (any_exit, pattern) = ("nodes-alive: … terminated unexpectedly", "node-logs: `Assert`");
+        let any_exit = "nodes-alive: … terminated unexpectedly";
+        let pattern = "node-logs: `Assert`";
         let exit = format!("{any_exit} with SIGABRT, assertion a in f");
         let line = format!("{pattern} and reports Assertion a");
         let mut run = record(1, RunOutcome::Violation, &[&exit, &line]);

@@ -84,7 +84,8 @@ impl Origin {
     pub fn describe(all: &[Self]) -> Option<String> {
         let each = |part: fn(&Self) -> String| listed(all.iter().map(part));
         let latest = all.iter().max()?;
-        let (build, date) = (each(|it| it.build.to_string()), latest.date());
+        let build = each(|it| it.build.to_string());
+        let date = latest.date();
         let shards = all.iter().map(|it| it.shard).filter(|it| it.count == latest.shard.count);
         let shards = BTreeSet::from_iter(shards);
         let shards = match shards.first()? {
@@ -92,7 +93,8 @@ impl Origin {
             shard if shards.len() == 1 => format!(", shard {shard}"),
             _ => format!(", {}", counted(shards.len() as u64, "shard")),
         };
-        let (seeds, hosts) = (each(Self::seeds), each(|it| it.host.clone()));
+        let seeds = each(Self::seeds);
+        let hosts = each(|it| it.host.clone());
         let version = each(Self::version);
         Some(format!(
             "Tested build {build} at {date}: seeds {seeds}{shards}, on {hosts}, with Faultline \

@@ -126,7 +126,8 @@ impl CampaignPlanner<'_> {
             self.failures.insert(self.campaign.known.new_first(record).cause().to_string());
         }
         self.progress.ended += 1;
-        let (passed, failures) = (self.passed, self.failures.len());
+        let passed = self.passed;
+        let failures = self.failures.len();
         self.progress.show(&format!("{passed} passed, {failures} different failures"));
     }
 }

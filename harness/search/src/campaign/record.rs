@@ -148,7 +148,8 @@ impl Record {
     /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
     pub fn run_within(&self, directory: &Path) -> Option<PathBuf> {
         let run_directory = self.run_directory.as_deref()?;
-        let (entry, run) = (run_directory.parent()?.file_name()?, run_directory.file_name()?);
+        let entry = run_directory.parent()?.file_name()?;
+        let run = run_directory.file_name()?;
         Some(Path::new(RUNS).join(entry).join(run)).filter(|path| directory.join(path).is_dir())
     }
 

@@ -52,7 +52,8 @@ impl Shard {
             let count = number("FAULTLINE_SHARDS")?;
             return Self::new(task.checked_rem(count).unwrap_or_default(), count);
         }
-        let (first, count) = (number("SLURM_ARRAY_TASK_MIN")?, number("SLURM_ARRAY_TASK_COUNT")?);
+        let first = number("SLURM_ARRAY_TASK_MIN")?;
+        let count = number("SLURM_ARRAY_TASK_COUNT")?;
         // Without the last number, there are no gaps.
         let last = number("SLURM_ARRAY_TASK_MAX").unwrap_or_else(|_| first + count - count.min(1));
         let step = number("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);

@@ -273,7 +273,8 @@ impl Summary {
 
 impl Group {
     fn new(cause: String, example: &Record) -> Self {
-        let (command, example) = (example.plan.command(), example.clone());
+        let command = example.plan.command();
+        let example = example.clone();
         Self { cause, runs: 0, also: BTreeSet::new(), command, example }
     }
 }
@@ -459,7 +460,8 @@ mod tests {
             };
             Summary::of(&results(workloads.iter().map(run)), &Known::default(), None).meaning()
         };
-        let (generic, same) = (["swarm", "swarm-members", "swarm-disks"], Variant::default);
+        let generic = ["swarm", "swarm-members", "swarm-disks"];
+        let same = Variant::default;
         let real = meaning(&generic, same());
         let simulated = meaning(&generic, Variant { simulated: true, ..same() });
         assert!(real.contains("3 clean runs") && simulated.contains("3 clean runs"), "{real}");

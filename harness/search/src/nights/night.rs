@@ -92,7 +92,8 @@ impl Night {
     pub fn of_campaign(directory: &Path, results: &Results, known: &Known) -> Self {
         let mut night = Self::new(directory, &results.origins());
         for record in results.runs() {
-            let (workload, id) = (Workload::of(record), id(record.plan.id()));
+            let workload = Workload::of(record);
+            let id = id(record.plan.id());
             let runs = night.runs.entry(workload.clone()).or_default();
             let has_passed = record.outcome == RunOutcome::Valid;
             runs.passed.extend(has_passed.then_some(id));

@@ -12,7 +12,9 @@ const CRASH: &str = "nodes-alive: … terminated unexpectedly with SIGSEGV";
 fn night(build: &str, workload: &str, failed: u64, passed: u64) -> Night {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     let runs = |count| RunSet::from_iter((0..count).map(|_| RUNS.fetch_add(1, Ordering::Relaxed)));
-    let (failed, passed, path) = (runs(failed), runs(passed), workload.into());
+    let failed = runs(failed);
+    let passed = runs(passed);
+    let path = workload.into();
     let mut workload = Workload::default();
     workload.path = path;
     let occurrences = Occurrences {

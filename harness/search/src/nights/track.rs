@@ -33,7 +33,8 @@ struct Tally {
 
 impl<'a> Track<'a> {
     pub(super) fn new(fingerprint: &'a str, first: &'a Night) -> Self {
-        let (seen, workloads) = (Vec::new(), BTreeMap::new());
+        let seen = Vec::new();
+        let workloads = BTreeMap::new();
         Self { fingerprint, seen, first, has_returned: false, workloads }
     }
 

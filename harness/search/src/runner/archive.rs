@@ -70,7 +70,8 @@ impl<C: Contents> Archive<C> {
     /// or if it has results and `resumes` is false.
     pub fn open(directory: &Path, resumes: bool) -> anyhow::Result<Self> {
         refuse_others(directory, C::OWNER)?;
-        let (name, mut state) = (directory.display(), C::default());
+        let name = directory.display();
+        let mut state = C::default();
         let replay = |line: &str| state.add_line(line).map(drop);
         let mut log = Log::open(&C::OWNER.log(directory), C::OWNER.name(), replay)?;
         if let Some(results) = state.results().filter(|_| !resumes) {
@@ -103,7 +104,8 @@ impl<C: Contents> Archive<C> {
 
     /// Adds the lines of another directory, if all of them are valid.
     pub(crate) fn append_all(&mut self, other: &Path) -> anyhow::Result<()> {
-        let (log, mut alone) = (C::OWNER.log(other), C::default());
+        let log = C::OWNER.log(other);
+        let mut alone = C::default();
         Log::read(&log, |line| alone.add_line(line).map(drop))?;
         Log::read(&log, |line| self.append_text(line)).map(drop)
     }
@@ -113,7 +115,8 @@ impl<C: Contents> Archive<C> {
     }
 
     fn remove_unfinished(&self) -> anyhow::Result<()> {
-        let (runs, kept) = (self.runs_directory(), self.state.kept());
+        let runs = self.runs_directory();
+        let kept = self.state.kept();
         std::fs::create_dir_all(&runs)?;
         for entry in std::fs::read_dir(runs)?.flatten() {
             if entry.file_type()?.is_dir() && !kept.contains(Path::new(&entry.file_name())) {
@@ -130,7 +133,8 @@ pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
     let is_run = from.join("run.json").exists();
     for entry in from.read_dir().with_context(|| format!("cannot read {}", from.display()))? {
         let entry = entry?;
-        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        let kind = entry.file_type()?;
+        let copy = to.join(entry.file_name());
         if kind.is_file() {
             std::fs::copy(entry.path(), &copy)
                 .with_context(|| format!("cannot write {}", copy.display()))?;

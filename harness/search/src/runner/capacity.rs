@@ -73,7 +73,8 @@ impl Estimate {
 
     fn add(&mut self, usage: Usage, seconds: f64, running: usize) {
         self.weight = self.weight * 0.5_f64.powf(seconds / HALF_LIFE) + seconds;
-        let (share, cpus) = (seconds / self.weight, self.cpus as f64);
+        let share = seconds / self.weight;
+        let cpus = self.cpus as f64;
         let busy = (usage.cpu / seconds).min(cpus);
         self.runs += share * (running.max(1) as f64 - self.runs);
         self.busy += share * (busy - self.busy);
@@ -116,7 +117,8 @@ mod tests {
     fn settled(cpu: f64, bytes: [u64; 2], others: f64) -> usize {
         let mut estimate = Estimate::new(2, [100; 2]);
         for second in 0..180 {
-            let (running, others) = (estimate.fitting, if second < 60 { 0.0 } else { others });
+            let running = estimate.fitting;
+            let others = if second < 60 { 0.0 } else { others };
             let wanted = cpu * running as f64;
             let slowdown = ((wanted + others) / 2.0).max(1.0);
             let usage = Usage {

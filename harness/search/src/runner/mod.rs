@@ -112,15 +112,18 @@ impl Runner {
         planner: &mut impl Planner<Plan, Output>,
         execute: impl Fn(Plan, &CancellationToken) -> anyhow::Result<Output> + Sync,
     ) -> anyhow::Result<()> {
-        let (stop, execute) = (&self.stop.child_token(), &execute);
+        let stop = &self.stop.child_token();
+        let execute = &execute;
         let (sender, outputs) = channel();
-        let (mut running, mut result) = (0, Ok(()));
+        let mut running = 0;
+        let mut result = Ok(());
         std::thread::scope(|scope| {
             let _interrupts_on_panic = stop.clone().drop_guard();
             loop {
                 while running < self.jobs && !stop.is_cancelled() && !self.is_past_deadline() {
                     let Some(plan) = planner.next() else { break };
-                    let (sender, job) = (sender.clone(), move || execute(plan, stop));
+                    let sender = sender.clone();
+                    let job = move || execute(plan, stop);
                     let report = move || drop(sender.send(catch_unwind(AssertUnwindSafe(job))));
                     match std::thread::Builder::new().spawn_scoped(scope, report) {
                         Ok(_) => running += 1,
@@ -214,7 +217,8 @@ mod tests {
 
     #[test]
     fn deadline_starts_no_run_and_cutoff_interrupts_them() {
-        let (runner, now) = (Runner::new(Some(1), CancellationToken::new()), Some(Instant::now()));
+        let runner = Runner::new(Some(1), CancellationToken::new());
+        let now = Some(Instant::now());
         assert!(seen(&Runner { deadline: now, ..runner.clone() }, &[1]).is_empty());
         assert_eq!(seen(&Runner { cutoff: now, ..runner }, &[0]), [0]);
     }

@@ -16,7 +16,9 @@ impl Runner {
         execute: impl Fn(Plan) -> Output + Sync,
         mut record: impl FnMut(Output) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let (plans, record, ahead_max) = (&mut plans, &mut record, self.jobs * AHEAD_PER_JOB);
+        let plans = &mut plans;
+        let record = &mut record;
+        let ahead_max = self.jobs * AHEAD_PER_JOB;
         let mut planner = Ordered { plans, record, ahead_max, first: 0, window: VecDeque::new() };
         self.run(&mut planner, |(index, plan), _| Ok((index, execute(plan))))
     }

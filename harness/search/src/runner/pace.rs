@@ -28,8 +28,8 @@ impl Runner {
     ) -> anyhow::Result<()> {
         let pace =
             Pace { capacity: self.fits_host.then(|| Capacity::new(out)), ..Pace::new(self.jobs) };
-        let ((again, pending), tests_mutants) =
-            (Default::default(), planner.needs_mutation_score());
+        let (again, pending) = Default::default();
+        let tests_mutants = planner.needs_mutation_score();
         let mut paced = Paced { planner, runner: self, pace, running: 0, again, pending };
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
@@ -183,8 +183,10 @@ mod tests {
 
     /// Returns the one run that the planner sees of some attempts.
     fn seen(attempts: Vec<Run>) -> Run {
-        let (mut seen, runner) = (Vec::new(), &Runner::new(Some(1), CancellationToken::new()));
-        let ((again, pending), running) = (Default::default(), attempts.len());
+        let mut seen = Vec::new();
+        let runner = &Runner::new(Some(1), CancellationToken::new());
+        let (again, pending) = Default::default();
+        let running = attempts.len();
         let mut paced =
             Paced { planner: &mut seen, runner, pace: Pace::new(1), running, again, pending };
         attempts.into_iter().for_each(|run| paced.record(run).unwrap());

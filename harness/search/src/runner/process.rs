@@ -110,7 +110,8 @@ impl RunPlan {
         let status = wait(command.spawn()?, stop)?;
         // A scheduler terminates all processes of a job, and may reach this one after its child.
         let was_terminated = status.signal() == Some(Signal::TERM.as_raw());
-        let (took, was_interrupted) = (clock.elapsed(), stop.is_cancelled() || was_terminated);
+        let took = clock.elapsed();
+        let was_interrupted = stop.is_cancelled() || was_terminated;
         let result: Option<RunResult> = last_line(&output);
         let error = match result {
             Some(_) => None,
@@ -182,7 +183,8 @@ impl Run {
     /// Returns all attempts up to this one.
     pub(super) fn into_attempts(mut self) -> Vec<Attempt> {
         let reason = self.unknown().map(|it| it.to_string()).unwrap_or_default();
-        let (took_ms, unknown_check) = (self.took.as_millis() as u64, self.unknown_check());
+        let took_ms = self.took.as_millis() as u64;
+        let unknown_check = self.unknown_check();
         self.earlier.push(Attempt { reason, took_ms, unknown_check });
         self.earlier
     }

@@ -115,7 +115,8 @@ impl Chooser<'_> {
 
     /// Returns how many clusters a family has had in vain, or the maximum if it needs no more.
     fn attempts(&self, family: Family) -> u64 {
-        let (state, purpose) = (self.jobs.state, Purpose::Explore(family));
+        let state = self.jobs.state;
+        let purpose = Purpose::Explore(family);
         let is_served = state.scenarios.values().any(|it| it.family == family && it.complete > 0)
             || self.jobs.running.iter().any(|job| job.purpose == purpose);
         if is_served { ATTEMPTS_MAX } else { state.spent(purpose).runs.min(ATTEMPTS_MAX) }

@@ -77,7 +77,8 @@ pub(super) fn offered(
     names.shared_sort_by_key(|name| {
         SENSITIVE.iter().position(|it| it == name).unwrap_or(usize::MAX)
     });
-    let (mut clients, mut omitted) = (Vec::new(), subject.omitted.clone());
+    let mut clients = Vec::new();
+    let mut omitted = subject.omitted.clone();
     for name in names.iter().filter(|name| subject.allows(name)) {
         match client(subject, name) {
             Ok(client) => clients.push(client),

@@ -80,9 +80,10 @@ pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
 
 /// Finds the points in the nemesis lines of a tour, whose rules are the `phases`.
 pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
-    let (mut counts, mut totals) =
-        (BTreeMap::<_, BTreeMap<_, u64>>::new(), BTreeMap::<_, u64>::new());
-    let (mut phase, mut victim) = (None, None);
+    let mut counts = BTreeMap::<_, BTreeMap<_, u64>>::new();
+    let mut totals = BTreeMap::<_, u64>::new();
+    let mut phase = None;
+    let mut victim = None;
     for event in events {
         let rule = FaultLine::of(event).rule().unwrap_or_default() as usize;
         match event.f.as_str() {

@@ -56,7 +56,8 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
     let (reads, writes): (Vec<_>, Vec<_>) = operations.iter().partition(|it| it.is_read);
     let last_reads = BTreeMap::from_iter(reads.iter().map(|it| (it.version(), it.time.end)));
     let sources = BTreeMap::from_iter(writes.iter().map(|it| (it.version(), it.time.end)));
-    let (by_key, by_node) = (Writes::by(&writes, |it| &it.key), Writes::by(&writes, |it| it.node));
+    let by_key = Writes::by(&writes, |it| &it.key);
+    let by_node = Writes::by(&writes, |it| it.node);
     let mut missed_before = BTreeSet::new();
     let lost = reads.iter().filter_map(|read| {
         let missed = by_key.last(&read.key, read.time.start)?;
@@ -73,7 +74,9 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
             return None;
         }
         let [acknowledged, lacking] = [missed, read].map(|it| it.time.end as f64 / 1e9);
-        let (key, value, node) = (&read.key, missed.value?, read.node);
+        let key = &read.key;
+        let value = missed.value?;
+        let node = read.node;
         let summary = format!(
             "key {key}: the write of {value} was acknowledged at {acknowledged:.3} s, but {node} \
              lacks it at {lacking:.3} s, and no later read returns it"

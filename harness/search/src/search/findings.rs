@@ -447,7 +447,8 @@ fn add_group(groups: &mut Vec<Group>, mut group: Group) {
 
 /// Returns the workloads that may reproduce a violation, the smallest first.
 fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
-    let (whole, rules) = (&record.workload, list(&record.workload["faults"]));
+    let whole = &record.workload;
+    let rules = list(&record.workload["faults"]);
     let mut workloads = Vec::new();
     if let Some(schedule) = &record.schedule {
         workloads.push(with_rules(whole, schedule.clone()));

@@ -13,7 +13,8 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
     let omitted = subject.omitted.iter().map(|(name, why)| format!("`{name}` is omitted: {why}"));
     let Some(file) = &subject.file else { return omitted.collect() };
     let (nodes, layout) = &subject.sizes[0];
-    let (is_replicated, has_majority) = (layout.nodes.len() > 1, layout.voters().len() > 2);
+    let is_replicated = layout.nodes.len() > 1;
+    let has_majority = layout.voters().len() > 2;
     let detects_lost_updates = subject.clients.iter().any(|client| {
         let has_cas = client.work["mix"]["cas"].is_u64();
         has_cas || ["counter", "list-append", "bank", "commands"].contains(&client.name.as_str())
@@ -69,7 +70,8 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
 /// Returns a sentence for each thing that a search has left out.
 pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     let mut all = Vec::new();
-    let (points, writer) = (state.points.as_deref(), Writer::all(subject, &state.timing)[0]);
+    let points = state.points.as_deref();
+    let writer = Writer::all(subject, &state.timing)[0];
     if points.is_some_and(never_syncs) {
         all.push("most faults on `fsync`: no node synced while the search learned".into());
     }

@@ -41,7 +41,8 @@ impl Subject {
         seed: u64,
         needs: &Needs,
     ) -> Value {
-        let (client, mut random) = (self.client(setup), stream(seed, "search load"));
+        let client = self.client(setup);
+        let mut random = stream(seed, "search load");
         let writes = match *random.pick(&WRITES).expect("there are rates") {
             _ if setup.0.contains_key(IDLE) => IDLE_WRITES,
             _ if needs.crash_point().is_some() => CRASH_POINT_WRITES,

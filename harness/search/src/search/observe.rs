@@ -331,7 +331,8 @@ impl Observed<'_> {
 
     fn measure_failover(&self, timing: &mut Timing) {
         for event in self.lines(Note::Waited) {
-            let (wait, scenario) = (FaultLine::of(event), self.job.scenarios.get(rule_of(event)));
+            let wait = FaultLine::of(event);
+            let scenario = self.job.scenarios.get(rule_of(event));
             let Some(fault) = scenario.and_then(|it| it.needs.kinds().next()) else { continue };
             let waited = wait.waited_ns().unwrap_or_default();
             timing.failover.insert(fault.into(), wait.missed().is_none().then(|| seconds(waited)));

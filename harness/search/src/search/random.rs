@@ -28,7 +28,8 @@ pub(super) fn scenarios(
     count: usize,
     is_available: impl Fn(&Scenario) -> bool,
 ) -> Vec<Scenario> {
-    let (mut random, mut chosen) = (stream(jobs.seed, "combinations"), Vec::new());
+    let mut random = stream(jobs.seed, "combinations");
+    let mut chosen = Vec::new();
     for _ in 0..DRAWS_MAX {
         let seeds = seeds(&jobs.state.fruitful, &mut random);
         let Some(next) = combination::scenario(jobs, pool, &seeds) else { continue };

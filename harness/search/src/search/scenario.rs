@@ -175,7 +175,8 @@ impl<'a> Writer<'a> {
         name: String,
         steps: Vec<Vec<Value>>,
     ) -> Scenario {
-        let (steps, setup) = (steps.concat(), Setup::default().with(NODES, self.nodes));
+        let steps = steps.concat();
+        let setup = Setup::default().with(NODES, self.nodes);
         let needs = Needs::of_steps(&steps);
         let victim = steps.iter().filter_map(|step| step["name"]["victim"].as_str());
         let choices = needs.iter().chain(victim).map(String::from).collect();

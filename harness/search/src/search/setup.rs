@@ -115,7 +115,8 @@ impl Subject {
 
     /// Returns a swarm workload with the values that a seed draws.
     pub(super) fn swarm(&self, name: &str, setup: &Setup, timing: &Timing, seed: u64) -> Value {
-        let (path, text) = (Path::new(name), shipped::original(Path::new(name)));
+        let path = Path::new(name);
+        let text = shipped::original(Path::new(name));
         let parsed = yaml::parse_with::<Value>(path, text.unwrap_or_default(), &[], seed);
         let mut swarm = parsed.map(|parsed| parsed.value).unwrap_or_default();
         swarm["seed"] = seed.into();
@@ -137,7 +138,8 @@ impl Subject {
 
     /// Returns the load and the expectations of a run with faults.
     fn with_faults(&self, setup: &Setup, timing: &Timing, seed: u64, needs: &Needs) -> Value {
-        let (client, clients) = (self.client(setup), self.load_of(setup, timing, seed, needs));
+        let client = self.client(setup);
+        let clients = self.load_of(setup, timing, seed, needs);
         let few = self.client_count(setup);
         let is_crowd = clients["count"] != few;
         let samples_status = self.file.as_ref().is_some_and(|file| file.has_status());

@@ -337,7 +337,8 @@ impl State {
     }
 
     fn add_played(&mut self, record: &Record, rule: usize) {
-        let (played, outcome) = (&record.scenarios[rule], &record.outcome);
+        let played = &record.scenarios[rule];
+        let outcome = &record.outcome;
         let Some(plays) = self.scenarios.get_mut(&played.name) else { return };
         let unchecked = (*outcome != Outcome::Checked).then(|| "its run had no verdict".into());
         plays.missed = played.missed.clone().or(unchecked);

@@ -68,8 +68,10 @@ impl Subject {
         let mut omitted = unavailable;
         omitted.extend(skipped.map(|name| (name.clone(), "`search.skip` lists it".into())));
         let name = file.as_ref().map_or(REFERENCE, |file| &file.name).to_string();
-        let (overrides, options) = (overrides(settings)?, BTreeMap::new());
-        let (sizes, clients) = (Vec::new(), Vec::new());
+        let overrides = overrides(settings)?;
+        let options = BTreeMap::new();
+        let sizes = Vec::new();
+        let clients = Vec::new();
         let settings = settings.iter().map(|setting| setting.flag().1.into()).collect();
         let mut subject = Self {
             name,
@@ -123,7 +125,8 @@ impl Subject {
     /// Returns the fingerprint of the system as builds up to d54aa7dd computed it, so that their
     /// searches can be resumed and merged.
     pub(super) fn revision(&self) -> anyhow::Result<String> {
-        let (mut files, mut images) = (Vec::from_iter(self.variant.program.clone()), Value::Null);
+        let mut files = Vec::from_iter(self.variant.program.clone());
+        let mut images = Value::Null;
         if let Some(file) = &self.file {
             let system = self.plain_workload()?.system;
             let program = |node: String| program_of(file, &system, &node, false);

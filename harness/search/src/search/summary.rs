@@ -140,7 +140,8 @@ pub enum ScenarioResult {
 
 impl Summary {
     pub fn of(archive: &Archive, known: &Known) -> Self {
-        let (state, header) = (&archive.state, archive.state.headers.first());
+        let state = &archive.state;
+        let header = archive.state.headers.first();
         let groups = causes::grouped(&state.findings, known);
         let (exit_code, conclusion) = verdict::conclude(state, &groups, known);
         let (unconfirmed, groups): (Vec<_>, Vec<_>) =

@@ -65,7 +65,8 @@ pub(super) fn is_suspicion(group: &Group) -> bool {
 
 /// Returns why a suspicion keeps the search from passing, if it does.
 fn open_question(group: &Group) -> Option<String> {
-    let (summary, needs) = (&group.example.summary, &group.needs);
+    let summary = &group.example.summary;
+    let needs = &group.needs;
     match group.stall() {
         Some(Stall::Other) => None,
         _ if group.observation.certainty == Certainty::Unexplained => {

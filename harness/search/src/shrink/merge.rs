@@ -97,7 +97,8 @@ mod tests {
         ];
         let file = |count: u32, steps: &[&Value]| json!({ "clients": { "count": count }, "faults": [{ "sequence": steps }] });
         let base = file(6, &[&name, &kill, &pause, &cut]);
-        let (one, other) = (file(3, &[&name, &pause, &cut]), file(6, &[&name, &kill, &cut]));
+        let one = file(3, &[&name, &pause, &cut]);
+        let other = file(6, &[&name, &kill, &cut]);
         assert_eq!(merge(&base, &one, &other), Some(file(3, &[&cut])));
         assert_eq!(merge(&base, &file(6, &[&cut]), &file(6, &[&name, &kill])), None);
     }

@@ -178,7 +178,8 @@ mod tests {
     fn last_rule_is_tried_alone_and_without_what_came_after_the_violation() {
         let kill = |node| json!({ "inject": [{ "kill": { "node": node } }] });
         let rule = |steps: &[Value]| json!({ "after": "recovery", "sequence": steps });
-        let (first, last) = (rule(&[kill("n3")]), rule(&[kill("n1"), kill("n2")]));
+        let first = rule(&[kill("n3")]);
+        let last = rule(&[kill("n1"), kill("n2")]);
         let file = json!({
             "system": { "kind": "raft", "nodes": 3 },
             "clients": { "count": 3, "rate": "9/s" },

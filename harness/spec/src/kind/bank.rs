@@ -55,7 +55,8 @@ impl Kind for Bank {
     }
 
     fn preparation(&self, work: &Work, key: &str) -> Option<Operation> {
-        let (accounts, balance) = (accounts(work), balance(work));
+        let accounts = accounts(work);
+        let balance = balance(work);
         Some(Operation::on(key, Action::FillAccounts { accounts, balance }))
     }
 

@@ -22,7 +22,8 @@ impl Kind for Custom {
     }
 
     fn generate(&self, generator: &mut Generator) -> Operation {
-        let (key, f) = (generator.key(), generator.f());
+        let key = generator.key();
+        let f = generator.f();
         let Generator { work, random, next_value, clients, client, .. } = generator;
         let mut unique = || {
             *next_value += *clients;

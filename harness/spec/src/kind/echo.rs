@@ -13,7 +13,8 @@ impl Kind for Echo {
     }
 
     fn generate(&self, generator: &mut Generator) -> Operation {
-        let (key, _) = (generator.key(), generator.f());
+        let key = generator.key();
+        let _ = generator.f();
         Operation::on(key, Action::Echo(format!("message {}", generator.value())))
     }
 

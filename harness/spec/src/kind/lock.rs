@@ -14,7 +14,8 @@ impl Kind for Lock {
 
     /// Whether the acquire succeeded is not known here. If it did not, the release is refused.
     fn generate(&self, generator: &mut Generator) -> Operation {
-        let (key, owner) = (generator.key(), owner(generator.client));
+        let key = generator.key();
+        let owner = owner(generator.client);
         if generator.held.remove(&key) {
             return Operation::on(key, Action::Release(owner));
         }

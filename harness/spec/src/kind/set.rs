@@ -25,7 +25,8 @@ impl Kind for Set {
     }
 
     fn generate(&self, generator: &mut Generator) -> Operation {
-        let (key, f) = (generator.key(), generator.f());
+        let key = generator.key();
+        let f = generator.f();
         // There are few elements, so that additions and removals of the same element meet.
         let element = generator.random.below(elements(&generator.work).into()) as i64;
         match f {
@@ -43,10 +44,8 @@ impl Kind for Set {
     }
 
     fn examples(&self, key: &str) -> Vec<Operation> {
-        let (read, add) = (
-            Action::Read { missing: Value::Null },
-            Action::Insert { element: 1, reports_change: true },
-        );
+        let read = Action::Read { missing: Value::Null };
+        let add = Action::Insert { element: 1, reports_change: true };
         on(key, [read, add, Action::Remove(1), Action::Contains(1)])
     }
 

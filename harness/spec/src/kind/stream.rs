@@ -156,7 +156,8 @@ impl Generator {
         if !(is_poll && self.extras.polls_several_keys && self.extras.random.chance(WIDE_POLLS)) {
             return Vec::new();
         }
-        let (count, keys) = (1 + self.extras.random.below(MORE_KEYS_MAX), self.planned_keys());
+        let count = 1 + self.extras.random.below(MORE_KEYS_MAX);
+        let keys = self.planned_keys();
         let keys = (0..count).map(|_| key_name(self.extras.random.below(keys)));
         keys.map(|key| Operation::on(key, operation.action.clone())).collect()
     }

@@ -77,7 +77,8 @@ fn transaction(steps: Vec<Micro>) -> Operation {
 /// Draws one of the active keys. All clients move over the keys at the same pace, so that every key
 /// meets contention and no list grows without bound.
 fn active_key(generator: &mut Generator) -> String {
-    let (keys, active) = (generator.planned_keys(), u64::from(generator.work.active_keys()));
+    let keys = generator.planned_keys();
+    let active = u64::from(generator.work.active_keys());
     let first = (keys - active) * generator.drawn.min(generator.expected) / generator.expected;
     key_name(first + generator.random.below(active))
 }

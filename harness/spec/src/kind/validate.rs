@@ -105,7 +105,8 @@ impl Work {
         let Some(keys) = initial.as_object() else {
             return problems.require(fits(initial), &path, message);
         };
-        let (known, last) = (self.key_names(), self.keys.saturating_sub(1));
+        let known = self.key_names();
+        let last = self.keys.saturating_sub(1);
         for (key, value) in keys {
             let unknown = format!("there is no object `{key}`: they are k0 to k{last}");
             problems.require(known.contains(key), &["initial", key], unknown);

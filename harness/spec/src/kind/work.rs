@@ -220,7 +220,8 @@ impl Work {
     /// Returns the greatest number with which an object begins, or 0. Clients write greater ones,
     /// so that every value has one source.
     pub(crate) fn greatest_initial(&self) -> i64 {
-        let (mut pending, mut greatest) = (Vec::from_iter(&self.initial), 0);
+        let mut pending = Vec::from_iter(&self.initial);
+        let mut greatest = 0;
         while let Some(value) = pending.pop() {
             greatest = value.as_i64().unwrap_or(0).max(greatest);
             pending.extend(value.as_array().into_iter().flatten());

@@ -84,7 +84,8 @@ impl ObjectFile {
             true => (name, text.to_string()),
             false => named(name, text),
         };
-        let (state, consistency) = (plain(form.state.clone()), form.consistency.into());
+        let state = plain(form.state.clone());
+        let consistency = form.consistency.into();
         let file = Self { name: lasting(&name), text, state, consistency, operations };
         match file.mistake(is_tried) {
             None => Ok(file),
@@ -99,7 +100,8 @@ impl ObjectFile {
     /// Executes random operations, and returns the first that the file says nothing sensible of.
     fn mistake(&self, is_tried: fn(&Rules) -> bool) -> Option<(&'static str, String)> {
         let mut random = stream(0, "objects");
-        let (mut state, mut number) = (self.state.clone(), 0);
+        let mut state = self.state.clone();
+        let mut number = 0;
         let names: Vec<_> = self.operations().filter(|f| is_tried(&self.operations[f])).collect();
         for place in 0..TRIED.max(names.len()) {
             // Each once, and then any.

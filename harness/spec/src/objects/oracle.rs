@@ -73,7 +73,8 @@ operations:
 ",
     operations: &["put", "put", "delete", "lookup", "lookup", "clear"],
     outcomes: |state, f, argument| {
-        let (mut map, key) = (state.as_object().unwrap().clone(), argument.to_string());
+        let mut map = state.as_object().unwrap().clone();
+        let key = argument.to_string();
         let result = match f {
             "put" => {
                 map.insert(argument["key"].to_string(), argument["value"].clone());
@@ -167,7 +168,8 @@ fn generate(object: &Object, initial: &Value, random: &mut Random) -> Vec<Operat
                 (Ending::Returned(if is_wrong { value(random) } else { result }), next);
         }
         // No two moments are equal.
-        let (start, end) = (number + 3 - random.below(3), number + 4 + random.below(2));
+        let start = number + 3 - random.below(3);
+        let end = number + 4 + random.below(2);
         let [start, end] = [100 * start - 50 + number, 100 * (end - 1) + number];
         Operation {
             f,
@@ -242,7 +244,8 @@ fn one_line(operations: &[Operation]) -> String {
 /// Checks random histories in a format; `FAULTLINE_CASES` sets their number. Returns the verdicts.
 fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
     let file = Arc::new(ObjectFile::parse(Path::new("a.yaml"), object.file).unwrap());
-    let (model, described) = (Some(Model::Described), Some(file.for_checker()));
+    let model = Some(Model::Described);
+    let described = Some(file.for_checker());
     let options = AnalysisOptions { model, object: described, ..AnalysisOptions::default() };
     let directory = tempfile::tempdir().unwrap();
     let cases = std::env::var("FAULTLINE_CASES").map_or(200, |count| count.parse().unwrap());
@@ -250,7 +253,8 @@ fn check(object: &Object, write: fn(&[Operation]) -> String) -> Vec<Verdict> {
     let verdict = |seed: u64| {
         let operations = generate(object, &file.state, &mut stream(seed, "oracle"));
         let is_valid = has_order(object, &operations, 0, file.state.clone(), &mut HashSet::new());
-        let (path, text) = (directory.path().join(seed.to_string()), write(&operations));
+        let path = directory.path().join(seed.to_string());
+        let text = write(&operations);
         std::fs::write(&path, &text).unwrap();
         let checked = judge(&path, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
         let verdict = checked.judgement.checks[0].verdict;

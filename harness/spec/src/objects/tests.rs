@@ -120,7 +120,9 @@ fn no_expression_takes_long_or_much_memory() {
 #[test]
 fn arguments_are_drawn_as_the_file_says() {
     let text = "state: 0\noperations:\n  f:\n    result: 1\n    argument: { n: 3..5, of: [a, 7], id: unique, by: client, at: seen.at }\n";
-    let (object, mut random, mut last) = (object(text), stream(1, "test"), 0);
+    let object = object(text);
+    let mut random = stream(1, "test");
+    let mut last = 0;
     let mut unique = || {
         last += 1;
         last
@@ -258,12 +260,14 @@ struct Open {
 
 /// Records a few clients of a correct object, some of whose responses are wrong.
 fn recorded(object: &ObjectFile, random: &mut Random) -> History {
-    let (mut recorder, mut state) = (Recorder::new(), object.initial());
+    let mut recorder = Recorder::new();
+    let mut state = object.initial();
     let names: Vec<_> = object.operations().collect();
     let mut clients: Vec<(u64, Option<Open>)> = (0..3).map(|process| (process, None)).collect();
-    let (mut processes, mut left) = (3, 3 + random.below(7));
-    let (lies, infos) =
-        ([0.0, 0.0, 0.2][random.below(3) as usize], [0.0, 0.2][random.below(2) as usize]);
+    let mut processes = 3;
+    let mut left = 3 + random.below(7);
+    let lies = [0.0, 0.0, 0.2][random.below(3) as usize];
+    let infos = [0.0, 0.2][random.below(2) as usize];
     while left > 0 || clients.iter().any(|(_, open)| open.is_some()) {
         let (process, slot) = &mut clients[random.below(3) as usize];
         let Some(mut open) = slot.take() else {
@@ -334,7 +338,9 @@ fn cases() -> u64 {
 #[test]
 fn custom_objects_have_the_verdicts_of_the_built_in_ones() {
     for (model, text) in BUILT_IN {
-        let (object, mut valid, mut unknown) = (object(text), 0, 0);
+        let object = object(text);
+        let mut valid = 0;
+        let mut unknown = 0;
         for seed in 0..cases() {
             let history = recorded(&object, &mut stream(seed, model.name()));
             let [own, expected] = [check_object(&history, &object), check(&history, model)];

@@ -15,7 +15,8 @@ pub fn clock_change(change: &ClockChange, node: &str, seed: u64) -> ClockChange 
 /// Draws an amount from a range. Each order of magnitude is equally likely, because some programs
 /// fail at milliseconds and others at days.
 fn drawn(Amount { least, most }: Amount, random: &mut Random) -> Amount {
-    let (past, future) = (least.min(0).abs(), most.max(0));
+    let past = least.min(0).abs();
+    let future = most.max(0);
     // A range around zero has two sides.
     let back = past > 0 && (future == 0 || random.chance(0.5));
     let (from, to) = match back {

@@ -24,7 +24,8 @@ pub fn last_changes(workload: &Workload) -> Vec<Operation> {
 /// Returns the operations that run after the heal. They inspect every key, so that the permanent
 /// loss of an acknowledged change becomes visible there at the latest.
 pub fn final_steps(workload: &Workload) -> Vec<FinalStep> {
-    let (work, clients) = (&workload.workload, workload.clients.count as usize);
+    let work = &workload.workload;
+    let clients = workload.clients.count as usize;
     let of_key = |key: &String| work.kind.definition().final_steps(work, key, clients);
     work.key_names().iter().flat_map(of_key).collect()
 }

@@ -236,7 +236,8 @@ mod tests {
         for (kind, write) in [("list-append", "append"), ("rw-register", "w")] {
             // 500/s for 30 s: 1500 operations for each client.
             let workload = of_kind(kind, "keys: 20, txn_length: 3");
-            let (mut values, mut lengths) = (BTreeSet::new(), BTreeSet::new());
+            let mut values = BTreeSet::new();
+            let mut lengths = BTreeSet::new();
             let mut keys: Vec<BTreeSet<String>> = vec![BTreeSet::new(); 3];
             for client in 0..10 {
                 for (place, operation) in

@@ -87,7 +87,8 @@ mod tests {
     /// Returns when one of two clients begins its operations in 100 s, if each takes `latency`.
     fn times(seed: u64, client: &str, latency: Duration) -> Vec<Duration> {
         let mut pace = Pace::staggered(INTERVAL, 2, stream(seed, client));
-        let (mut times, mut now) = (Vec::new(), pace.due());
+        let mut times = Vec::new();
+        let mut now = pace.due();
         while now < Duration::from_secs(100) {
             times.push(now);
             pace.begin(now);

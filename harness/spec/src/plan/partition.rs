@@ -179,7 +179,8 @@ fn manner(partition: &Partition) -> String {
     };
     let clients = if partition.clients { ", clients too" } else { "" };
     let flapping = partition.flapping.map_or_else(String::new, |flapping| {
-        let (down, up) = (duration_words(flapping.down), duration_words(flapping.up));
+        let down = duration_words(flapping.down);
+        let up = duration_words(flapping.up);
         format!(", {down} down and {up} up in turn")
     });
     format!("{way}{clients}{mode}{flapping}")
@@ -262,7 +263,8 @@ mod tests {
     #[test]
     fn every_shape_separates_groups_of_the_expected_sizes() {
         for count in 5..=9 {
-            let (majority, third) = (count / 2 + 1, (count - 1) / 3);
+            let majority = count / 2 + 1;
+            let third = (count - 1) / 3;
             for (named, sizes) in [
                 (Shape::One, 1..=1),
                 (Shape::Minority, 1..=(count - 1) / 2),
@@ -275,7 +277,8 @@ mod tests {
                 for seed in 0..60 {
                     let cut = shape(named, count, seed);
                     let Between::Groups(_, groups) = &cut.between else { panic!("{cut:?}") };
-                    let (affected, rest) = (groups[0].len(), groups[1].len());
+                    let affected = groups[0].len();
+                    let rest = groups[1].len();
                     assert!(sizes.contains(&affected) && affected + rest == count, "{cut:?}");
                     assert_eq!(cut.links.len(), 2 * affected * rest);
                     let across = |node| groups[0].contains(node);
@@ -295,8 +298,9 @@ mod tests {
             [Shape::One, Shape::Minority, Shape::Majority, Shape::Bridge, Shape::MajoritiesRing]
         {
             let cut = |direction| sever(Cut::Shape(named), direction, false, 5, 3).links;
-            let (both, inward, outward) =
-                (cut(Direction::Both), cut(Direction::In), cut(Direction::Out));
+            let both = cut(Direction::Both);
+            let inward = cut(Direction::In);
+            let outward = cut(Direction::Out);
             let back: BTreeSet<_> = inward.iter().map(|(from, to)| link(to, from)).collect();
             assert_eq!(back, outward.iter().cloned().collect(), "{named:?}");
             assert_eq!(both.len(), inward.len() + outward.len(), "{named:?}");

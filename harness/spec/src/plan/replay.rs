@@ -129,8 +129,10 @@ mod tests {
 
     fn began(id: &str, step: (usize, usize), at: u64, on: Option<Trigger>) -> ScheduleLine {
         let fault = serde_json::from_str(r#"{"kill":{"node":"leader"}}"#).unwrap();
-        let (forever, action) = (false, "kill leader n1 (term 2)".into());
-        let (id, moment) = (id.to_string(), moment(at));
+        let forever = false;
+        let action = "kill leader n1 (term 2)".into();
+        let id = id.to_string();
+        let moment = moment(at);
         ScheduleLine::Began(Box::new(FaultBegan {
             id,
             moment,

@@ -83,7 +83,8 @@ pub const CLIENTS: &str = "clients";
 pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, TargetError> {
     let mut random = stream(view.seed, "target");
     let running = view.running;
-    let (voters, running_voters) = (view.voters(view.nodes).len(), view.voters(running));
+    let voters = view.voters(view.nodes).len();
+    let running_voters = view.voters(running);
     let any_of = |nodes: &[String], random: &mut Random| {
         random.pick(nodes).map(|node| vec![node.clone()]).ok_or(TargetError::NoNode)
     };

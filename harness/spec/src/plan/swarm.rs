@@ -152,7 +152,9 @@ mod tests {
     #[test]
     fn every_seed_selects_a_reproducible_nonempty_subset_of_faults() {
         let workload = with_faults(RULES);
-        let (mut shapes, mut all, mut none) = (std::collections::BTreeSet::new(), 0, 0);
+        let mut shapes = std::collections::BTreeSet::new();
+        let mut all = 0;
+        let mut none = 0;
         for seed in 0..200 {
             let mut drawn = with_faults(RULES);
             let left_out;
@@ -191,7 +193,8 @@ mod tests {
             "\n  - at: 1s\n    for: 1s\n    all_of: [packets: { loss: 60%, reorder: 10%, reorder_by: 1ms, rate: 1MB/s }]\n  \
              - at: 5s\n    for: 1s\n    all_of: [packets: { loss_bursts: { begin: 2%, end: 70% }, delay: 10ms }]",
         );
-        let (mut losses, mut rates) = (Vec::new(), Vec::new());
+        let mut losses = Vec::new();
+        let mut rates = Vec::new();
         for seed in 0..200 {
             for rule in swarm(&workload, seed).0 {
                 let Some(Fault::Packets(packets)) = rule.faults().next() else {

@@ -270,7 +270,8 @@ mod tests {
         let progress = |text: &str| serde_yaml::from_str::<Progress>(text).ok();
         assert_eq!(progress("off"), Some(Progress::Off));
         assert_eq!(progress("{}"), Some(Progress::default()));
-        let (within, premise) = (Some(Duration::from_secs(8)), Premise::OneVoter);
+        let within = Some(Duration::from_secs(8));
+        let premise = Premise::OneVoter;
         let written = "{ within: 8s, of: writes, premise: one_voter }";
         assert_eq!(progress(written), Some(Progress::On { within, premise, of_writes: true }));
         for wrong in ["on", "8s", "{ witin: 8s }", "{ premise: all }"] {

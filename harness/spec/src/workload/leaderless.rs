@@ -21,7 +21,8 @@ impl Workload {
         if !self.swarm {
             return;
         }
-        let (mut targets, mut events) = (false, false);
+        let mut targets = false;
+        let mut events = false;
         for rule in &mut self.faults {
             if let When::On(trigger @ Trigger::Leader(_), _) = &mut rule.when {
                 (*trigger, events) = (Trigger::Operations(OPERATIONS), true);

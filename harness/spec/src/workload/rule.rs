@@ -144,7 +144,8 @@ impl FaultRule {
     /// Returns the minimum length of the rule, from its start to the end of its last fault. The
     /// time spent waiting for events is not included.
     pub fn length(&self) -> Duration {
-        let (mut begin, mut end) = (Duration::ZERO, Duration::ZERO);
+        let mut begin = Duration::ZERO;
+        let mut end = Duration::ZERO;
         for step in &self.steps {
             end = end.max(begin + step.lasts.duration());
             begin += step.next.unwrap_or_else(|| step.lasts.duration());

@@ -145,7 +145,8 @@ impl TryFrom<RawStep> for RuleStep {
         if within.is_some() && on.is_none() && name.is_empty() {
             return Err("`within` requires `on` or `name`");
         }
-        let (within, next) = (within.map(|Time(it)| it), next.map(|Time(it)| it));
+        let within = within.map(|Time(it)| it);
+        let next = next.map(|Time(it)| it);
         let step = Self { on, within, names: name, heal, until, next, ..Self::default() };
         let has_choice = one_of.is_some() || all_of.is_some();
         let has_time = step.until.is_some() || next.is_some();

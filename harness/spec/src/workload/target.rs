@@ -154,7 +154,9 @@ impl Target {
         if let Self::OfRole(part, role) = self {
             return problem_with_part(*part, role, layout).into_iter().collect();
         }
-        let (nodes, voters, mut found) = (&layout.nodes, layout.voters().len(), Vec::new());
+        let nodes = &layout.nodes;
+        let voters = layout.voters().len();
+        let mut found = Vec::new();
         let counted = if voters < nodes.len() { "voters" } else { "nodes" };
         let mut require = |holds: bool, message: &str| {
             if !holds {

@@ -50,7 +50,8 @@ mod tests {
 
     #[test]
     fn streams_and_brokers_have_mutants_of_their_own() {
-        let (stream, broker) = (of_kind("stream", "keys: 2"), of_kind("broker", "keys: 2"));
+        let stream = of_kind("stream", "keys: 2");
+        let broker = of_kind("broker", "keys: 2");
         assert!(stream.mutations().contains(&"lost_entry"));
         let own = ["lost_message", "duplicated_message", "invented_message"];
         assert_eq!(broker.mutations(), [&own[..], &["double_vote", "changed_entry"]].concat());

@@ -177,7 +177,8 @@ struct Range<'a> {
 impl<'a> Range<'a> {
     fn parse(text: &'a str) -> Option<Self> {
         let (least, most) = text.split_once("..")?;
-        let ((least, unit), (most, same)) = (number(least.trim())?, number(most.trim())?);
+        let (least, unit) = number(least.trim())?;
+        let (most, same) = number(most.trim())?;
         (0 < least && least <= most && unit == same).then_some(Self { least, most, unit })
     }
 
@@ -185,7 +186,8 @@ impl<'a> Range<'a> {
     /// one time is much longer than another.
     fn draw(&self, random: &mut Random) -> Value {
         let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
-        let (least, most) = (self.least as f64, self.most as f64);
+        let least = self.least as f64;
+        let most = self.most as f64;
         let drawn = least * ((most + 1.0) / least).powf(share);
         let drawn = (drawn as u64).clamp(self.least, self.most);
         match self.unit {
@@ -213,7 +215,8 @@ mod tests {
     use super::*;
 
     fn drawn(text: &str, seed: u64) -> Result<(String, Vec<Drawn>), Problem> {
-        let (mut file, mut map) = (serde_yaml::from_str(text).unwrap(), Node::map(text).unwrap());
+        let mut file = serde_yaml::from_str(text).unwrap();
+        let mut map = Node::map(text).unwrap();
         let drawn = draw(seed, &mut file, &mut map)?;
         Ok((in_line(&serde_json::to_value(file).unwrap()), drawn))
     }
@@ -221,7 +224,8 @@ mod tests {
     #[test]
     fn seeds_draw_every_item_and_numbers_of_every_magnitude() {
         let text = "a: { draw: [3, { b: { draw: [x, y] } }] }\nc: [{ draw: 10ms..1000ms }, 5]";
-        let (mut files, mut short) = (BTreeSet::new(), 0);
+        let mut files = BTreeSet::new();
+        let mut short = 0;
         for seed in 0..300 {
             let (file, drawn) = drawn(text, seed).unwrap();
             let (a, c) = file.split_once(", c: ").unwrap();

@@ -172,7 +172,8 @@ fn is_reference(value: &Value) -> bool {
 /// Sets a variable to a secret, and returns the reference to it.
 fn reference(name: &str, text: &str, is_number: bool) -> Value {
     let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-    let (mut variable, taken) = (format!("{SET_PREFIX}{name}"), variables());
+    let mut variable = format!("{SET_PREFIX}{name}");
+    let taken = variables();
     // The lists of a campaign can give one name several values.
     while taken.get(&variable).is_some_and(|other| other != text) {
         variable.push('_');

@@ -45,7 +45,8 @@ impl Setting {
     /// Returns the setting of `--duration 5s`.
     pub fn duration(text: &str) -> Self {
         let place = Place::in_file(1, 1);
-        let (path, node) = (vec![("duration".to_string(), place)], Node::scalar(place));
+        let path = vec![("duration".to_string(), place)];
+        let node = Node::scalar(place);
         Self { flag: "--duration", text: text.into(), path, value: text.into(), node }
     }
 

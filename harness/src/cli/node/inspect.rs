@@ -78,7 +78,9 @@ fn describe(inspection: &Inspection) -> String {
         line("leftover", format!("{}, removed at the next start", path.display()));
     }
     if let Some(torn) = &inspection.torn_tail {
-        let (path, offset, bytes) = (torn.path.display(), torn.offset, torn.bytes);
+        let path = torn.path.display();
+        let offset = torn.offset;
+        let bytes = torn.bytes;
         let text = format!(
             "{bytes} bytes at byte {offset} of {path}: a write interrupted by a crash, truncated \
              at the next start"
@@ -96,14 +98,17 @@ fn describe(inspection: &Inspection) -> String {
 
 fn log(inspection: &Inspection) -> String {
     let Some(log) = inspection.log else { return "no entries".into() };
-    let (first, last) = (log.first_index, log.last_index);
+    let first = log.first_index;
+    let last = log.last_index;
     format!("entries {first} to {last}, terms {} to {}", log.first_term, log.last_term)
 }
 
 fn snapshot(inspection: &Inspection) -> String {
     let Some(snapshot) = inspection.snapshot else { return "none".into() };
-    let (index, term) = (snapshot.index, snapshot.term);
-    let (data, metadata) = (snapshot.data_bytes, snapshot.metadata_bytes);
+    let index = snapshot.index;
+    let term = snapshot.term;
+    let data = snapshot.data_bytes;
+    let metadata = snapshot.metadata_bytes;
     format!("up to entry {index} of term {term}, {data} bytes and {metadata} of metadata")
 }
 

@@ -127,7 +127,8 @@ system:
         }
         // Four occurrences, each with as much time to recover in.
         let period = Duration::from_secs((self.duration.as_secs() / 4).max(1));
-        let (every, lasts) = (duration_words(period), duration_words(period / 2));
+        let every = duration_words(period);
+        let lasts = duration_words(period / 2);
         let faults: String = self.faults.iter().map(|fault| format!("      - {fault}\n")).collect();
         format!(
             "\

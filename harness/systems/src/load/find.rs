@@ -84,7 +84,8 @@ mod tests {
             std::fs::write(&path, text).unwrap();
             path
         };
-        let (b, a) = (file("b.yaml", "workload: {}"), file("a.yaml", "workload: {}"));
+        let b = file("b.yaml", "workload: {}");
+        let a = file("a.yaml", "workload: {}");
         let deep = file("deep/c.yaml", "workload: {}");
         let system = file("system.yaml", "node: {}");
         for (name, text) in [

@@ -325,7 +325,8 @@ mod tests {
             texts.extend([format!("{c}"), format!("{c}a"), format!("a{c}"), format!("a{c}b")]);
         }
         for text in texts {
-            let (program, arguments) = (format!("./{text}"), vec![text.clone(), text]);
+            let program = format!("./{text}");
+            let arguments = vec![text.clone(), text];
             let draft = MaelstromDraft { program, arguments, ..draft(MaelstromWorkload::Echo) };
             let parsed = check_text(Path::new("w.yaml"), &draft.text());
             let parsed = parsed.unwrap_or_else(|error| panic!("{:?}: {error}", draft.arguments));

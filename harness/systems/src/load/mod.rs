@@ -119,9 +119,11 @@ pub fn from_text(name: &Path, text: &str, settings: &[Setting]) -> Result<Worklo
 
 /// Says so if `system.nodes` has no effect and might mislead.
 pub fn unused_nodes(workload: &Workload) -> Option<String> {
-    let (system, layout) = (&workload.system, workload.system.layout());
+    let system = &workload.system;
+    let layout = workload.system.layout();
     let file = SystemFile::of(system).filter(|file| file.has_fixed_roles())?;
-    let (nodes, voters) = (layout.nodes.len(), layout.voters().len());
+    let nodes = layout.nodes.len();
+    let voters = layout.voters().len();
     (![0, nodes, voters].contains(&(system.nodes as usize))).then(|| {
         format!(
             "`nodes: {}` has no effect: the roles of {} have {nodes} nodes, of which {voters} vote",

@@ -34,8 +34,8 @@ pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
 /// Returns what is wrong with the files of a suite, as far as that needs no image.
 pub(super) fn file_error(workload: &Workload, map: &Node) -> Option<Diagnostic> {
     let suite = workload.workload.suite()?;
-    let (file, has) =
-        (SystemFile::of(&workload.system)?, |key| map.key_at(&["workload", key]).is_some());
+    let file = SystemFile::of(&workload.system)?;
+    let has = |key| map.key_at(&["workload", key]).is_some();
     let is_mixed =
         suite.listed().any(|(key, _)| has(key)) && suite.listed().any(|(key, _)| !has(key));
     let (key, message) = if is_mixed && !has("directory") && suite.directory() != file.directory {

@@ -45,7 +45,8 @@ impl Message {
         let name = |key: &str, raw: &str| {
             serde_json::from_str::<String>(raw).map_err(|_| format!("its `{key}` is no string"))
         };
-        let (from, to) = (name("src", take("src")?)?, name("dest", take("dest")?)?);
+        let from = name("src", take("src")?)?;
+        let to = name("dest", take("dest")?)?;
         let raw_body = take("body")?;
         if take("id").is_ok_and(|id| id.parse::<i128>().is_err()) {
             return Err("its `id` is no integer".into());
@@ -53,7 +54,8 @@ impl Message {
         if let Some(other) = fields.keys().next() {
             return Err(format!("{} belongs in its `body`", quoted(other)));
         }
-        let (body, line) = (parse_body(raw_body)?, envelope(&from, &to, raw_body));
+        let body = parse_body(raw_body)?;
+        let line = envelope(&from, &to, raw_body);
         Ok(Self { from, to, body, sent: Duration::ZERO, line })
     }
 

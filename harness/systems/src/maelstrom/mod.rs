@@ -211,7 +211,8 @@ impl System for Maelstrom {
     }
 
     fn client(&self, number: usize) -> Box<dyn Client> {
-        let (links, bodies) = (self.links.clone(), self.bodies);
+        let links = self.links.clone();
+        let bodies = self.bodies;
         // c0 starts the nodes.
         Box::new(MaelstromClient { name: format!("c{}", number + 1), links, bodies })
     }

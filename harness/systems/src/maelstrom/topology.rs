@@ -14,7 +14,8 @@ pub(super) fn neighbours(topology: Topology, nodes: &[String]) -> BTreeMap<&Stri
 
 /// Whether two of so many nodes are neighbours. Their numbers begin at 0.
 fn are_near(topology: Topology, nodes: usize, one: usize, other: usize) -> bool {
-    let (low, high) = (one.min(other), one.max(other));
+    let low = one.min(other);
+    let high = one.max(other);
     let is_child = |children| high > 0 && (high - 1) / children == low;
     low != high
         && match topology {

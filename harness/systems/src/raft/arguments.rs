@@ -43,7 +43,8 @@ pub(super) struct Settings {
 
 impl Settings {
     pub(super) fn new(setup: &Setup<'_>) -> Self {
-        let (system, recorder) = (&setup.workload.system, setup.recorder);
+        let system = &setup.workload.system;
+        let recorder = setup.recorder;
         let first_election_at =
             system.first_election_timeout.map(|after| (recorder.now() + after).as_nanos() as u64);
         Self {

@@ -60,7 +60,8 @@ impl DialledConnections {
             return Ok(connection.clone());
         }
         let dialling = self.dialling.entry(node.to_string()).or_insert_with(|| {
-            let (client, address) = (self.client.clone(), self.addresses[node]);
+            let client = self.client.clone();
+            let address = self.addresses[node];
             let id: NodeId = node.parse().expect("nodes are named by us");
             tokio::spawn(async move { client.connect(address, id).await })
         });

@@ -49,7 +49,8 @@ impl Operator for RaftOperator {
         roster: &Roster,
         limit: Duration,
     ) -> Result<Members, Refusal> {
-        let (voters, learners) = (ids(&roster.voters)?, ids(&roster.learners)?);
+        let voters = ids(&roster.voters)?;
+        let learners = ids(&roster.learners)?;
         let request = Request::ChangeMembers(MemberChange::Replace { voters, learners });
         match self.ask(leader, &request, limit).await? {
             Response::Changed(changed) => Ok(members(changed)),

@@ -57,7 +57,8 @@ pub(super) fn request(operation: &Operation) -> StoreRequest {
     StoreRequest::Command(match operation.action.clone() {
         Action::Read { .. } => return StoreRequest::Query(Query::Read { key }),
         Action::Poll { from } => {
-            let (from, limit) = (from.as_u64().unwrap_or(0), POLL_MAX);
+            let from = from.as_u64().unwrap_or(0);
+            let limit = POLL_MAX;
             return StoreRequest::Query(Query::Poll { key, from, limit });
         }
         Action::Contains(element) => return StoreRequest::Query(Query::Contains { key, element }),

@@ -116,7 +116,8 @@ impl SystemFile {
         // A `test` stays in its project, where pytest would trip over a copy below `runs/`.
         let text = if workload.is_test() { "" } else { &workload.text };
         for (count, name) in (0..).zip(self.companions(&workload.system, text, from)) {
-            let (original, copy) = (from.join(&name), to.join(&name));
+            let original = from.join(&name);
+            let copy = to.join(&name);
             let surplus = (count >= FILES_MAX + omitted.len()).then_some(Omission::Absent);
             if original.is_dir() {
                 std::fs::create_dir_all(copy)?;
@@ -135,7 +136,8 @@ impl SystemFile {
         let paths = self.declared_paths(system).into_iter();
         let paths = paths.filter(|(path, kind)| *kind == Omission::Mount && is_below(path));
         let paths = BTreeSet::from_iter(paths.map(|(path, _)| directory.join(path)));
-        let (mut open, mut files) = (Vec::from_iter(paths), Vec::new());
+        let mut open = Vec::from_iter(paths);
+        let mut files = Vec::new();
         // More than can be copied, so that a bundle names some of the rest as missing.
         while let Some(path) = open.pop().filter(|_| files.len() < 2 * FILES_MAX) {
             let entries = path.read_dir().ok().filter(|_| !path.is_symlink());

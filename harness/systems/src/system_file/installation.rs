@@ -64,7 +64,8 @@ impl Installation<'_> {
     /// its loss.
     pub(super) fn check_upgrade(&self, next: &Installation<'_>) -> anyhow::Result<()> {
         let Some((old, new)) = self.blueprint().zip(next.blueprint()) else { return next.check() };
-        let (volumes, is_same) = (old.volumes()?, old.image.digest == new.image.digest);
+        let volumes = old.volumes()?;
+        let is_same = old.image.digest == new.image.digest;
         let message = "the images of the two versions have different volumes: set `data`";
         ensure!(volumes == new.volumes()?, message);
         let message = "the image has no volume, so an upgrade would lose its data: set `data` to \

@@ -76,7 +76,8 @@ mod tests {
             format!("Traceback (most recent call last):\n  File \"a\", line 1, in f\n{class}\n")
         };
         let log = traceback("KeyError: 7").repeat(30) + &traceback("AssertionError");
-        let (mut matches, mut lines) = (LogMatches::default(), Vec::new());
+        let mut matches = LogMatches::default();
+        let mut lines = Vec::new();
         for text in log.lines() {
             matches.read(text, text.starts_with('T').then_some("^T"), |_, line| {
                 lines.push(line);

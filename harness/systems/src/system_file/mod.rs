@@ -144,7 +144,8 @@ impl SystemFromFile {
         let is_prepared = setup.is_prepared;
         let own_keys = own_keys::ending_of(setup);
         let readiness = Readiness::new(file.clone(), nodes.clone(), output.clone());
-        let (file, client) = (file.clone(), client.cloned());
+        let file = file.clone();
+        let client = client.cloned();
         let messages = links.messages().cloned();
         let section = setup.workload.system.clone();
         Ok(Self {

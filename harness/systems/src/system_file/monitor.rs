@@ -108,8 +108,9 @@ mod tests {
             let (launcher, directory) = Launcher::without_guard();
             let recorder = Recorder::create(&directory.path().join("history.jsonl")).unwrap();
             let output = Output::new(&file, Arc::new(recorder));
-            let (node, scope, requester) =
-                ("n1".into(), Scope::default(), Requester::new(launcher));
+            let node = "n1".into();
+            let scope = Scope::default();
+            let requester = Requester::new(launcher);
             let mut monitor = SystemFileMonitor { file, node, scope, requester, output };
             let limit = Duration::from_secs(20);
             let error = monitor.digest(limit).await.err();

@@ -66,8 +66,10 @@ impl Nodes {
         let names = system.node_names();
         let here = system_directory(setup, file)?;
         let run = setup.directory.path().file_name().unwrap_or_default().to_string_lossy();
-        let (mut scopes, mut own_scopes) = (BTreeMap::new(), BTreeMap::new());
-        let (mut values, kept) = (BTreeMap::new(), Kept::new(file.kept_names()));
+        let mut scopes = BTreeMap::new();
+        let mut own_scopes = BTreeMap::new();
+        let mut values = BTreeMap::new();
+        let kept = Kept::new(file.kept_names());
         for name in &names {
             let versions = [system.version_of(name), system.next_version()];
             let [current, next] = versions.map(|version| file.revealed_values(system, version));
@@ -196,7 +198,8 @@ impl Nodes {
     }
 
     fn first_scope(&self, node: &str, upgraded: bool) -> Scope {
-        let (bootstrap, memory) = (None, None);
+        let bootstrap = None;
+        let memory = None;
         self.scope(NodeStart { node, incarnation: 1, upgraded, joins: false, bootstrap, memory })
     }
 
@@ -295,7 +298,8 @@ impl Nodes {
         command: &[Template],
         scope: &Scope,
     ) -> anyhow::Result<()> {
-        let (command, here) = (site.words(command, scope).map_err(Error::msg)?, scope.text("here"));
+        let command = site.words(command, scope).map_err(Error::msg)?;
+        let here = scope.text("here");
         let running = match (key, &site.base.container) {
             // Released system files expect it outside the node's namespace and environment.
             ("initialize", None) => {

@@ -75,7 +75,8 @@ impl Output {
                 *newest = newest.max(Some(led));
                 drop(newest);
                 self.last_leader.send_replace(Some(node.into()));
-                let (mut is_news, mut started) = (false, None);
+                let mut is_news = false;
+                let mut started = None;
                 self.update(node, incarnation, |output| {
                     is_news = output.led.is_none_or(|before| before.term != led.term);
                     output.led = Some(led);

@@ -130,8 +130,9 @@ pub(super) struct Running {
 impl Running {
     fn new(mut child: Child, ledger: Arc<Ledger>) -> std::io::Result<Self> {
         let pid = child.id();
-        let (stdin, stdout, stderr) =
-            (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        let stdin = child.stdin.take();
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
         let end = spawn_blocking(move || wait_until_ended(pid));
         // From here on, an error ends the program.
         let mut running =
@@ -145,8 +146,10 @@ impl Running {
     /// Waits for the end. Fails with the end of the output if the program does not succeed.
     pub(super) async fn succeeds(mut self, limit: Duration) -> Result<(), String> {
         self.stdin = None;
-        let (mut output, mut errors) = (Vec::new(), Vec::new());
-        let (stdout, stderr) = (self.stdout.take(), self.stderr.take());
+        let mut output = Vec::new();
+        let mut errors = Vec::new();
+        let stdout = self.stdout.take();
+        let stderr = self.stderr.take();
         let ended = async {
             let read = tokio::join!(drain(stdout, &mut output), drain(stderr, &mut errors));
             let _: ((), ()) = read;

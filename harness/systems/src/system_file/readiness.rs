@@ -54,7 +54,9 @@ impl Readiness {
     pub(super) fn started(&self, node: &str, incarnation: u64) {
         let done = CancellationToken::new();
         let is_restart = incarnation > 1 && self.is_set_up.load(Ordering::Relaxed);
-        let (prober, name, signal) = (self.prober.clone(), node.to_string(), done.clone());
+        let prober = self.prober.clone();
+        let name = node.to_string();
+        let signal = done.clone();
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             if is_restart {
                 prober.repeat_steps(&name, incarnation).await;
@@ -99,8 +101,8 @@ impl Readiness {
     /// Waits until all nodes with this `ready` section give the same response to it.
     pub(super) async fn agreed(&self, ready: &Asked<ReadyRules>) {
         let Some(agree) = &ready.rules.agree else { return };
-        let (mut requester, mut nodes) =
-            (self.prober.requester(), self.prober.nodes.layout().nodes);
+        let mut requester = self.prober.requester();
+        let mut nodes = self.prober.nodes.layout().nodes;
         nodes.retain(|node| std::ptr::eq(self.prober.file.ready_of(node), ready));
         loop {
             let mut values: Vec<Option<Value>> = Vec::new();
@@ -154,7 +156,8 @@ impl Prober {
         if let Request::Log(_) = self.file.ready_of(node).request {
             return self.output.ready(node, incarnation).await;
         }
-        let (mut requester, began) = (self.requester(), Instant::now());
+        let mut requester = self.requester();
+        let began = Instant::now();
         while let Err(why) = self.probe(&mut requester, node, incarnation).await {
             self.note(node, why);
             // A probe may cost a process, which slows the very start that it waits for.
@@ -169,7 +172,8 @@ impl Prober {
         node: &str,
         incarnation: u64,
     ) -> Result<Scope, String> {
-        let (ready, scope) = (self.file.ready_of(node), self.nodes.ready_scope(node, incarnation));
+        let ready = self.file.ready_of(node);
+        let scope = self.nodes.ready_scope(node, incarnation);
         let why = match send(requester, ready, &scope).await {
             Ok(it) if response::is_ready(ready.rules.when.as_ref(), &it) => return Ok(it),
             Ok(response) => response.response(),

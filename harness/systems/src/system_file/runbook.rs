@@ -91,7 +91,9 @@ pub struct Runbook {
 
 impl Runbook {
     pub(super) fn new(rules: &RecoverRules, all: &Nodes) -> Arc<Self> {
-        let (layout, scopes, launcher) = (all.layout(), all.scopes(), all.launcher().clone());
+        let layout = all.layout();
+        let scopes = all.scopes();
+        let launcher = all.launcher().clone();
         let nodes = rules.on.as_ref().map_or_else(|| layout.voters(), |on| select(on, &layout));
         Arc::new(Self { rules: rules.clone(), nodes, scopes, launcher })
     }

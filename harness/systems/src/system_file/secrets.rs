@@ -61,8 +61,8 @@ impl Secret {
             }
         };
         hide_literals(&text);
-        let (mut visible, directory) =
-            (Vec::new(), file.map(|it| it.directory.clone()).unwrap_or_default());
+        let mut visible = Vec::new();
+        let directory = file.map(|it| it.directory.clone()).unwrap_or_default();
         for secret in Self::all(&workload.system) {
             let value = secret.read(&directory)?.unwrap_or_default();
             secrets::declare(&value);

@@ -29,7 +29,8 @@ impl Site {
     /// Fills in a command. Words that become empty are left out, but an image gets those that are
     /// written as `""`: no wrapper script could add them.
     pub(super) fn words(&self, command: &[Template], scope: &Scope) -> Result<Vec<String>, String> {
-        let (scope, mut words) = (self.scope(scope), Vec::new());
+        let scope = self.scope(scope);
+        let mut words = Vec::new();
         for template in command {
             let word = template.render(&scope)?;
             if !word.is_empty() || template.source().is_empty() && self.base.container.is_some() {

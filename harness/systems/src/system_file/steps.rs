@@ -293,7 +293,8 @@ pub(super) async fn retry<T>(
     needs_body: bool,
     accept: impl Fn(&Scope) -> Result<T, String>,
 ) -> Result<T, String> {
-    let (mut requester, deadline) = (Requester::new(launcher.clone()), Instant::now() + limit);
+    let mut requester = Requester::new(launcher.clone());
+    let deadline = Instant::now() + limit;
     let mut errors: Vec<String> = Vec::new();
     while errors.is_empty() || Instant::now() < deadline {
         let left = deadline.saturating_duration_since(Instant::now());
@@ -310,6 +311,7 @@ pub(super) async fn retry<T>(
         tokio::time::sleep(RETRY_PAUSE).await;
     }
     errors.dedup();
-    let (request, limit) = (asked(request, scope), duration_words(limit));
+    let request = asked(request, scope);
+    let limit = duration_words(limit);
     Err(format!("`{request}` did not succeed within {limit}: {}", errors.join("; at last ")))
 }

@@ -19,7 +19,9 @@ pub(super) fn comparisons(code: &str, fields: &[Term]) -> Vec<Comparison> {
 
 fn comparison(clause: &[Token<'_>], fields: &[Term]) -> Option<Comparison> {
     let texts: Vec<_> = clause.iter().map(|token| token.text).collect();
-    let (mut compared, mut constants, mut is_direct) = (Vec::new(), Vec::new(), true);
+    let mut compared = Vec::new();
+    let mut constants = Vec::new();
+    let mut is_direct = true;
     let mut rest = &texts[..];
     while let [first, ..] = rest {
         let mut length = 1;

@@ -49,9 +49,11 @@ pub(crate) fn check_template(source: &str) -> Result<(), String> {
 
 /// Returns where the expressions and statements of a template are.
 pub(crate) fn code_ranges(source: &str) -> Vec<Range<usize>> {
-    let (mut ranges, mut at) = (Vec::new(), 0);
+    let mut ranges = Vec::new();
+    let mut at = 0;
     while let Some(opening) = OPENING.find_at(source, at) {
-        let (start, rest) = (opening.end(), &source[opening.end()..]);
+        let start = opening.end();
+        let rest = &source[opening.end()..];
         let length = match opening.as_str() {
             "{#" => rest.find("#}"),
             "{{" | "{%" => {
@@ -96,7 +98,8 @@ impl Group {
 
 /// Returns an upper bound of the depth of the syntax tree.
 fn depth<'a>(tokens: impl Iterator<Item = Token<'a>>) -> usize {
-    let (mut outer, mut group) = (Vec::new(), Group::default());
+    let mut outer = Vec::new();
+    let mut group = Group::default();
     let close =
         |inner: Group, outer: Group| Group { inner: outer.inner.max(inner.depth()), ..outer };
     for token in tokens {

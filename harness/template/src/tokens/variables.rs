@@ -20,7 +20,8 @@ impl Variables {
     }
 
     pub(crate) fn of_template(source: &str) -> Result<Self, minijinja::Error> {
-        let (mut text, mut copied) = (String::new(), 0);
+        let mut text = String::new();
+        let mut copied = 0;
         for code in code_ranges(source) {
             text += &source[copied..code.start];
             copied = code.end;
@@ -37,7 +38,9 @@ impl Variables {
 }
 
 fn without_slices(code: &str) -> String {
-    let (mut text, mut copied, mut previous) = (String::new(), 0, "");
+    let mut text = String::new();
+    let mut copied = 0;
+    let mut previous = "";
     // The offset of each open bracket in `text`, and its token.
     let mut open: Vec<(usize, Token<'_>)> = Vec::new();
     for token in tokens(code) {

@@ -47,8 +47,8 @@ fn client_that_asks_for_many_copies_of_a_large_list_does_not_exhaust_the_memory_
     };
     // A slow host may have deposed the leader meanwhile.
     cluster.wait_for("a request of many is served", |cluster| {
-        let (leader, register) =
-            (cluster.leader(), vec![Request::Propose(Proposal::Register); 100]);
+        let leader = cluster.leader();
+        let register = vec![Request::Propose(Proposal::Register); 100];
         let registered = cluster.ask_many(leader, register, || {});
         let sessions = registered.into_iter().filter_map(|response| match response {
             Ok(Response::Outcome(Ok(Answer::Session(session)))) => Some(session),

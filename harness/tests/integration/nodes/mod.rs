@@ -85,7 +85,8 @@ impl Cluster {
     /// `faultline node`, with more arguments. A limit on the size of its files is an error for it
     /// and not its end, as a full disk is.
     pub(crate) fn command(&self, node: u32, more: &[&str]) -> Command {
-        let (name, listen) = (format!("n{node}"), self.addresses[node as usize - 1].to_string());
+        let name = format!("n{node}");
+        let listen = self.addresses[node as usize - 1].to_string();
         let mut command = Command::new("sh");
         command.args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_faultline")]);
         command.args(["node", "--id", &name, "--data-dir", &name, "--certs", "certs"]);

@@ -309,7 +309,8 @@ impl Tracer {
 
     fn hold(&mut self, pid: u32) -> io::Result<Tracee> {
         self.threads_of(pid).for_each(|thread| drop(command(thread.id, Command::Interrupt)));
-        let (begin, mut is_nudged) = (Instant::now(), false);
+        let begin = Instant::now();
+        let mut is_nudged = false;
         // A thread that is not stopped yet may start others.
         while self.threads_of(pid).any(|thread| !thread.is_held) || self.seize(pid)? {
             if self.handle_next() && begin.elapsed() < STOP_MAX {

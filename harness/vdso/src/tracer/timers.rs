@@ -68,7 +68,8 @@ impl Timers {
     pub(super) fn follow(&mut self, skews: &Skews, unsupported: &Unsupported) {
         self.0.retain(|id, timer| {
             let Deadline { clock, number, .. } = timer.deadline;
-            let (now, real) = (clock.now() + base(number), skews.real(timer.deadline));
+            let now = clock.now() + base(number);
+            let real = skews.real(timer.deadline);
             if timer.real <= now {
                 return false;
             }
@@ -111,7 +112,8 @@ impl TimerId {
             let process = Pid::from_raw(self.process as i32).ok_or(Errno::SRCH)?;
             let process = pidfd_open(process, PidfdFlags::empty())?;
             let file = pidfd_getfd(process, self.number, PidfdGetfdFlags::empty())?;
-            let (old, [tv_sec, tv_nsec]) = (timerfd_gettime(&file)?, timespec(real));
+            let old = timerfd_gettime(&file)?;
+            let [tv_sec, tv_nsec] = timespec(real);
             if old.it_value != Timespec::default() {
                 let new = Itimerspec { it_value: Timespec { tv_sec, tv_nsec }, ..old };
                 timerfd_settime(&file, TimerfdTimerFlags::from_bits_retain(flags), &new)?;
@@ -159,7 +161,8 @@ fn armed(description: &str) -> Option<Timer> {
     };
     let flags = flags(description)?;
     let number = field(description, "clockid:")?.parse().ok()?;
-    let (clock, left) = (Clock::of(number)?, time("it_value:")?);
+    let clock = Clock::of(number)?;
+    let left = time("it_value:")?;
     let real = left.checked_add(clock.now() + base(number))?;
     let deadline = Deadline { clock, number, time: real, lead: 0 };
     let counts = flags & ABSOLUTE != 0 && left > 0 && time("it_interval:")? == 0;

@@ -83,7 +83,8 @@ impl Tracer {
         let mut registers = ptrace::registers(id).ok().filter(|own| own.rip as i64 >= 0)?;
         let (call, arguments) = call_of(registers)?;
         let unsupported = || (self.unsupported)(&format!("{} after a clock fault", call.name));
-        let (mut words, mut timer) = (Vec::new(), None);
+        let mut words = Vec::new();
+        let mut timer = None;
         let number = match call.kind {
             Kind::Read(number, _) => {
                 return Some(Pending {
@@ -152,7 +153,8 @@ impl Tracer {
         let Pending { call, arguments, clock, .. } = pending;
         let Kind::Read(number, unit) = call.kind else { return None };
         let process = self.processes.get(&self.threads.get(&id.as_raw_pid())?.process)?;
-        let (page, mut result) = (&process.patch.as_ref()?.page, arguments[call.time]);
+        let page = &process.patch.as_ref()?.page;
+        let mut result = arguments[call.time];
         let (number, ahead) = (number(arguments), page.ahead(number(arguments)));
         let shown =
             |real| timespec((self.skews.shown(*clock, number, real - ahead) + ahead).max(0));

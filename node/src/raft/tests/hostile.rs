@@ -94,8 +94,11 @@ impl HostilePeer {
     }
 
     fn body(&mut self) -> Body {
-        let (last_index, last_term) = (self.index(), self.term());
-        let (round, repairing, granted) = (self.any(), self.is_so(), self.is_so());
+        let last_index = self.index();
+        let last_term = self.term();
+        let round = self.any();
+        let repairing = self.is_so();
+        let granted = self.is_so();
         match self.number(14) {
             0 => Body::PreVote { last_index, last_term },
             1 => Body::PreVoteReply { campaign: last_term, granted },

@@ -93,7 +93,8 @@ fn crash_during_directory_creation_leaves_an_empty_one() {
     drop(open(made.path()));
     let files = contents(made.path());
     let find = |name: &str| files.iter().find(|(path, _)| path.ends_with(name)).unwrap().1.clone();
-    let (lock, segment) = (find(LOCK), find("00000000000000000001.wal"));
+    let lock = find(LOCK);
+    let segment = find("00000000000000000001.wal");
     let fresh = tempfile::tempdir().unwrap();
     WatermarkFile::create(&Directory::from(fresh.path())).unwrap();
     let watermark = std::fs::read(fresh.path().join(watermark::FILE_NAME)).unwrap();

@@ -217,7 +217,8 @@ fn log_of_equal_length_with_a_different_end_is_detected() {
         drop(storage);
         contents(dir.path())
     };
-    let (one, other) = (write(2), write(3));
+    let one = write(2);
+    let other = write(3);
     for (path, content) in other.iter().filter(|(path, _)| is_segment(path)) {
         std::fs::write(path, content).unwrap();
     }

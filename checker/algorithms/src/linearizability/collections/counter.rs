@@ -54,9 +54,11 @@ type Placement = (u32, u32);
 
 /// Returns all adds and reads in order of invocation, and the adds of zero.
 fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Placement>)> {
-    let (add, read) = (history.function("add"), history.function("read"));
+    let add = history.function("add");
+    let read = history.function("read");
     let mut unit = None;
-    let (mut steps, mut nothing) = (Vec::with_capacity(object.len()), Vec::new());
+    let mut steps = Vec::with_capacity(object.len());
+    let mut nothing = Vec::new();
     for (place, operation) in object.iter() {
         let Operation { invoked, completed, outcome, value, .. } = *operation;
         let is_read = Some(operation.function) == read;
@@ -182,7 +184,8 @@ fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Cont
     let over: Vec<_> = adds().filter(|step| step.by < read.from).collect();
     let unit = begun.first().and_then(|add| view(history, add.place).value().as_i64()).unwrap_or(1);
     let unit = i128::from(unit);
-    let (least, most) = (unit * over.len() as i128, unit * begun.len() as i128);
+    let least = unit * over.len() as i128;
+    let most = unit * begun.len() as i128;
     let mut lines = vec![format!("{}.", describe_at(history, read.place))];
     lines.push(format!(
         "{} of {unit} had completed before it began, and {} had begun before it completed. So the \

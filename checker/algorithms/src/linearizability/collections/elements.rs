@@ -205,7 +205,8 @@ impl<'a> Collection<'a> {
         operation: &Operation,
         number: u32,
     ) -> Result<(), u32> {
-        let (from, by) = (operation.invoked, operation.completed);
+        let from = operation.invoked;
+        let by = operation.completed;
         let observation = Observation { place, from, by, element: number };
         if operation.value == ValueId::NIL {
             self.empties.push(Observation { element: NONE, ..observation });

@@ -14,7 +14,8 @@ impl EmptyGaps {
     pub(super) fn of(elements: &[Element], events: usize) -> Self {
         let mut change = vec![0_i32; events + 1];
         for element in elements {
-            let (from, to) = (element.added_by, element.last_begin().min(events as u32));
+            let from = element.added_by;
+            let to = element.last_begin().min(events as u32);
             if from < to {
                 change[from as usize] += 1;
                 change[to as usize] -= 1;
@@ -56,7 +57,8 @@ pub(super) fn cover(elements: &[Element], observation: Observation) -> Vec<u32> 
     };
     let numbers = 0..elements.len() as u32;
     let near: Vec<u32> = numbers.filter(|number| overlaps(&elements[*number as usize])).collect();
-    let (mut chosen, mut gap) = (Vec::new(), observation.from);
+    let mut chosen = Vec::new();
+    let mut gap = observation.from;
     while gap < observation.by {
         let begun = near.iter().filter(|number| elements[**number as usize].added_by <= gap);
         let Some(best) = begun.max_by_key(|number| elements[**number as usize].last_begin()) else {

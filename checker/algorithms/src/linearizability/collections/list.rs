@@ -85,7 +85,8 @@ struct Whole<'a> {
 
 impl<'a> Whole<'a> {
     fn of(history: &'a History, object: &Object<'a>, add: &str, is_list: bool) -> Option<Self> {
-        let (add, read) = (history.function(add), history.function("read"));
+        let add = history.function(add);
+        let read = history.function("read");
         let numbers = Numbers::new(object.len());
         let mut whole = Self {
             history,
@@ -172,10 +173,11 @@ impl<'a> Whole<'a> {
             }
             if known < before.len() {
                 let missing = before.iter().find(|element| !read.elements.contains(element));
-                let (before, missing) = (self.reads[number - 1], missing.copied());
+                let before = self.reads[number - 1];
+                let missing = missing.copied();
                 let more = read.elements.iter().find(|element| !before.elements.contains(element));
-                let (missing, more) =
-                    (missing.unwrap_or_default(), more.copied().unwrap_or_default());
+                let missing = missing.unwrap_or_default();
+                let more = more.copied().unwrap_or_default();
                 return Some(Err(self.not_a_chain(read, before, more, missing)));
             }
             before = read.elements;
@@ -234,7 +236,8 @@ impl<'a> Whole<'a> {
     }
 
     fn not_a_chain(&self, a: Read<'_>, b: Read<'_>, in_a: ValueId, in_b: ValueId) -> Conflict {
-        let (in_a, in_b) = (self.words(in_a), self.words(in_b));
+        let in_a = self.words(in_a);
+        let in_b = self.words(in_b);
         let why = if self.is_list {
             format!(
                 "One read has {in_a} where the other has {in_b}, so neither is a prefix of the other."
@@ -263,15 +266,16 @@ impl<'a> Whole<'a> {
             reads = vec![first.4];
         }
         reads.extend(second.1.then_some(second.4));
-        let (first_description, second_description) =
-            (describe_at(self.history, first.4), describe_at(self.history, second.4));
+        let first_description = describe_at(self.history, first.4);
+        let second_description = describe_at(self.history, second.4);
         let (kind, because) = match (first.1, second.1) {
             (false, false) => ("incompatible order", "but was read as the first of the two"),
             (false, true) => ("read from the future", "but had returned its element"),
             (true, false) => ("stale read", "but its element is missing"),
             (true, true) => ("stale read", "but returned more"),
         };
-        let (earlier, later) = (second_description, first_description);
+        let earlier = second_description;
+        let later = first_description;
         // The operation that lacks something comes first in the sentence.
         let later = if first.1 { "this read began".into() } else { later };
         let why = format!("{earlier}, had completed before {later}, {because}.");

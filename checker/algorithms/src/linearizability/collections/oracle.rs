@@ -194,7 +194,8 @@ fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> V
         let is_observed = draft.has_result && outcome == Outcome::Ok;
         let result = if is_observed { result } else { Value::Null };
         let Draft { f, argument, begin, end, .. } = draft;
-        let (invoked, completed) = (0, None);
+        let invoked = 0;
+        let completed = None;
         finished.push((
             Operation { f, argument, result, outcome, error: None, invoked, completed },
             begin,
@@ -251,7 +252,8 @@ fn response(own: &Operation, other: Value, random: &mut Random) -> Value {
 }
 
 fn drafts(mix: &[&'static str], count: usize, values: usize, random: &mut Random) -> Vec<Draft> {
-    let (spread, info_share) = (1 + random.draw(6), [0, 0, 2, 5][random.draw(4)]);
+    let spread = 1 + random.draw(6);
+    let info_share = [0, 0, 2, 5][random.draw(4)];
     let is_queue = mix[0] == "enqueue";
     let elements = 1 + random.draw(4).max(count / 4);
     let is_counter = mix[0] == "increment";
@@ -309,7 +311,9 @@ fn history(operations: &[Operation]) -> History {
 /// Whether an order contains every operation that happened once and none that failed, respects real
 /// time and explains all results.
 fn is_witness(operations: &[Operation], order: &[u32]) -> bool {
-    let (mut state, mut begun, mut used) = (json!([]), 0, BTreeSet::new());
+    let mut state = json!([]);
+    let mut begun = 0;
+    let mut used = BTreeSet::new();
     for place in order {
         let operation = &operations[*place as usize];
         let is_late = operation.completed.is_some_and(|end| end < begun);
@@ -365,7 +369,8 @@ fn evaluate(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
             let name = kind.name;
             assert!(!linearizable(&core), "{name}: {refutation:?} of {operations:#?}");
             assert!(!refutation.argument.steps.is_empty());
-            let (core, object) = (refutation.core, objects.get(0));
+            let core = refutation.core;
+            let object = objects.get(0);
             let is_minimal = is_minimal(&history, model, &object, &core);
             assert!(is_minimal, "{name}: {core:?} of {operations:#?}");
             is_proved(kind, &history, Proof::Core(core));
@@ -382,7 +387,8 @@ fn cases() -> usize {
 }
 
 fn agrees(kind: &Kind) {
-    let (mut all, mut random) = (Vec::new(), Random(20_260));
+    let mut all = Vec::new();
+    let mut random = Random(20_260);
     for class in 0..3 {
         let mut tally = Tally::default();
         for _ in 0..cases() / 3 {
@@ -410,7 +416,8 @@ fn agrees(kind: &Kind) {
 /// core.
 fn proves_itself(kind: &Kind) {
     let mut random = Random(7);
-    let (mut valid, mut invalid) = (0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
     for element in 0..cases() / 50 {
         let class = element % 2;
         let count = 100 + random.draw(300);

@@ -154,7 +154,10 @@ fn least_from_here(
 /// Explains that too few dequeues with unknown outcome began in time for all deadlines.
 fn too_few(collection: &Collection<'_>, deadlines: &[Deadline]) -> Contradiction {
     let Collection { history, elements, .. } = collection;
-    let (mut values, mut others, mut steps, mut shown) = (vec![], vec![], vec![], vec![]);
+    let mut values = vec![];
+    let mut others = vec![];
+    let mut steps = vec![];
+    let mut shown = vec![];
     for deadline in deadlines {
         let element = &elements[deadline.element as usize];
         values.push(element.value);
@@ -209,7 +212,8 @@ fn out_of_order(
 ) -> Contradiction {
     let history = collection.history;
     let members: Vec<_> = circle.iter().map(|number| &elements[*number as usize]).collect();
-    let (mut steps, mut shown) = (Vec::new(), Vec::new());
+    let mut steps = Vec::new();
+    let mut shown = Vec::new();
     for (place, a) in members.iter().enumerate() {
         let b = members[(place + 1) % members.len()];
         let [a_words, b_words] = [a, b].map(|element| describe_element(history, element.value));
@@ -224,7 +228,8 @@ fn out_of_order(
             let first = describe_at(history, first);
             format!("{a_words} was at the front ({first}), but {b_words} was never dequeued.")
         } else {
-            let (first, then) = (describe_at(history, first), describe_at(history, then));
+            let first = describe_at(history, first);
+            let then = describe_at(history, then);
             format!("{a_words} {how} before {b_words}: {first}, had completed before {then}.")
         });
     }

@@ -163,7 +163,8 @@ impl<'a> Sweep<'a> {
     /// Returns two values of a cycle that form a cycle by themselves, if there are any.
     fn shortened(&self, circle: Vec<u32>) -> Vec<u32> {
         let before = |a: u32, b: u32| {
-            let (a, b) = (&self.elements[a as usize], &self.elements[b as usize]);
+            let a = &self.elements[a as usize];
+            let b = &self.elements[b as usize];
             is_added_before(a, b) || is_front_before(a, b)
         };
         let pairs = circle.iter().flat_map(|a| circle.iter().map(move |b| (*a, *b)));

@@ -140,7 +140,8 @@ fn wrong_nesting(collection: &Collection<'_>, values: &[u32]) -> Contradiction {
     let mut members: Vec<Element> =
         values.iter().map(|number| collection.elements[*number as usize]).collect();
     members.sort_by_key(|element| element.added_from);
-    let (mut steps, mut shown) = (Vec::new(), Vec::new());
+    let mut steps = Vec::new();
+    let mut shown = Vec::new();
     for element in &members {
         let words = describe_element(history, element.value);
         let since = collection.proof_of_add(element);
@@ -180,6 +181,7 @@ fn popped_before(history: &History, first: &Element, second: &Element) -> Option
         && second.added_by < first.removed_from.max(first.peeked_from)
         && first.removed_by <= second.last_begin();
     let words = |element: &Element| describe_element(history, element.value);
-    let (lower, upper) = (words(first), words(second));
+    let lower = words(first);
+    let upper = words(second);
     is_above.then(|| format!("{upper} was above {lower} all the time while {lower} was popped."))
 }

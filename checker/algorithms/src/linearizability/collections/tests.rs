@@ -54,7 +54,8 @@ fn one_by_one(operations: &[&str]) -> String {
 
 #[test]
 fn queue_violations_are_found_with_their_core() {
-    let (a, b) = ("0 enqueue 1 -", "0 enqueue 2 -");
+    let a = "0 enqueue 1 -";
+    let b = "0 enqueue 2 -";
     is_valid(
         Model::Queue,
         &one_by_one(&[
@@ -108,8 +109,10 @@ fn queue_violations_are_found_with_their_core() {
 
 #[test]
 fn info_dequeue_may_have_removed_one_value_if_it_began_in_time() {
-    let (a, b, unknown, last) =
-        ("0 enqueue 1 -", "0 enqueue 2 -", "9 dequeue null ?", "0 dequeue null 2");
+    let a = "0 enqueue 1 -";
+    let b = "0 enqueue 2 -";
+    let unknown = "9 dequeue null ?";
+    let last = "0 dequeue null 2";
     is_valid(Model::Queue, &one_by_one(&[a, b, unknown, last]));
     let late = one_by_one(&[a, b, last, unknown]);
     is_invalid(Model::Queue, &late, &["lost value"], &[0, 1, 2]);
@@ -121,7 +124,8 @@ fn info_dequeue_may_have_removed_one_value_if_it_began_in_time() {
 
 #[test]
 fn stack_violations_are_found_with_their_core() {
-    let (a, b) = ("0 push 1 -", "0 push 2 -");
+    let a = "0 push 1 -";
+    let b = "0 push 2 -";
     is_valid(
         Model::Stack,
         &one_by_one(&[a, b, "0 peek null 2", "0 pop null 2", "0 pop null 1", "0 pop null null"]),
@@ -143,7 +147,8 @@ fn stack_violations_are_found_with_their_core() {
 
 #[test]
 fn set_violations_are_found_with_their_core() {
-    let (add, remove) = ("0 add 1 -", "0 remove 1 -");
+    let add = "0 add 1 -";
+    let remove = "0 remove 1 -";
     is_valid(
         Model::Set,
         &one_by_one(&[
@@ -173,7 +178,8 @@ fn set_violations_are_found_with_their_core() {
 
 #[test]
 fn mutex_cannot_be_acquired_while_held() {
-    let (acquire, release) = ("0 acquire null -", "0 release null -");
+    let acquire = "0 acquire null -";
+    let release = "0 release null -";
     is_valid(Model::Mutex, &one_by_one(&[acquire, release, "1 acquire null -"]));
     let both = one_by_one(&[acquire, release, acquire, "1 acquire null -", release]);
     is_invalid(
@@ -209,7 +215,8 @@ fn counter_cannot_decrease_or_exceed_its_adds() {
 
 #[test]
 fn a_list_only_grows() {
-    let (a, b) = ("0 append 1 -", "0 append 2 -");
+    let a = "0 append 1 -";
+    let b = "0 append 2 -";
     is_valid(Model::List, &one_by_one(&[a, "0 read null [1]", b, "0 read null [1,2]"]));
     let stale = one_by_one(&[a, b, "3 read null [1]"]);
     is_invalid(Model::List, &stale, &["stale read", "process 3"], &[1, 2]);

@@ -29,7 +29,8 @@ pub(in crate::linearizability) fn mutex(
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    let (acquire, release) = (history.function("acquire"), history.function("release"));
+    let acquire = history.function("acquire");
+    let release = history.function("release");
     let mut actions = Vec::with_capacity(object.len());
     for (place, operation) in object.iter() {
         let step = match Some(operation.function) {
@@ -59,7 +60,8 @@ pub(in crate::linearizability) fn set(
     if !set.reads.is_empty() && set.only_grows() {
         return list::growing_set(history, object, with_order);
     }
-    let (mut placements, mut open) = (Vec::new(), !set.reads.is_empty());
+    let mut placements = Vec::new();
+    let mut open = !set.reads.is_empty();
     for (element, actions) in set.elements.iter().zip(set.by_element()?) {
         let checked = if actions.iter().filter(|action| action.step == Step::Add).count() <= 1 {
             single_add::evaluate(history, object, *element, &actions)

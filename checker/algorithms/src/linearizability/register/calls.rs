@@ -125,7 +125,8 @@ impl Register {
                 Step::Write(_) => {}
             }
         }
-        let (observed, has_refuted) = (&self.observed, self.has_refuted);
+        let observed = &self.observed;
+        let has_refuted = self.has_refuted;
         let seen = |value: Dense| if observed[value as usize] { value } else { UNOBSERVED };
         self.calls.retain_mut(|call| {
             let left = match &mut call.step {
@@ -226,7 +227,8 @@ impl Reader<'_> {
             Function::Write if possible => Some((Step::Write(self.id(operation.value)), certain)),
             Function::Cas => {
                 let (old, new) = self.history.values().pair(operation.value)?;
-                let (old, new) = (self.id(old), self.id(new));
+                let old = self.id(old);
+                let new = self.id(new);
                 match operation.outcome {
                     Outcome::Fail if self.history.is_error(operation, self.mismatch) => {
                         Some((Step::IsNot(old), true))
@@ -265,7 +267,8 @@ const UNNUMBERED: Dense = INITIAL;
 impl Ids {
     fn new(operations: usize) -> Self {
         let small = vec![UNNUMBERED; SMALL_PER_OPERATION * operations + 1];
-        let (scalars, structures) = (HashMap::default(), HashMap::new());
+        let scalars = HashMap::default();
+        let structures = HashMap::new();
         Self { small, scalars, structures, values: vec![ValueId::NIL] }
     }
 

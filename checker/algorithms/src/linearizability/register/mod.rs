@@ -89,7 +89,8 @@ impl<'a> RegisterChecker<'a> {
         let by_key =
             std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
         let objects = Objects::of(self.history);
-        let (mut all, mut with_first) = (ViolationGroup::new(STALE_READ), None);
+        let mut all = ViolationGroup::new(STALE_READ);
+        let mut with_first = None;
         for object in (0..objects.len()).map(|number| objects.get(number)) {
             let Some(stale) = by_key.get(&object.key) else { continue };
             for read in stale {

@@ -81,9 +81,12 @@ fn apply(operation: &Operation, value: &Value) -> Option<Value> {
 fn operations(bytes: &[u8], unique: bool) -> Vec<Operation> {
     let mut bytes = bytes.iter().copied();
     let mut draw = move |below: u8| bytes.next().unwrap_or(0) % below;
-    let (count, values, simulated) = (2 + draw(6), 2 + draw(3), draw(4) > 0);
+    let count = 2 + draw(6);
+    let values = 2 + draw(3);
+    let simulated = draw(4) > 0;
     let values = if unique { count + 1 } else { values };
-    let (spread, info_share) = (1 + draw(6), [0, 2, 5][draw(3) as usize]);
+    let spread = 1 + draw(6);
+    let info_share = [0, 2, 5][draw(3) as usize];
     let draft = |process| Draft::new(process, unique, (values, spread, info_share), &mut draw);
     let mut drafts: Vec<_> = (0..count).map(draft).collect();
     drafts.sort_by_key(|draft| draft.effect);
@@ -126,7 +129,9 @@ impl Draft {
         (values, spread, info_share): (u8, u8, u8),
         draw: &mut impl FnMut(u8) -> u8,
     ) -> Self {
-        let (kind, mut a, mut b) = (draw(4), draw(values), draw(values));
+        let kind = draw(4);
+        let mut a = draw(values);
+        let mut b = draw(values);
         if unique {
             b = process; // What is written is written once.
         }
@@ -137,13 +142,15 @@ impl Draft {
         let length = u32::from(1 + draw(spread * 2)) * 100;
         let effect = begin + u32::from(draw(spread * 2) % 16) * (length / 16).max(1);
         let end = begin + length;
-        let (lost, effect) = (draw(10) < info_share, effect.min(end - 1));
+        let lost = draw(10) < info_share;
+        let effect = effect.min(end - 1);
         Self { kind, a: json!(a), b: json!(b), begin, end, effect, lost, luck: draw(3) }
     }
 
     /// Runs the operation on a register. Without a register it ends in any way.
     fn happen(&self, register: Option<&mut Value>) -> Operation {
-        let (a, b) = (&self.a, &self.b);
+        let a = &self.a;
+        let b = &self.b;
         let outcome = if self.lost { Outcome::Info } else { Outcome::Ok };
         let happens = !(self.lost && self.luck == 0);
         let (f, argument) = match self.kind {
@@ -151,7 +158,9 @@ impl Draft {
             2 => ("write", a.clone()),
             _ => ("cas", json!([a, b])),
         };
-        let (invoked, completed, error) = (0, None, None);
+        let invoked = 0;
+        let completed = None;
+        let error = None;
         let mut operation =
             Operation { f, argument, result: Value::Null, outcome, error, invoked, completed };
         let matches = register.as_ref().map_or(self.luck > 0, |value| **value == *a);
@@ -242,7 +251,8 @@ fn check_all(
         }
         Zones::Conflict(places) => {
             let part = Register::prepare(&history, &functions, &object.part(&places));
-            let (found, of_whole) = (blocks(&part), blocks(&register));
+            let found = blocks(&part);
+            let of_whole = blocks(&register);
             let core = |register: &Register, solution| match solution {
                 Solution::Invalid(core) => {
                     core.iter().map(|call| register.calls[*call as usize].operation).collect()

@@ -29,7 +29,8 @@ impl Register {
         let mut overwrites = overwrites(&writes).into_iter().peekable();
         settle_after_earlier_writers(&mut writes, &writers);
 
-        let (mut stale, mut last_overwrite) = (Vec::new(), None);
+        let mut stale = Vec::new();
+        let mut last_overwrite = None;
         for (read, value) in self.reads() {
             while let Some(write) = overwrites.next_if(|write| write.settled < read.invoked) {
                 last_overwrite = Some(write);
@@ -51,7 +52,8 @@ impl Register {
 
     /// Returns the operations that completed by an event, and the writes that they may have seen.
     pub(super) fn operations_until(&self, event: u32) -> Vec<u32> {
-        let (mut places, mut horizon) = (Vec::new(), event);
+        let mut places = Vec::new();
+        let mut horizon = event;
         for call in &self.calls {
             match call.step {
                 _ if call.invoked > horizon => break,

@@ -46,13 +46,15 @@ impl<S: SequentialSpecification> Calls<S> {
     pub(super) fn read(history: &History, object: &Object<'_>) -> Result<Self, String> {
         let names = history.by_function("", |_| "");
         let names: Vec<_> = names.into_iter().take(1).chain(history.functions()).collect();
-        let (mut canonical, mut kinds) = (Canonical::default(), Kinds::<S>::new());
+        let mut canonical = Canonical::default();
+        let mut kinds = Kinds::<S>::new();
         let mut calls = Vec::with_capacity(object.len());
         for (place, operation) in object.iter() {
             if operation.outcome == Outcome::Fail {
                 continue;
             }
-            let (name, value) = (names[operation.function as usize], operation.value);
+            let name = names[operation.function as usize];
+            let value = operation.value;
             let values = history.values();
             let mut recorded =
                 Recorded::new(name, value, operation.outcome, values, &mut canonical);
@@ -62,7 +64,8 @@ impl<S: SequentialSpecification> Calls<S> {
             })?;
             let Some(read) = read else { continue };
             let kind = kinds.of(read);
-            let (invoked, completed) = (operation.invoked, operation.completed);
+            let invoked = operation.invoked;
+            let completed = operation.completed;
             calls.push(Call { kind, invoked, completed, operation: place });
         }
         let mut whole = Self::new(kinds.kinds, calls);

@@ -99,7 +99,8 @@ impl<const W: usize> Frontier<W> {
 
     /// Whether a kept configuration is as good as another with the same key.
     fn is_as_good(&self, place: usize, other: &Reached<W>, counts: &Counts) -> bool {
-        let (spent, others) = (self.kept[place].at.info_counts, other.at.info_counts);
+        let spent = self.kept[place].at.info_counts;
+        let others = other.at.info_counts;
         match self.only_cheapest {
             true => counts.total(spent) <= counts.total(others),
             false => counts.at_most(spent, others),
@@ -114,7 +115,8 @@ impl<const W: usize> Frontier<W> {
             kept.append(all);
             return;
         }
-        let (changes, counts) = (moves.window.changes(), &moves.counts);
+        let changes = moves.window.changes();
+        let counts = &moves.counts;
         let dominates =
             |a: &Configuration<W>, b: &Configuration<W>| dominates(a, b, changes, counts);
         undominated(all, |at| at.state, dominates, kept);

@@ -136,7 +136,8 @@ impl<'a, const W: usize> Moves<'a, W> {
     }
 
     fn renew_view(&mut self, state: StateId) -> View<W> {
-        let (satisfies, serves) = (Slots::EMPTY, Slots::EMPTY);
+        let satisfies = Slots::EMPTY;
+        let serves = Slots::EMPTY;
         let unseen = View { since: 0, satisfies, serves };
         if self.views.len() <= state as usize {
             self.views.resize(state as usize + 1, unseen);
@@ -149,7 +150,8 @@ impl<'a, const W: usize> Moves<'a, W> {
             if open.since <= view.since {
                 continue;
             }
-            let (bit, kind) = (Slots::one(slot), open.kind);
+            let bit = Slots::one(slot);
+            let kind = open.kind;
             view.satisfies &= !bit;
             view.serves &= !bit;
             if self.window.is_observer(bit) && self.object.allows(state, kind) {

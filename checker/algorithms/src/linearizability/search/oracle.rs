@@ -66,7 +66,8 @@ fn run(
         (Model::Lock, "release") => (state["held"] == json!(true))
             .then(|| plain(json!({"held": false, "last": state["last"]})))?,
         (Model::MultiRegister, "txn") => {
-            let (mut map, mut results) = (state.clone(), argument.clone());
+            let mut map = state.clone();
+            let mut results = argument.clone();
             for micro in results.as_array_mut()? {
                 let key = micro[1].as_str()?.to_string();
                 match micro[0].as_str()? {
@@ -210,8 +211,10 @@ fn transaction(value: u64, dice: u64, random: &mut Random) -> Value {
 /// Builds a small history. It is a run of a real object, perhaps with some wrong results, or
 /// anything at all.
 fn operations(model: Model, random: &mut Random) -> Vec<Operation> {
-    let (count, values) = (2 + random.below(6), random.below(4));
-    let (spread, info_share) = (1 + random.below(5), [0, 2, 5][random.below(3) as usize]);
+    let count = 2 + random.below(6);
+    let values = random.below(4);
+    let spread = 1 + random.below(5);
+    let info_share = [0, 2, 5][random.below(3) as usize];
     let mut drawn: Vec<_> = (0..count)
         .map(|place| {
             let begin = random.below(spread * 400) * 8 + place;
@@ -226,7 +229,8 @@ fn operations(model: Model, random: &mut Random) -> Vec<Operation> {
         let (f, argument) = call(model, values, place as u64, random);
         let token = (f == "acquire" && model == Model::Lock)
             .then(|| state["last"].as_i64().unwrap().max(-1) + 1 + random.below(2) as i64);
-        let (mut result, mut outcome) = (argument.clone(), Outcome::Ok);
+        let mut result = argument.clone();
+        let mut outcome = Outcome::Ok;
         if is_info {
             outcome = Outcome::Info;
         }
@@ -296,7 +300,8 @@ fn corrupt(model: Model, operation: &mut Operation, random: &mut Random) {
 fn is_witness(model: Model, operations: &[Operation], order: &[u32]) -> bool {
     let mut left: HashSet<usize> =
         (0..operations.len()).filter(|place| operations[*place].outcome != Outcome::Fail).collect();
-    let (mut state, mut begun) = (initial(model), 0);
+    let mut state = initial(model);
+    let mut begun = 0;
     for place in order {
         let operation = &operations[*place as usize];
         let is_late = operation.completed.is_some_and(|end| end < begun);

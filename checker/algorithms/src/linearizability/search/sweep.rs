@@ -176,7 +176,8 @@ impl<'a, const W: usize> Search<'a, W> {
         }
         let last = self.checkpoints.back().map(|last| last.next_event + EVENTS_PER_CHECKPOINT);
         if last.is_none_or(|last| last <= at) {
-            let (window, frontier) = (self.moves.window.clone(), self.frontier.clone());
+            let window = self.moves.window.clone();
+            let frontier = self.frontier.clone();
             let is_exact = self.is_exact;
             self.checkpoints.push_back(Checkpoint { next_event: at, window, frontier, is_exact });
             if self.checkpoints.len() > CHECKPOINTS_MAX {

@@ -61,7 +61,8 @@ pub(super) fn conclude(
     assumptions: Assumptions,
     budget: Budget,
 ) -> Conclusion {
-    let (guesses, steps_left) = (RefCell::new(guesses(sources)), Cell::new(0));
+    let guesses = RefCell::new(guesses(sources));
+    let steps_left = Cell::new(0);
     let solver = Solver { sources, assumptions, budget, guesses, steps_left };
     if StrongReadCommitted.is_at_least(consistency) {
         // Any write may be missed, so the initial state explains every read of null.

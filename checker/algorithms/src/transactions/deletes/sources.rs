@@ -137,7 +137,8 @@ fn with_tombstones<'a>(recorded: &Transactions<'a>) -> (Transactions<'a>, FxHash
     let mut tombstones = FxHashSet::default();
     let mut values: Vec<_> = recorded.all_micros().iter().map(|micro| micro.value).collect();
     for place in 0..recorded.len() as u32 {
-        let (micros, values) = (recorded.micros(place), &mut values[recorded.range(place)]);
+        let micros = recorded.micros(place);
+        let values = &mut values[recorded.range(place)];
         for (at, micro, own) in with_own_writes(micros).filter(|it| it.1.value == ValueId::NIL) {
             if micro.action == Action::Write {
                 values[at] = unused.next().unwrap_or_default();
@@ -179,8 +180,10 @@ fn keys(transactions: &Transactions<'_>, tombstones: &FxHashSet<ValueId>) -> Vec
 fn last_writes(transactions: &Transactions<'_>) -> impl Iterator<Item = (u32, Write)> {
     let all = 0..transactions.len() as u32;
     all.filter(|place| transactions.outcome(*place) != Outcome::Fail).flat_map(|writer| {
-        let (micros, operation) = (transactions.micros(writer), transactions.operation(writer));
-        let (invoked, completed) = (operation.invoked, operation.completed);
+        let micros = transactions.micros(writer);
+        let operation = transactions.operation(writer);
+        let invoked = operation.invoked;
+        let completed = operation.completed;
         micros.iter().enumerate().filter_map(move |(at, &Micro { key, value, action, .. })| {
             let is_last = || !micros[at + 1..].iter().any(|later| later.writes(key));
             let write = Write { writer, value, invoked, completed };

@@ -39,12 +39,14 @@ impl Link {
     /// The reader of a version missed a later one.
     pub(super) fn miss(facts: &Facts, read: &Read, to: u32) -> Self {
         let value = facts.write(to, read.key).map_or(ValueId::NIL, |write| write.value);
-        let (from, kind) = (read.reader, Dependency::ReadWrite);
+        let from = read.reader;
+        let kind = Dependency::ReadWrite;
         Self { from, to, kind, key: read.key, value, older: read.source }
     }
 
     pub(super) fn process(from: u32, to: u32) -> Self {
-        let (kind, value) = (Dependency::Process, ValueId::NIL);
+        let kind = Dependency::Process;
+        let value = ValueId::NIL;
         Self { from, to, kind, key: NONE, value, older: NONE }
     }
 

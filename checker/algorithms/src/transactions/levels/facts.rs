@@ -136,7 +136,8 @@ impl Facts {
                 keys.len() as u32 - 1
             })
         };
-        let (mut reads, mut writes) = (Vec::new(), Vec::new());
+        let mut reads = Vec::new();
+        let mut writes = Vec::new();
         for (node, number) in nodes.iter().zip(0..) {
             for read in self.reads.row(*node) {
                 let source = match read.source {

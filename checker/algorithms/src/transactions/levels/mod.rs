@@ -125,13 +125,16 @@ impl Contradiction {
             true => cycle.iter().map(|edge| edge.from).collect(),
             false => self.transactions.clone(),
         };
-        let (key, value) = (ValueId::NIL, ValueId::NIL);
+        let key = ValueId::NIL;
+        let value = ValueId::NIL;
         FoundAnomaly { anomaly, count: 1, key, value, transactions, cycle }
     }
 
     /// Returns an anomaly that these transactions show together, in no single cycle.
     pub(super) fn as_anomaly(&self, anomaly: Anomaly) -> FoundAnomaly {
-        let (key, value, transactions) = (ValueId::NIL, ValueId::NIL, self.transactions.clone());
+        let key = ValueId::NIL;
+        let value = ValueId::NIL;
+        let transactions = self.transactions.clone();
         FoundAnomaly { anomaly, count: 1, key, value, transactions, cycle: vec![] }
     }
 }

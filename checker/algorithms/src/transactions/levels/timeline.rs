@@ -44,7 +44,8 @@ pub(super) fn conflicts(
     let mut conflicts = Vec::new();
     for read in late {
         let next = attempt.order.missed(&read)[0];
-        let (start, goal) = (next, timeline.moment_of(facts, &read));
+        let start = next;
+        let goal = timeline.moment_of(facts, &read);
         let of_both = component[start as usize];
         let is_covered = covered[of_both as usize];
         if of_both == component[goal as usize] && !is_covered {
@@ -125,7 +126,8 @@ impl Timeline {
 
     /// Adds the dependencies on a transaction and its reads.
     fn between(&self, attempt: &Attempt<'_>, node: u32, steps: &mut Vec<(u32, Step)>) {
-        let (facts, order) = (attempt.facts, attempt.order);
+        let facts = attempt.facts;
+        let order = attempt.order;
         let mut add = |from, to, link| steps.push((from, Step { to, link: Some(link) }));
         for read in facts.reads.row(node) {
             let moment = self.moment_of(facts, read);

@@ -59,7 +59,8 @@ fn direct(
     missed: &[u32],
     attempt: &mut Attempt<'_>,
 ) -> Result<Option<Link>, LimitReached> {
-    let (facts, reader) = (attempt.facts, read.reader);
+    let facts = attempt.facts;
+    let reader = read.reader;
     if visible == Visible::OverwrittenKey {
         let overwrote = facts.write(reader, read.key).is_some();
         return Ok(overwrote.then(|| Link::overwrite(facts, read.key, missed[0], reader)));
@@ -114,7 +115,8 @@ impl Walk {
         oldest: u32,
         attempt: &mut Attempt<'_>,
     ) -> Result<Option<Vec<Link>>, LimitReached> {
-        let (facts, order) = (attempt.facts, attempt.order);
+        let facts = attempt.facts;
+        let order = attempt.order;
         self.met.resize(facts.len(), 0);
         self.round += 1;
         self.queue.clear();
@@ -141,7 +143,8 @@ impl Walk {
         next: u32,
         attempt: &mut Attempt<'_>,
     ) -> Result<(), LimitReached> {
-        let (facts, order) = (attempt.facts, attempt.order);
+        let facts = attempt.facts;
+        let order = attempt.order;
         let reads = facts.reads.row(node).iter();
         let reads = reads.filter(|read| read.source != NONE && read.at <= at_most);
         let overwrites = self.visible != Visible::Causes;

@@ -43,8 +43,8 @@ impl Absence {
 
     /// Lists the pairs of nodes that it orders.
     pub(super) fn edges(self, isolation: Isolation) -> impl Iterator<Item = (u32, u32)> {
-        let (read, write) =
-            (isolation.begin(self.missed.reader), isolation.commit(self.missed.writer));
+        let read = isolation.begin(self.missed.reader);
+        let write = isolation.commit(self.missed.writer);
         let edges = match self.deleter {
             NONE => [Some((read, write)), None],
             it => [Some((write, isolation.begin(it))), Some((isolation.commit(it), read))],

@@ -70,14 +70,16 @@ impl Accesses {
         let places: Vec<u32> = (0..live.len() as u32).filter(|at| live[*at as usize]).collect();
         let mut number = vec![NONE; live.len()];
         places.iter().enumerate().for_each(|(at, place)| number[*place as usize] = at as u32);
-        let (mut reads, mut writes) = (Vec::new(), Vec::new());
+        let mut reads = Vec::new();
+        let mut writes = Vec::new();
         // The last transaction that touched each key, and the last that wrote it.
         let mut touched = vec![NONE; transactions.keys.len()];
         let mut written = touched.clone();
         let is_list = transactions.model == Model::ListAppend;
         let mut longest: Vec<&[ValueId]> = vec![&[]; if is_list { touched.len() } else { 0 }];
         for (at, place) in places.iter().enumerate() {
-            let (at, is_ok) = (at as u32, transactions.outcome(*place) == Outcome::Ok);
+            let at = at as u32;
+            let is_ok = transactions.outcome(*place) == Outcome::Ok;
             let micros = transactions.micros(*place);
             for (step, micro) in micros.iter().enumerate() {
                 let key = micro.key;
@@ -174,7 +176,8 @@ impl Accesses {
                 keys.len() as u32 - 1
             })
         };
-        let (mut reads, mut writes) = (Vec::new(), Vec::new());
+        let mut reads = Vec::new();
+        let mut writes = Vec::new();
         for member in members {
             let known = |read: &&Read| read.writer == NONE || number[read.writer as usize] != NONE;
             for read in self.reads(*member).iter().filter(known) {

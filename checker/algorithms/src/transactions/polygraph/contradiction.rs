@@ -180,7 +180,8 @@ impl Cases<'_> {
     /// Returns the last value that a transaction wrote to a key.
     fn value(&self, key: u32, writer: u32) -> ValueId {
         let accesses = self.schedule.accesses;
-        let (key, place) = (accesses.keys[key as usize], accesses.places[writer as usize]);
+        let key = accesses.keys[key as usize];
+        let place = accesses.places[writer as usize];
         let mut micros = self.transactions.micros(place).iter().rev();
         let write = micros.find(|micro| micro.action == Action::Write && micro.key == key);
         write.map_or(ValueId::NIL, |micro| micro.value)

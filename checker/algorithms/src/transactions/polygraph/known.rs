@@ -35,7 +35,8 @@ pub(super) fn known_edges(accesses: &Accesses, isolation: Isolation) -> Vec<(u32
             edges.push((isolation.begin(reader), isolation.commit(reader), Cause::Time));
         }
         for read in accesses.reads(reader).iter().filter(|read| accesses.is_known(read.writer)) {
-            let (from, to) = (isolation.commit(read.writer), isolation.begin(reader));
+            let from = isolation.commit(read.writer);
+            let to = isolation.begin(reader);
             edges.push((from, to, Cause::Read(read.key)));
         }
     }

@@ -54,14 +54,18 @@ type Store = [u32; KEYS];
 /// Generates a small history. Most reads come from a store, at one moment of the transaction. Some
 /// histories read any values instead.
 fn transactions(random: &mut Random) -> Vec<Transaction> {
-    let (clients, keys) = (2 + random.below(3), 1 + random.below(KEYS));
-    let (noise, blind) = (1 + random.below(12), 1 + random.below(4));
+    let clients = 2 + random.below(3);
+    let keys = 1 + random.below(KEYS);
+    let noise = 1 + random.below(12);
+    let blind = 1 + random.below(4);
     let count = 3 + random.below(5);
     let mut transactions: Vec<Transaction> = Vec::new();
     let mut stores = vec![Store::default()];
     // The open transaction of each client, and whether it has taken effect.
     let mut open = vec![None; clients];
-    let (mut processes, mut now, mut value) = ((0..clients).collect::<Vec<_>>(), 0, 0);
+    let mut processes = (0..clients).collect::<Vec<_>>();
+    let mut now = 0;
+    let mut value = 0;
     while transactions.len() < count || open.iter().any(Option::is_some) {
         let client = random.below(clients);
         now += 1;
@@ -78,7 +82,8 @@ fn transactions(random: &mut Random) -> Vec<Transaction> {
                 let steps = (0..1 + random.below(3)).map(|_| step(random)).collect();
                 open[client] = Some((transactions.len(), false));
                 let process = processes[client];
-                let (outcome, completed) = (Outcome::Open, usize::MAX);
+                let outcome = Outcome::Open;
+                let completed = usize::MAX;
                 let begun = Transaction { steps, process, outcome, invoked: now, completed };
                 transactions.push(begun);
             }
@@ -264,12 +269,15 @@ fn is_explained(transactions: &[Transaction], promise: Promise) -> bool {
 
 fn differ(model: Consistency, promise: Promise, first_seed: u64) {
     let cases = std::env::var("FAULTLINE_CASES").map_or(CASES, |text| text.parse().unwrap());
-    let (mut valid, mut invalid, mut unknown) = (0, 0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
+    let mut unknown = 0;
     for seed in first_seed..first_seed + cases {
         let transactions = transactions(&mut Random(seed));
         let history = history(&transactions);
         let found = check(&history, Model::RwRegister, model, &Limits::default()).unwrap();
-        let (verdict, detail) = (found.report.verdict, &found.report.detail);
+        let verdict = found.report.verdict;
+        let detail = &found.report.detail;
         let is_explained = is_explained(&transactions, promise);
         let shown = || format!("{model} seed {seed}: {verdict:?}, {detail}\n{transactions:#?}");
         match verdict {

@@ -55,7 +55,8 @@ impl<'a> Schedule<'a> {
     pub(super) fn new(accesses: &'a Accesses, isolation: Isolation, limits: Budget) -> Self {
         let order = initial_order(accesses, isolation, &guess(accesses));
         let topology = Topology::new(&order, limits);
-        let (questions, numbers) = (vec![], HashMap::default());
+        let questions = vec![];
+        let numbers = HashMap::default();
         let memory_bytes = limits.memory_bytes;
         Self { accesses, isolation, topology, questions, numbers, memory_bytes }
     }
@@ -102,7 +103,8 @@ impl<'a> Schedule<'a> {
     /// Adds the edges of a literal. Returns the cycle that they close, if any.
     pub(super) fn insert_order(&mut self, literal: u32) -> Result<Option<Vec<Edge>>, LimitReached> {
         let (key, before, after) = self.ordered(literal);
-        let (isolation, accesses) = (self.isolation, self.accesses);
+        let isolation = self.isolation;
+        let accesses = self.accesses;
         let cause = Cause::Ordered(literal);
         if let Question::Absence(absence) = self.questions[literal as usize / 2] {
             let mut edges = absence.edges(isolation).filter(|_| literal.is_multiple_of(2));
@@ -110,7 +112,8 @@ impl<'a> Schedule<'a> {
             return edges.find_map(cycle).transpose();
         }
         if before != NONE {
-            let (from, to) = (isolation.commit(before), isolation.begin(after));
+            let from = isolation.commit(before);
+            let to = isolation.begin(after);
             if let Some(cycle) = self.topology.insert(from, to, cause)? {
                 return Ok(Some(cycle));
             }
@@ -120,7 +123,8 @@ impl<'a> Schedule<'a> {
             if *reader == after || in_time {
                 continue;
             }
-            let (from, to) = (isolation.begin(*reader), isolation.commit(after));
+            let from = isolation.begin(*reader);
+            let to = isolation.commit(after);
             if let Some(cycle) = self.topology.insert(from, to, cause)? {
                 return Ok(Some(cycle));
             }
@@ -156,7 +160,8 @@ impl<'a> Schedule<'a> {
 
     /// Replays the current order.
     pub(super) fn replay(&mut self) -> Result<Mistakes, LimitReached> {
-        let (isolation, accesses) = (self.isolation, self.accesses);
+        let isolation = self.isolation;
+        let accesses = self.accesses;
         let order = self.topology.order();
         self.topology.take_steps(order.len())?;
         // The last write of each key, and the position at which it was committed.

@@ -157,7 +157,8 @@ impl<'a> Solver<'a> {
     /// Requires one of the explanations of why a read of null missed a write.
     fn add_absence(&mut self, missed: Read) -> Result<(), LimitReached> {
         let period = missed.reader.max(missed.writer) / PERIOD;
-        let (clause, mut literals) = (self.clauses.len() as u32, Vec::new());
+        let clause = self.clauses.len() as u32;
+        let mut literals = Vec::new();
         for absence in Absence::candidates(self.schedule.accesses, missed) {
             literals.push(self.schedule.absence_literal(absence));
             self.variables.push(Variable {
@@ -317,7 +318,9 @@ impl<'a> Solver<'a> {
         self.backtrack(level)?;
         self.conflicts += 1;
         let mut learned = vec![0];
-        let (mut open, mut at, mut clause) = (0, self.trail.len(), conflict);
+        let mut open = 0;
+        let mut at = self.trail.len();
+        let mut clause = conflict;
         loop {
             self.schedule.topology.take_steps(clause.len())?;
             for literal in clause {

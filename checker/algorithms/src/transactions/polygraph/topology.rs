@@ -121,7 +121,8 @@ impl Topology {
     /// Moves `from` before `to`, with all nodes between them that must move too. Returns the path
     /// from `to` to `from` if there is one.
     fn make_room(&mut self, from: u32, to: u32) -> Result<Option<Vec<Edge>>, LimitReached> {
-        let (low, high) = (self.position(to), self.position(from));
+        let low = self.position(to);
+        let high = self.position(from);
         let mut after = self.reachable(to, FORWARD, |position| position <= high)?;
         if from == to || self.reached_by[from as usize] != NONE {
             let path = self.path(to, from);
@@ -176,7 +177,8 @@ impl Topology {
     /// Finds the path with the fewest assumed edges. The shortest one takes them as shortcuts
     /// through time, and a search would then try each of their combinations in vain.
     fn surest_path(&mut self, from: u32, to: u32) -> Result<Vec<Edge>, LimitReached> {
-        let (mut found, mut pending) = (Vec::new(), VecDeque::from([(from, NONE)]));
+        let mut found = Vec::new();
+        let mut pending = VecDeque::from([(from, NONE)]);
         let mut assumed = VecDeque::new();
         while let Some((node, by)) = pending.pop_front().or_else(|| assumed.pop_front()) {
             if self.reached_by[node as usize] != NONE || self.position(node) > self.position(to) {
@@ -232,7 +234,8 @@ mod tests {
             let order: Vec<_> = (0..nodes).collect();
             let mut topology = Topology::new(&order, Budget::of_steps(u64::MAX));
             for _ in 0..random(24) {
-                let (from, to) = (random(nodes.into()), random(nodes.into()));
+                let from = random(nodes.into());
+                let to = random(nodes.into());
                 let cycle = topology.insert(from, to, Cause::Time).unwrap();
                 assert_eq!(cycle.is_some(), reaches(&topology, to, from));
                 for (at, edge) in cycle.iter().flatten().enumerate() {

@@ -152,7 +152,8 @@ impl History {
         let mut processes = Processes::of(rows);
         for (place, row) in rows.all.iter().enumerate() {
             let reading = read(&mut self.values, place, row);
-            let (function, process) = (functions[row.function()], processes.get(row));
+            let function = functions[row.function()];
+            let process = processes.get(row);
             self.operations[place] = Operation { function, process, ..row.operation };
             self.complete(place, reading);
             if self.operations[place].completed != row.operation.completed {

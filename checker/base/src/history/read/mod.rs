@@ -260,7 +260,8 @@ mod tests {
         let mut events = Vec::new();
         let padding = "x".repeat(3_000);
         for number in 0..6_000_u64 {
-            let (process, begins) = (number / 2 % 7, number % 2 == 0);
+            let process = number / 2 % 7;
+            let begins = number % 2 == 0;
             let event = serde_json::json!({
                 "index": number, "time": number * 10, "process": process,
                 "type": if begins { "invoke" } else { "ok" }, "f": "write",
@@ -273,7 +274,8 @@ mod tests {
             events.push(serde_json::from_value(event).unwrap());
         }
         assert!(text.len() > 3 * formats::chunk::CHUNK_BYTES as usize);
-        let (whole, single) = (read(&text).unwrap(), History::pair(events).unwrap());
+        let whole = read(&text).unwrap();
+        let single = History::pair(events).unwrap();
         assert_eq!(whole.operations().len(), 3_000);
         for (a, b) in whole.views().zip(single.views()) {
             assert_eq!((a.key(), a.value(), a.f()), (b.key(), b.value(), b.f()));

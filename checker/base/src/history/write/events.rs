@@ -32,8 +32,8 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                 Written { event, continues: None, fields: Map::new() }
             }
             place => {
-                let (recorded, number) =
-                    (history.recorded()[place as usize], processes[place as usize]);
+                let recorded = history.recorded()[place as usize];
+                let number = processes[place as usize];
                 let operation = history.view(place as usize);
                 let event = of_client(history, operation, position, recorded);
                 let continues = (event.event_type == EventType::Invoke

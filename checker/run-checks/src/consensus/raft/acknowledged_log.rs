@@ -19,9 +19,11 @@ pub const NAME: &str = "acknowledged-log";
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let acks = acks(traces);
-    let (mut checked, mut violations) = (0, Vec::new());
+    let mut checked = 0;
+    let mut violations = Vec::new();
     for incarnations in by_node(traces) {
-        let (mut log, mut elected) = (NodeLog::default(), None);
+        let mut log = NodeLog::default();
+        let mut elected = None;
         let mut evaluate = |elected: Option<Place<'_>>, log: &NodeLog| {
             let Some(elected) = elected else { return };
             let received = acks.get(&(elected.line().term, elected.trace.node.as_str()));
@@ -88,7 +90,9 @@ fn ends_leadership(event: &Event) -> bool {
 impl Ack<'_> {
     fn differs(&self, elected: Place<'_>, sent: Hash) -> Violation {
         let Self { index, hash, place } = self;
-        let (node, leader, term) = (&place.trace.node, &elected.trace.node, place.line().term);
+        let node = &place.trace.node;
+        let leader = &elected.trace.node;
+        let term = place.line().term;
         violation(
             fingerprint!(
                 "{node} acknowledged index {N} to {leader} in term {N}, but its log was another"

@@ -30,7 +30,9 @@ pub(super) fn check_in_order(traces: &[Trace]) -> Report {
 }
 
 fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
-    let (mut checked, mut voters_unknown, mut violations) = (0, false, Vec::new());
+    let mut checked = 0;
+    let mut voters_unknown = false;
+    let mut violations = Vec::new();
     for trace in traces {
         let mut leadership: Option<Leadership<'_>> = None;
         let mut voters = Voters::default();
@@ -133,7 +135,8 @@ impl<'a> Leadership<'a> {
     }
 
     fn of_earlier_term(&self, at: Position, place: Place<'a>) -> Violation {
-        let (node, term) = (&place.trace.node, self.elected.line().term);
+        let node = &place.trace.node;
+        let term = self.elected.line().term;
         let Position { index, entry_term, .. } = at;
         violation(
             fingerprint!("{node}, leader of term {N}, committed up to index {N} of term {N}"),
@@ -154,7 +157,8 @@ impl<'a> Leadership<'a> {
         voters: &'a [String],
         acks: &Acks<'a>,
     ) -> Violation {
-        let (node, term) = (&place.trace.node, self.elected.line().term);
+        let node = &place.trace.node;
+        let term = self.elected.line().term;
         let have = voters.iter().filter(|voter| self.has(index, place, voter, acks)).count();
         let others = voters.iter().filter(|voter| *voter != node);
         let until = if acks.are_in_order { " until then" } else { "" };
@@ -229,7 +233,8 @@ mod tests {
     #[test]
     fn while_a_change_is_under_way_both_majorities_count() {
         let joint = "n1.1 0 start n1 n2 n3\nn1.1 2 leader 0@0\nn1.1 2 members n3,n4,n5 n1,n2,n3\nn1.1 2 commit 1@2 a\n";
-        let (old, new) = ("n2.1 2 ack n1 1\n", "n4.1 2 ack n1 1\nn5.1 2 ack n1 1\n");
+        let old = "n2.1 2 ack n1 1\n";
+        let new = "n4.1 2 ack n1 1\nn5.1 2 ack n1 1\n";
         let which = |text: &str| {
             format!("n1 committed index 1 in term 2, which only {text} of 3 voters have")
         };

@@ -16,7 +16,9 @@ pub const NAME: &str = "commit-stability";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut commits, mut checked, mut violations) = (Agreement::new(), 0, Vec::new());
+    let mut commits = Agreement::new();
+    let mut checked = 0;
+    let mut violations = Vec::new();
     for incarnations in by_node(traces) {
         let mut node = Commits::default();
         for place in incarnations.into_iter().flat_map(places) {

@@ -20,7 +20,9 @@ pub const NAME: &str = "election-quorum";
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let votes = Votes::collect(traces);
-    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
+    let mut checked = 0;
+    let mut unclear = 0;
+    let mut violations = Vec::new();
     for trace in traces {
         let mut voters = Voters::default();
         for place in places(trace) {
@@ -84,7 +86,8 @@ fn elected_by_a_minority<'a>(
     voters: &'a [String],
     votes: &Votes<'a>,
 ) -> Violation {
-    let (node, term) = (&leader.trace.node, leader.line().term);
+    let node = &leader.trace.node;
+    let term = leader.line().term;
     let told = voters.iter().map(|voter| match votes.of(leader, voter) {
         Some(vote) => vote.cite(format_args!("voted for {node} in term {term}")),
         None => format!("{voter} did not vote for {node} in term {term}."),

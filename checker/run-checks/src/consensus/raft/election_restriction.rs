@@ -36,7 +36,9 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
-    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
+    let mut checked = 0;
+    let mut unclear = 0;
+    let mut violations = Vec::new();
     for (candidate, voter) in votes {
         let asked = candidates.get(&(voter.place.line().term, candidate));
         match asked.and_then(|asked| Some((asked, asked.last?, voter.last?))) {
@@ -71,7 +73,8 @@ impl Ends<'_> {
 
 fn behind(candidate: Ends<'_>, voter: Ends<'_>) -> Violation {
     let term = voter.place.line().term;
-    let (node, asked) = (&voter.place.trace.node, &candidate.place.trace.node);
+    let node = &voter.place.trace.node;
+    let asked = &candidate.place.trace.node;
     violation(
         fingerprint!("{node} voted for {asked} in term {N}, whose log was behind its own"),
         format!("{node} voted for {asked} in term {term}, whose log was behind its own"),

@@ -11,7 +11,8 @@ pub const NAME: &str = "index-order";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut checked, mut violations) = (0, Vec::new());
+    let mut checked = 0;
+    let mut violations = Vec::new();
     for trace in traces {
         let mut indexes = Indexes::default();
         for place in places(trace) {

@@ -11,7 +11,8 @@ pub const NAME: &str = "leader-append-only";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut appended, mut violations) = (0, Vec::new());
+    let mut appended = 0;
+    let mut violations = Vec::new();
     for trace in traces {
         let mut leadership = None;
         for place in places(trace) {

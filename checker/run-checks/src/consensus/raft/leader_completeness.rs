@@ -18,8 +18,11 @@ pub const NAME: &str = "leader-completeness";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (commits, ancestry) = (furthest_commits(traces), Ancestry::collect(traces));
-    let (mut checked, mut unclear, mut violations) = (0, 0, Vec::new());
+    let commits = furthest_commits(traces);
+    let ancestry = Ancestry::collect(traces);
+    let mut checked = 0;
+    let mut unclear = 0;
+    let mut violations = Vec::new();
     for incarnations in by_node(traces) {
         let mut log = NodeLog::default();
         for place in incarnations.into_iter().flat_map(places) {
@@ -107,7 +110,8 @@ impl<'a> Leader<'a, '_> {
     }
 
     fn lacks(&self, at: Position, committed: Place<'a>, held: Option<Hash>) -> Violation {
-        let (node, term) = (&self.place.trace.node, self.place.line().term);
+        let node = &self.place.trace.node;
+        let term = self.place.line().term;
         let Position { index, entry_term, hash } = at;
         let log = match held {
             Some(held) => format!("its log up to index {index} was {held}"),

@@ -17,7 +17,8 @@ pub const NAME: &str = "members-in-force";
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
     let changes = Changes::collect(traces);
-    let (mut checked, mut violations) = (0, Vec::new());
+    let mut checked = 0;
+    let mut violations = Vec::new();
     for trace in traces {
         let mut node = Configurations::default();
         for place in places(trace) {
@@ -82,7 +83,8 @@ impl<'a> Changes<'a> {
             }
         }
         let tails: HashSet<_> = traces.iter().flat_map(places).flat_map(last_entries).collect();
-        let (mut applied, mut applied_tails) = (BTreeMap::new(), HashSet::new());
+        let mut applied = BTreeMap::new();
+        let mut applied_tails = HashSet::new();
         for line in traces.iter().flat_map(|trace| &trace.lines) {
             let Event::Applied { at, .. } = &line.event else { continue };
             applied_tails.extend(tails.get(&(at.index, at.hash)));

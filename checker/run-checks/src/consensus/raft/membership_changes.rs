@@ -27,10 +27,13 @@ const UNFINISHED_MAX: u64 = 500;
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut checked, mut violations) = (0, Vec::new());
+    let mut checked = 0;
+    let mut violations = Vec::new();
     for trace in traces {
-        let (mut leader, mut committed) = (None, 0);
-        let (mut voters, mut duty) = (Voters::default(), VoterDuty::default());
+        let mut leader = None;
+        let mut committed = 0;
+        let mut voters = Voters::default();
+        let mut duty = VoterDuty::default();
         for place in places(trace) {
             let event = &place.line().event;
             if *event == Event::BecameCandidate && duty.is_over() {
@@ -93,7 +96,9 @@ struct Leader<'a> {
 
 impl<'a> Leader<'a> {
     fn new(elected: Place<'a>, last_index: u64) -> Self {
-        let (changed_at, joint, lost_vote) = (0, None, None);
+        let changed_at = 0;
+        let joint = None;
+        let lost_vote = None;
         Self { elected, last_index, log_ends: last_index, changed_at, joint, lost_vote }
     }
 
@@ -144,7 +149,8 @@ impl Voters<'_> {
 }
 
 fn unfinished(joint: Place<'_>, commit: Place<'_>) -> Violation {
-    let (node, term) = (&commit.trace.node, commit.line().term);
+    let node = &commit.trace.node;
+    let term = commit.line().term;
     violation(
         fingerprint!("{node}, leader of term {N}, never ended a membership change"),
         format!("{node}, leader of term {term}, never ended a membership change"),
@@ -158,7 +164,8 @@ fn unfinished(joint: Place<'_>, commit: Place<'_>) -> Violation {
 }
 
 fn still_leads(lost: Place<'_>, commit: Place<'_>) -> Violation {
-    let (node, term) = (&commit.trace.node, commit.line().term);
+    let node = &commit.trace.node;
+    let term = commit.line().term;
     violation(
         fingerprint!("{node} went on as leader of term {N}, though it was no longer a voter"),
         format!("{node} went on as leader of term {term}, though it was no longer a voter"),
@@ -172,7 +179,8 @@ fn still_leads(lost: Place<'_>, commit: Place<'_>) -> Violation {
 }
 
 fn learner_campaigned(candidate: Place<'_>) -> Violation {
-    let (node, term) = (&candidate.trace.node, candidate.line().term);
+    let node = &candidate.trace.node;
+    let term = candidate.line().term;
     violation(
         fingerprint!("{node} stood for election in term {N}, though it was not a voter"),
         format!("{node} stood for election in term {term}, though it was not a voter"),
@@ -185,7 +193,8 @@ fn learner_campaigned(candidate: Place<'_>) -> Violation {
 }
 
 fn broken(elected: Place<'_>, change: Place<'_>, wrong: &str) -> Violation {
-    let (node, term) = (&change.trace.node, elected.line().term);
+    let node = &change.trace.node;
+    let term = elected.line().term;
     violation(
         fingerprint!("{node}, leader of term {N}, changed the members {wrong}"),
         format!("{node}, leader of term {term}, changed the members {wrong}"),

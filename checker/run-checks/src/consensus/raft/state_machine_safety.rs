@@ -15,7 +15,9 @@ pub const NAME: &str = "state-machine-safety";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut logs, mut states, mut violations) = (Agreement::new(), Agreement::new(), Vec::new());
+    let mut logs = Agreement::new();
+    let mut states = Agreement::new();
+    let mut violations = Vec::new();
     for trace in traces {
         let mut applied = 0;
         for place in places(trace) {
@@ -77,11 +79,14 @@ fn differ(index: u64, places: [Place<'_>; 2], what: &str) -> Violation {
     let cites = places.map(|place| match &place.line().event {
         Event::Applied { at, state } => {
             let state = state.map(|state| format!(", state {state}")).unwrap_or_default();
-            let (term, hash) = (at.entry_term, at.hash);
+            let term = at.entry_term;
+            let hash = at.hash;
             place.cite(format_args!("applied index {index} of term {term}, log {hash}{state}"))
         }
         Event::Installed { at, .. } | Event::Restarted { snapshot: Some(at), .. } => {
-            let (index, term, hash) = (at.index, at.entry_term, at.hash);
+            let index = at.index;
+            let term = at.entry_term;
+            let hash = at.hash;
             place
                 .cite(format_args!("had a snapshot up to index {index} of term {term}, log {hash}"))
         }

@@ -24,7 +24,8 @@ pub(super) fn check_except(
     traces: &[Trace],
     may_forget: impl Fn(Place<'_>, Place<'_>) -> bool,
 ) -> Report {
-    let (mut steps, mut violations) = (0, Vec::new());
+    let mut steps = 0;
+    let mut violations = Vec::new();
     for incarnations in by_node(traces) {
         let mut duty = VoterDuty::default();
         let mut before: Option<Place<'_>> = None;
@@ -34,7 +35,8 @@ pub(super) fn check_except(
                 before = None;
             }
             if let Some(before) = before {
-                let (from, to) = (before.line().term, place.line().term);
+                let from = before.line().term;
+                let to = place.line().term;
                 steps += usize::from(to > from);
                 let goes_back = to < from && !may_forget(before, place);
                 if goes_back {
@@ -52,7 +54,8 @@ pub(super) fn check_except(
 
 /// A violation if a node begins an election in an old term, or a pre-vote in a new one.
 fn campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
-    let (node, term) = (&place.trace.node, place.line().term);
+    let node = &place.trace.node;
+    let term = place.line().term;
     let is_new = term > before.line().term;
     let wrong = match place.line().event {
         Event::BecameCandidate if !is_new => "became candidate without a new term",
@@ -68,7 +71,8 @@ fn campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
 }
 
 fn back(before: Place<'_>, after: Place<'_>) -> Violation {
-    let (from, to) = (before.line().term, after.line().term);
+    let from = before.line().term;
+    let to = after.line().term;
     let restarted = after.trace.incarnation != before.trace.incarnation;
     let when = if restarted { " when it was restarted" } else { "" };
     violation(

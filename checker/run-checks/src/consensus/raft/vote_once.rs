@@ -15,7 +15,8 @@ pub const NAME: &str = "vote-once";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
-    let (mut votes, mut violations) = (0, Vec::new());
+    let mut votes = 0;
+    let mut violations = Vec::new();
     for incarnations in by_node(traces) {
         let mut node = Votes::default();
         let lines = incarnations.into_iter().flat_map(places);
@@ -66,7 +67,8 @@ impl<'a> Votes<'a> {
 }
 
 fn twice(first: &str, given: Place<'_>, second: &str, place: Place<'_>) -> Violation {
-    let (node, term) = (&place.trace.node, place.line().term);
+    let node = &place.trace.node;
+    let term = place.line().term;
     violation(
         fingerprint!("{node} voted twice in term {N}: for {first} and for {second}"),
         format!("{node} voted twice in term {term}: for {first} and for {second}"),
@@ -76,7 +78,8 @@ fn twice(first: &str, given: Place<'_>, second: &str, place: Place<'_>) -> Viola
 }
 
 fn unfit(candidate: &str, place: Place<'_>) -> Violation {
-    let (node, term) = (&place.trace.node, place.line().term);
+    let node = &place.trace.node;
+    let term = place.line().term;
     violation(
         fingerprint!("{node} voted for {candidate} in term {N} before its damaged log was whole"),
         format!("{node} voted for {candidate} in term {term} before its damaged log was whole"),
@@ -89,7 +92,8 @@ fn unfit(candidate: &str, place: Place<'_>) -> Violation {
 }
 
 fn forgotten(first: &str, given: Place<'_>, vote: Option<&str>, place: Place<'_>) -> Violation {
-    let (node, term) = (&place.trace.node, place.line().term);
+    let node = &place.trace.node;
+    let term = place.line().term;
     let remembered = vote.map_or_else(|| "none".into(), |vote| format!("one for {vote}"));
     violation(
         fingerprint!("{node} forgot its vote of term {N} for {first} when it was restarted"),

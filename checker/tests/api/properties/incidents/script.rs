@@ -21,7 +21,9 @@ pub(super) struct Run {
 
 impl Run {
     pub(super) fn new() -> Self {
-        let (lines, refusals, expect) = (Vec::new(), Vec::new(), json!({}));
+        let lines = Vec::new();
+        let refusals = Vec::new();
+        let expect = json!({});
         let run =
             Self { lines, refusals, expect, cause: "error", has_transactions: false, every: 1 };
         let phases = [(0.0, "drive"), (20.0, "heal"), (30.0, "final-reads"), (30.0, "end")];
@@ -123,8 +125,9 @@ impl Run {
 
     /// Each operation takes 10 ms.
     fn add_operation(&mut self, number: usize) {
-        let (time, node, f) =
-            ((number / 6) as f64 / 10.0, NODES[number % 3], ["read", "write"][number % 2]);
+        let time = (number / 6) as f64 / 10.0;
+        let node = NODES[number % 3];
+        let f = ["read", "write"][number % 2];
         let mut line = json!({ "process": number, "type": "invoke", "f": f, "node": node });
         if self.has_transactions {
             (line["f"], line["value"]) = (json!("txn"), json!([[&f[..1], "x", number]]));

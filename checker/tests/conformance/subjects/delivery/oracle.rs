@@ -198,7 +198,8 @@ impl<'a> World<'a> {
 
     /// Whether a consumer names a tag that it never got, where each counts its own.
     fn is_on_wrong_channel(&self, reply: &Item<'_>) -> bool {
-        let (all, is_own) = (&self.deliveries, |it: &Item<'_>| it.op.process == reply.op.process);
+        let all = &self.deliveries;
+let is_own = |it: &Item<'_>| it.op.process == reply.op.process;
         let is_reused = |a: &Item<'_>| {
             all.iter().any(|b| (a.tag, &a.op.key) == (b.tag, &b.op.key) && a.message != b.message)
         };

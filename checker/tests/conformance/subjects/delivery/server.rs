@@ -84,7 +84,8 @@ pub(super) fn run(style: Style, random: &mut Random) -> Case {
     if !random.one_in(6) {
         options["redelivers_within"] = json!(HOLD);
     }
-    let (clients, count) = (random.within(1..=3), random.within(6..=12));
+    let clients = random.within(1..=3);
+let count = random.within(6..=12);
     let slots = schedule(random, clients, count);
     let now = slots.iter().map(|slot| slot.at.max(slot.end)).max().unwrap_or(0);
     let mut server =
@@ -251,7 +252,10 @@ impl Server<'_> {
     fn drain(&mut self, mut now: u64) {
         let mut next = |pause: u64| {
             now += pause + 3 * MS;
-            let (start, at, end, outcome) = (now, now + MS, now + 2 * MS, Outcome::Ok);
+            let start = now;
+let at = now + MS;
+let end = now + 2 * MS;
+let outcome = Outcome::Ok;
             Slot { client: DRAINER, process: DRAINER, start, at, end, outcome, is_executed: true }
         };
         for key in self.style.keys.clone() {

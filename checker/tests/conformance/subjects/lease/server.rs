@@ -43,7 +43,8 @@ impl Style {
 }
 
 pub(super) fn run(style: Style, random: &mut Random) -> Case {
-    let (ttl, drift) = (random.within(4..=24), random.pick(&[0, MS]));
+    let ttl = random.within(4..=24);
+let drift = random.pick(&[0, MS]);
     let count = random.within(5..=10);
     let slots = schedule(random, 3, count);
     let (locks, known) = Default::default();

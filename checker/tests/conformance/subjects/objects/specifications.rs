@@ -247,7 +247,8 @@ impl Specification for Set {
     }
 
     fn apply(&self, state: &mut Value, op: &Op) -> Option<Value> {
-        let (members, element) = (state.as_array_mut()?, &op.argument);
+        let members = state.as_array_mut()?;
+let element = &op.argument;
         let was_member = members.contains(element);
         match op.f.as_str() {
             "read" => return Some(state.clone()),

@@ -39,7 +39,9 @@ impl Subject for Replicas {
 
     fn generate(&self, random: &mut Random) -> Case {
         let write = if self.object == Object::List { "append" } else { "write" };
-        let (mut ops, mut log, mut written) = (Vec::new(), Vec::new(), 0);
+        let mut ops = Vec::new();
+let mut log = Vec::new();
+let mut written = 0;
         // How much of the log each session must see.
         let mut floors = HashMap::new();
         for slot in schedule(random, 3, 11) {
@@ -81,7 +83,8 @@ impl Subject for Replicas {
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
-        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let place = random.below(case.ops.len());
+let other = random.pick(&case.ops);
         let op = &mut case.ops[place];
         if random.one_in(2) || op.f != "read" || !op.is_ok() || self.object == Object::List {
             return mutation::mutate(case, random);

@@ -26,7 +26,9 @@ impl Subject for Snapshots {
     }
 
     fn generate(&self, random: &mut Random) -> Case {
-        let (mut ops, mut log, mut written) = (Vec::new(), Vec::new(), 0);
+        let mut ops = Vec::new();
+let mut log = Vec::new();
+let mut written = 0;
         for slot in schedule(random, 3, 10) {
             if written < KEYS && (written == 0 || random.one_in(2)) {
                 let steps = json!([["w", written, value(written)]]);
@@ -35,7 +37,8 @@ impl Subject for Snapshots {
                 written += 1;
                 continue;
             }
-            let (snapshot, skipped) = (&log[..random.below(log.len() + 1)], random.below(KEYS + 1));
+            let snapshot = &log[..random.below(log.len() + 1)];
+let skipped = random.below(KEYS + 1);
             let keys = (0..KEYS).filter(|key| *key != skipped);
             let request = keys.clone().map(|key| json!(["r", key, null])).collect();
             let seen = |key| json!(["r", key, snapshot.contains(&key).then(|| value(key))]);
@@ -70,7 +73,8 @@ impl Subject for Snapshots {
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
         let place = random.below(case.ops.len());
-        let (op, at) = (&mut case.ops[place], random.below(2));
+        let op = &mut case.ops[place];
+let at = random.below(2);
         if random.one_in(4) || !op.is_ok() || op.argument[0][0] == "w" {
             return mutation::mutate(case, random);
         }

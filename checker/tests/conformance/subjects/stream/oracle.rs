@@ -181,7 +181,8 @@ impl<'a> Search<'a> {
     fn replays(&self, times: &[BTreeMap<u32, u64>; 2]) -> bool {
         let mut consumers: BTreeMap<u64, Consumer> = BTreeMap::new();
         self.requests.iter().all(|request| {
-            let (op, consumer) = (request.op, consumers.entry(request.op.process).or_default());
+            let op = request.op;
+let consumer = consumers.entry(request.op.process).or_default();
             if consumer.is_subscribed {
                 consumer.positions = Default::default();
             }

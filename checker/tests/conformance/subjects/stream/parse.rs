@@ -74,7 +74,8 @@ fn keyed<'a>(kind: &Stream, op: &'a Op) -> Option<Step<'a>> {
 
 fn steps<'a>(kind: &Stream, op: &'a Op) -> Option<Vec<Step<'a>>> {
     let response = if op.outcome == Outcome::Open { &op.argument } else { &op.response };
-    let (begun, ended) = (op.argument.as_array()?, response.as_array()?);
+    let begun = op.argument.as_array()?;
+let ended = response.as_array()?;
     let mut steps = Vec::new();
     for (begun, ended) in begun.iter().zip(ended) {
         match (begun.as_array()?.as_slice(), ended.as_array()?.as_slice()) {

@@ -14,7 +14,8 @@ use crate::schedule::{MS, Slot, schedule};
 pub(super) fn run(kind: &Stream, random: &mut Random) -> Vec<Op> {
     let count = random.within(4..=10);
     let slots = schedule(random, 3, count);
-    let (has_repeats, spelling) = (random.one_in(3), random.below(4));
+    let has_repeats = random.one_in(3);
+let spelling = random.below(4);
     let mut server = Server { kind, random, has_repeats, spelling, state: State::default() };
     let mut ops = server.serve(&slots);
     let end = slots.iter().map(|slot| slot.at.max(slot.end)).max().unwrap_or(0);
@@ -60,7 +61,8 @@ impl Server<'_> {
         let moments = slots.iter().flat_map(|it| [(begin(it), false, it), (it.at, true, it)]);
         let mut moments: Vec<_> = moments.collect();
         moments.sort_by_key(|(time, is_commit, _)| (*time, *is_commit));
-        let (mut open, mut ops) = (BTreeMap::new(), Vec::new());
+        let mut open = BTreeMap::new();
+let mut ops = Vec::new();
         for (_, is_commit, slot) in moments {
             match (self.kind.has_steps, is_commit) {
                 (false, false) => {}
@@ -76,7 +78,9 @@ impl Server<'_> {
     fn read_everything(&mut self, after: u64) -> Vec<Op> {
         let slot = |number: u64| {
             let start = after + (1 + 3 * number) * MS;
-            let (at, end, outcome) = (start + MS, start + 2 * MS, Outcome::Ok);
+            let at = start + MS;
+let end = start + 2 * MS;
+let outcome = Outcome::Ok;
             Slot { client: 99, process: 99, start, at, end, outcome, is_executed: true }
         };
         let [a, b] = [0, 1].map(|key| self.fetch(key, 0, usize::MAX).0);
@@ -151,7 +155,8 @@ impl Server<'_> {
             false => 1,
         };
         let step = |_| {
-            let (key, value) = (self.random.below(2), self.value());
+            let key = self.random.below(2);
+let value = self.value();
             let is_send = self.random.one_in(2);
             is_send.then(|| (key, self.append(slot, key, value.clone(), Some(slot.start)), value))
         };

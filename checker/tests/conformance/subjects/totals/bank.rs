@@ -18,14 +18,18 @@ pub(super) fn generate(random: &mut Random) -> Case {
     }
     let first =
         if random.one_in(3) { json!({"a": TOTAL}) } else { json!({"a": TOTAL, "b": 0, "c": 0}) };
-    let (slots, mut states, mut ops) = (requests(random), vec![first], Vec::new());
+    let slots = requests(random);
+let mut states = vec![first];
+let mut ops = Vec::new();
     for slot in &slots {
         if random.one_in(2) {
             ops.push(slot.op("read", Value::Null, random.pick(&states)));
             continue;
         }
-        let (mut state, amount) = (states[states.len() - 1].clone(), random.below(4) as i64);
-        let (from, to) = (random.pick(&ACCOUNTS), random.pick(&ACCOUNTS));
+        let mut state = states[states.len() - 1].clone();
+let amount = random.below(4) as i64;
+        let from = random.pick(&ACCOUNTS);
+let to = random.pick(&ACCOUNTS);
         for (account, change) in [(from, -amount), (to, amount)] {
             state[account] = json!(state[account].as_i64().unwrap_or(0) + change);
         }

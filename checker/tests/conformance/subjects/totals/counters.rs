@@ -16,7 +16,9 @@ pub(super) fn eventual(random: &mut Random) -> Case {
 
 /// Reads that `lag` lack any of the additions, except for the last ones.
 fn generate(random: &mut Random, lag: bool) -> Case {
-    let (slots, mut amounts, mut ops) = (requests(random), Vec::new(), Vec::new());
+    let slots = requests(random);
+let mut amounts = Vec::new();
+let mut ops = Vec::new();
     for slot in &slots {
         if random.one_in(3) {
             let seen: i64 = amounts.iter().filter(|_| !lag || random.one_in(2)).sum();
@@ -39,7 +41,8 @@ fn generate(random: &mut Random, lag: bool) -> Case {
 /// Jepsen asks only that a read lies between the least and the greatest possible sum.
 pub(super) fn is_within_bounds(case: &Case) -> Option<bool> {
     let is_within = |read: &Op| {
-        let (sums, value) = (sums(case, read), read.response.as_i64());
+        let sums = sums(case, read);
+let value = read.response.as_i64();
         sums.iter().any(|sum| Some(*sum) <= value) && sums.iter().any(|sum| Some(*sum) >= value)
     };
     is_numeric(case).then(|| successes(case, "read").all(is_within))

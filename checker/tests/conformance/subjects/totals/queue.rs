@@ -8,7 +8,9 @@ use crate::random::Random;
 
 /// The queue may keep an element that it hands out. It is drained in the end.
 pub(super) fn generate(random: &mut Random) -> Case {
-    let (slots, mut queue, mut ops) = (requests(random), Vec::new(), Vec::new());
+    let slots = requests(random);
+let mut queue = Vec::new();
+let mut ops = Vec::new();
     for slot in &slots {
         if random.one_in(3) {
             let place = random.below(queue.len().max(1));

@@ -21,7 +21,8 @@ pub(super) fn are_unique(case: &Case) -> Option<bool> {
 
 /// Integers, entries of a Redis stream, or strings of equal length.
 pub(super) fn growing_ids(random: &mut Random) -> Case {
-    let (form, mut next) = (random.below(3), random.below(10) as u64);
+    let form = random.below(3);
+let mut next = random.below(10) as u64;
     let slots = requests(random).into_iter();
     let ops = slots.map(|slot| {
         let id = match form {
@@ -46,7 +47,8 @@ pub(super) fn grow(case: &Case) -> Option<bool> {
 
 /// The response is the value, or a body as Maelstrom records it.
 pub(super) fn echoes(random: &mut Random) -> Case {
-    let (has_bodies, slots) = (random.one_in(3), requests(random).into_iter());
+    let has_bodies = random.one_in(3);
+let slots = requests(random).into_iter();
     let ops = slots.map(|slot| {
         let value = element(random.below(8));
         let response = if has_bodies { json!({"echo": value}) } else { value.clone() };

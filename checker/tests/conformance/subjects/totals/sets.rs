@@ -22,7 +22,9 @@ pub(super) fn eventual(random: &mut Random) -> Case {
 
 /// Unless reads are linearizable, all but the last ones may lack any element.
 fn generate(random: &mut Random, options: Value) -> Case {
-    let (slots, mut set, mut ops) = (requests(random), Vec::new(), Vec::new());
+    let slots = requests(random);
+let mut set = Vec::new();
+let mut ops = Vec::new();
     for slot in &slots {
         if random.one_in(3) {
             let mut seen: Vec<Value> = set.clone();
@@ -64,7 +66,8 @@ fn is_kept(case: &Case, element: &Value) -> bool {
     let has = |read: &Op| read.response.as_array().is_some_and(|all| all.contains(element));
     let adds = successes(case, "add").filter(|add| add.argument == *element);
     let witnesses = adds.chain(successes(case, "read").filter(|read| has(read)));
-    let (last, is_eventual) = (final_reads(case), case.options["eventual"] == true);
+    let last = final_reads(case);
+let is_eventual = case.options["eventual"] == true;
     successes(case, "read").all(|read| {
         let is_known = witnesses.clone().any(|witness| witness.precedes(read));
         let mut later = successes(case, "read").filter(|other| !other.precedes(read) && has(other));

@@ -62,7 +62,8 @@ pub fn literals(text: &str) -> Vec<Range<usize>> {
 
 /// Masks the values that look like secrets, for display.
 pub fn without_literals(text: &str) -> String {
-    let (mut shown, mut end) = (String::new(), 0);
+    let mut shown = String::new();
+    let mut end = 0;
     for range in literals(text) {
         shown.extend([&text[end..range.start], MASK]);
         end = range.end;

@@ -33,7 +33,9 @@ impl Parts {
     /// Replaces each run of overlapping parts by one mask. Returns nothing if there is none.
     pub(super) fn masked(&self, bytes: &[u8]) -> Option<Vec<u8>> {
         self.all.first()?;
-        let (mut masked, mut copied, mut at) = (Vec::new(), 0, 0);
+        let mut masked = Vec::new();
+        let mut copied = 0;
+        let mut at = 0;
         while let Some(window) = bytes[at..].first_chunk::<BYTES>() {
             let foreign = window.iter().rposition(|byte| !self.alphabet[usize::from(*byte)]);
             if foreign.is_none() && self.all.contains(window) {

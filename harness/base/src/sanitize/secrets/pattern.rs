@@ -62,7 +62,8 @@ fn escapes(c: char) -> String {
         '\n' | '\r' | '\t' => r"|\\+[nrt]",
         _ => "",
     };
-    let (bytes, plain) = (in_hex(r"(?:%25|%|\\+x)", &text), regex::escape(&text));
+    let bytes = in_hex(r"(?:%25|%|\\+x)", &text);
+    let plain = regex::escape(&text);
     format!(r"(?:{bytes}|{}|&#?[0-9A-Za-z]+;|\\*{plain}{special})", units.concat())
 }
 

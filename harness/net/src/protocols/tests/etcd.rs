@@ -41,7 +41,8 @@ fn only_replies_that_wait_for_the_disk_may_follow_a_higher_term() {
 
 #[test]
 fn messages_on_concurrent_connections_have_no_order() {
-    let (high, low) = (stream(1, &[(VOTE, 3)]), stream(2, &[(VOTE, 2)]));
+    let high = stream(1, &[(VOTE, 3)]);
+    let low = stream(2, &[(VOTE, 2)]);
     assert!(!goes_back([&low[..1], &high, &low[1..]].concat()));
     let posts = [3, 2].map(|term| post(&(2, 1, message(VOTE, term, 0, 0, None))));
     assert!(!goes_back(posts.into()));

@@ -207,7 +207,8 @@ fn late_requests_and_pre_votes_do_not_break_term_monotone() {
 fn candidate_may_return_to_the_term_before_unless_it_has_won_or_voted() {
     let mut candidate = Wire::elected();
     candidate.request((2, 3), VOTE, 3);
-    let (mut leader, mut voter) = (candidate.clone(), candidate.clone());
+    let mut leader = candidate.clone();
+    let mut voter = candidate.clone();
     candidate.replicate((1, 2), 2, 3).assert_passes(true);
     leader.reply((2, 3), 3, true).request((2, 3), APPEND, 3);
     voter.request((3, 2), VOTE, 3).reply((3, 2), 3, true);

@@ -44,7 +44,8 @@ impl Fabric {
 
     /// Forged segments travel the links like real ones, so that other faults affect them.
     fn with_interceptor<T>(&self, call: impl FnOnce(&mut Interceptor, &mut Forged) -> T) -> T {
-        let (mut interceptor, mut forged) = (self.interceptor.lock().expect(NO_PANIC), Vec::new());
+        let mut interceptor = self.interceptor.lock().expect(NO_PANIC);
+        let mut forged = Vec::new();
         let result = call(&mut interceptor, &mut forged);
         self.intercepts.store(interceptor.is_active(), Ordering::Relaxed);
         for (link, tcp) in forged {

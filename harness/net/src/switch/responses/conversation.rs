@@ -181,7 +181,8 @@ fn new_data(position: &mut Sequence, segment: &Tcp<'_>) -> Option<Vec<u8>> {
     if segment.data.is_empty() {
         return Some(Vec::new());
     }
-    let (gap, known) = (segment.sequence.beyond(*position), position.beyond(segment.sequence));
+    let gap = segment.sequence.beyond(*position);
+    let known = position.beyond(segment.sequence);
     position.advance(segment.end());
     let data = segment.data.get(known..).unwrap_or_default();
     (gap <= GAP_BYTES_MAX).then(|| [&vec![0; gap], data].concat())

@@ -232,7 +232,9 @@ impl End {
         flags: u8,
         data: &[u8],
     ) -> (Link, Tcp<'static>) {
-        let (from, to, data) = (self.address, to.address, data.to_vec().into());
+        let from = self.address;
+        let to = to.address;
+        let data = data.to_vec().into();
         (self.link, Tcp { from, to, sequence, acknowledged, flags, window: u16::MAX, data })
     }
 }

@@ -118,7 +118,8 @@ impl Interceptor {
         now: Duration,
         out: &mut Forged,
     ) -> bool {
-        let (forth, back) = ([tcp.from, tcp.to], [tcp.to, tcp.from]);
+        let forth = [tcp.from, tcp.to];
+        let back = [tcp.to, tcp.from];
         if tcp.has(SYN | ACK) {
             self.servers.insert((at.logical.0, tcp.from.port()));
         } else if tcp.has(SYN) {
@@ -150,7 +151,8 @@ impl Interceptor {
     }
 
     fn read_client(&mut self, at: Route, tcp: &Tcp<'_>) {
-        let (ends, (client, server)) = ([tcp.from, tcp.to], at.logical);
+        let ends = [tcp.from, tcp.to];
+        let (client, server) = at.logical;
         if tcp.has(RST) {
             self.watched.remove(&ends);
         } else if let Some(watched) = self.watched.get_mut(&ends) {

@@ -44,7 +44,8 @@ fn each_copy_of_multicast_and_broadcast_travels_its_own_link() {
         switch.refuse(&links).unwrap();
         // The reports of joined groups are no effect of the fault.
         let [n1, n2, n3] = ["n1", "n2", "n3"].map(|node| member(&switch, node));
-        let (groups, fragmented) = ([GROUP, address(255), Ipv4Addr::BROADCAST], "x".repeat(2_000));
+        let groups = [GROUP, address(255), Ipv4Addr::BROADCAST];
+        let fragmented = "x".repeat(2_000);
         for group in groups {
             n1.send_to(fragmented.as_bytes(), (group, PORT)).unwrap();
             assert_eq!([receive(&n1), receive(&n3)], [fragmented.as_str(); 2], "{group}");
@@ -77,7 +78,8 @@ fn added_addresses_and_ipv6_work_and_obey_faults() {
         }
         for listener in listeners {
             let to = listener.local_addr().unwrap();
-            let (port, duplicate) = (Some(to.port()), 0.1);
+            let port = Some(to.port());
+            let duplicate = 0.1;
             lab.impair(Impairment { port, duplicate, ..Impairment::default() });
             let dialed = within(&lab.switch, "n1", || TcpStream::connect_timeout(&to, PATIENCE));
             transfer_between(dialed.unwrap(), listener.accept().unwrap().0, 1_000_000);

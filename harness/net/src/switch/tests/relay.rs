@@ -28,7 +28,8 @@ impl RelayedPair {
     fn open(protocol: Protocol) -> Self {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let _entered = runtime.enter();
-        let (names, port) = (names(2), protocol.port());
+        let names = names(2);
+        let port = protocol.port();
         let mut switch = Switch::with_proxies(&names, Some(port), 1).unwrap();
         let directory = tempfile::tempdir().unwrap();
         let file = |name: &str| directory.path().join(name);

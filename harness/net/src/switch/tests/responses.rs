@@ -43,7 +43,8 @@ impl Pair {
         let listener = within(&lab.switch, "n2", || TcpListener::bind("0.0.0.0:80")).unwrap();
         let client =
             within(&lab.switch, "n1", || TcpStream::connect((lab.switch.address("n2"), 80)));
-        let (client, server) = (client.unwrap(), listener.accept().unwrap().0);
+        let client = client.unwrap();
+        let server = listener.accept().unwrap().0;
         for stream in [&client, &server] {
             stream.set_read_timeout(Some(PATIENCE)).unwrap();
             stream.set_nodelay(true).unwrap();
@@ -197,7 +198,8 @@ fn other_protocol_finishes_its_pipeline_while_responses_are_discarded() {
 fn pipeline_arrives_whole_although_its_acknowledgements_are_slow() {
     isolated("responses::pipeline_arrives_whole_although_its_acknowledgements_are_slow", || {
         let pair = Pair::open(Instead::Close);
-        let (base, jitter) = (Duration::from_millis(50), Duration::ZERO);
+        let base = Duration::from_millis(50);
+        let jitter = Duration::ZERO;
         let delay = Some(Delay { base, jitter, distribution: Distribution::Uniform });
         let slow = Rule::Impair(Impairment { delay, ..Impairment::default() });
         pair.lab.switch.begin("f1", &[(link("n2", "n1"), slow)]);

@@ -74,7 +74,9 @@ impl Rules {
     pub(super) fn begin(&mut self, id: &str, fault: &Disk, seed: u64) {
         let files = FilePattern::new(&fault.files).expect("a workload with another is refused");
         let random = stream(seed, "disk");
-        let (id, fault, counts) = (id.to_string(), fault.clone(), Counts::default());
+        let id = id.to_string();
+        let fault = fault.clone();
+        let counts = Counts::default();
         self.active.push(Rule { id, fault, files, random, counts, is_suspended: false });
     }
 

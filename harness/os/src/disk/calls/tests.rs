@@ -83,7 +83,8 @@ impl Place {
 
     /// Compiles a program, without any shared library.
     fn compile(&self, text: &str) -> PathBuf {
-        let (source, program) = (self.dir.path().join("p.c"), self.dir.path().join("p"));
+        let source = self.dir.path().join("p.c");
+        let program = self.dir.path().join("p");
         std::fs::write(&source, text).unwrap();
         let cc = Command::new("cc").arg("-static").arg("-o").args([&program, &source]).output();
         let cc = cc.unwrap();
@@ -204,7 +205,8 @@ fn stalled_program_can_be_stopped_continued_traced_and_killed() {
     let place = Place::new();
     let fault: Disk = serde_json::from_str(r#"{"node":"n1","on":"open","stall":true}"#).unwrap();
     place.calls.begin("f1", &fault, 7);
-    let (pid_file, target) = (place.dir.path().join("pid"), place.data("x"));
+    let pid_file = place.dir.path().join("pid");
+    let target = place.data("x");
     let script = format!("echo $$ > {}; : > {}; echo done", pid_file.display(), target.display());
     let mut command = Command::new("sh");
     command.args(["-c", &script]);

@@ -53,7 +53,8 @@ impl Undo {
         if is_synchronous || flags.intersects(OFlags::SYNC) {
             return self.keep(path);
         }
-        let (writer, length) = (writer(held)?, found.len());
+        let writer = writer(held)?;
+        let length = found.len();
         let empty = Log { writer, length_before: length, length, replaced: Vec::new() };
         let log = earlier.unwrap_or(Some(empty));
         let Some(mut log) = log.filter(|log| (log.writer, log.length) == (writer, length)) else {

@@ -97,7 +97,8 @@ mod tests {
         let mut watch = Watch { counts: Some(OperationCounts::new()), ..Watch::default() };
         let event = r#"{"node":"n1","on":"fsync","files":"*.wal","nth":2}"#;
         let breakpoint = watch.add(&serde_json::from_str(event).unwrap());
-        let (fsync, write) = (FileOperation::Fsync, FileOperation::Write);
+        let fsync = FileOperation::Fsync;
+        let write = FileOperation::Write;
         let calls = [(fsync, "1.wal"), (write, "1.wal"), (fsync, "a"), (fsync, "2.wal")];
         assert_eq!(calls.map(|(on, file)| watch.note(on, file).len()), [0, 0, 0, 1]);
         assert!(watch.is_holding() && watch.note(fsync, "3.wal").is_empty());

@@ -49,10 +49,12 @@ pub(super) fn apply(
 
 /// Replaces the content of a file by that of another. Returns None if it was the same.
 pub(super) fn replace(file: &File, by: &File) -> io::Result<Option<Place>> {
-    let (before, after) = (file.metadata()?.len(), by.metadata()?.len());
+    let before = file.metadata()?.len();
+    let after = by.metadata()?.len();
     let mut differing: Option<(u64, u64)> = None;
     for at in (0..before.max(after)).step_by(BLOCK_BYTES as usize) {
-        let (old, new) = (read(file, at, BLOCK_BYTES)?, read(by, at, BLOCK_BYTES)?);
+        let old = read(file, at, BLOCK_BYTES)?;
+        let new = read(by, at, BLOCK_BYTES)?;
         if old != new {
             let end = at + old.len().max(new.len()) as u64;
             differing = Some((differing.map_or(at, |(first, _)| first), end));
@@ -85,7 +87,8 @@ fn flip_bits(file: &File, written: u64, bits: u32, random: &mut Random) -> io::R
     }
     let mut places: Vec<Place> = Vec::new();
     for bit in drawn {
-        let (offset, mut byte) = (bit / 8, [0]);
+        let offset = bit / 8;
+        let mut byte = [0];
         file.read_exact_at(&mut byte, offset)?;
         file.write_all_at(&[byte[0] ^ 1 << (bit % 8)], offset)?;
         if places.last().is_none_or(|last| last.offset != offset) {
@@ -130,9 +133,11 @@ fn copy_range(
     if last == 0 {
         return Ok(None);
     }
-    let (from, shift) = (random.below(last + 1), 1 + random.below(last));
+    let from = random.below(last + 1);
+    let shift = 1 + random.below(last);
     let to = (from + shift) % (last + 1);
-    let (content, before) = (read(file, from, bytes)?, read(file, to, bytes)?);
+    let content = read(file, from, bytes)?;
+    let before = read(file, to, bytes)?;
     file.write_all_at(&content, to)?;
     Ok((content != before).then_some(Place { offset: to, bytes }))
 }

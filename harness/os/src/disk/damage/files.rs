@@ -32,7 +32,8 @@ impl DataFiles {
     /// not UTF-8 are left out.
     pub(super) fn matching(&self, pattern: &str) -> anyhow::Result<Vec<String>> {
         let pattern = FilePattern::new(pattern)?;
-        let (mut found, mut seen) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut seen = 0;
         let mut directories = vec![PathBuf::new()];
         while let Some(directory) = directories.pop() {
             for entry in std::fs::read_dir(self.path.join(&directory))? {
@@ -40,7 +41,8 @@ impl DataFiles {
                 seen += 1;
                 ensure!(seen <= ENTRIES_MAX, "there are more than {ENTRIES_MAX} files");
                 // The type is that of the entry itself: a link is neither file nor directory.
-                let (kind, path) = (entry.file_type()?, directory.join(entry.file_name()));
+                let kind = entry.file_type()?;
+                let path = directory.join(entry.file_name());
                 if kind.is_dir() {
                     directories.push(path);
                 } else if kind.is_file()

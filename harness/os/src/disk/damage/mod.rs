@@ -85,7 +85,8 @@ pub fn restore(
     fault: &FileDamage,
     random: &mut Random,
 ) -> anyhow::Result<Damaged> {
-    let (data, copied) = (DataFiles::open(data)?, DataFiles::open(copies)?);
+    let data = DataFiles::open(data)?;
+    let copied = DataFiles::open(copies)?;
     let matching = copied.matching("**")?;
     let matched = matching.len();
     let mut files = Vec::new();

@@ -39,8 +39,8 @@ pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
     chart(title, run_data, run_verdict, LATENCY_HEIGHT, |scale| {
         let operations = &run_data.operations;
-        let (fail, ok) =
-            (dots(operations, Outcome::Fail, scale), dots(operations, Outcome::Ok, scale));
+        let fail = dots(operations, Outcome::Fail, scale);
+        let ok = dots(operations, Outcome::Ok, scale);
         let drawn = format!(
             "<path class=\"dots fails\" d=\"{fail}\"/><path class=\"dots ok\" d=\"{ok}\"/><path class=\"unknown\" d=\"{}\"/>{}",
             strokes(operations, scale),
@@ -194,7 +194,8 @@ fn roles(run_data: &RunData, run_verdict: &RunVerdict) -> String {
         for (number, lane) in run_data.lanes.iter().enumerate() {
             let y = TOP + LANE_HEIGHT * number as f64 + 3.0;
             lane.segments.iter().for_each(|segment| svg += &role(segment, y, scale));
-            let (name, y) = (escape(&lane.node), y + 13.0);
+            let name = escape(&lane.node);
+            let y = y + 13.0;
             let _ = write!(svg, "<text class=\"name\" x=\"4\" y=\"{y:.1}\">{name}</text>");
         }
         svg
@@ -202,8 +203,10 @@ fn roles(run_data: &RunData, run_verdict: &RunVerdict) -> String {
 }
 
 fn role(segment: &Segment, y: f64, scale: &TimeScale) -> String {
-    let (from, to) = (scale.x(segment.from), scale.x(segment.to));
-    let (name, width) = (segment.role.name(), (to - from).max(0.1));
+    let from = scale.x(segment.from);
+    let to = scale.x(segment.to);
+    let name = segment.role.name();
+    let width = (to - from).max(0.1);
     let mut svg = format!(
         "<rect class=\"{name}\" x=\"{from:.2}%\" y=\"{y:.1}\" width=\"{width:.2}%\" height=\"{:.1}\"><title>{name}, term {}, {} to {} s</title></rect>",
         LANE_HEIGHT - 6.0,

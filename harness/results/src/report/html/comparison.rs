@@ -70,7 +70,8 @@ fn columns(sides: &[Side; 2], rows: &[Vec<String>]) -> String {
 fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
     let all = sides.iter().flat_map(|side| &side.run_verdict.checks);
     let names: BTreeSet<_> = all.map(|check| &check.name).collect();
-    let (mut same, mut different) = (Vec::new(), Vec::new());
+    let mut same = Vec::new();
+    let mut different = Vec::new();
     for name in names {
         let [first, second] = sides
             .each_ref()

@@ -161,7 +161,8 @@ fn class(verdict: Verdict) -> &'static str {
 }
 
 fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
-    let (class, word) = (class(run_verdict.verdict), word(run_verdict.verdict));
+    let class = class(run_verdict.verdict);
+    let word = word(run_verdict.verdict);
     let reason = escape(&super::reason(run_verdict));
     let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", escape(&text));
     let remarks: String = super::remarks(run_verdict).map(remark).collect();
@@ -184,7 +185,8 @@ fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> Strin
 
 /// Says how much the verdict rests on.
 fn evidence(run_verdict: &RunVerdict) -> String {
-    let (mut ok, mut all) = (0, 0);
+    let mut ok = 0;
+    let mut all = 0;
     for counts in run_verdict.operations.values() {
         ok += counts.ok;
         all += counts.ok + counts.fail + counts.info;

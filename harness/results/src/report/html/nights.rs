@@ -19,7 +19,8 @@ pub(super) fn shards(origins: &[Origin]) -> String {
     let mut origins = Vec::from_iter(origins);
     origins.shared_sort_by_key(|origin| origin.shard);
     let row = |it: &&Origin| {
-        let (shard, build) = (it.shard.to_string(), it.build.to_string());
+        let shard = it.shard.to_string();
+        let build = it.build.to_string();
         let cells = [shard, it.date(), it.host.clone(), it.seeds(), build, it.version()];
         Vec::from(cells.map(|cell| escape(&cell)))
     };

@@ -88,7 +88,8 @@ fn shown(run_data: &RunData, run_verdict: &RunVerdict) -> Range<usize> {
 fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Value {
     let history = &run_data.history;
     let [mut functions, mut nodes, mut errors] = [(); 3].map(|()| Names::default());
-    let (mut keys, mut values) = (Names::default(), Names::default());
+    let mut keys = Names::default();
+    let mut values = Names::default();
     let mut rows: [Vec<u32>; 7] = Default::default();
     for place in shown.clone() {
         let view = history.view(place);
@@ -130,7 +131,8 @@ fn copies(
     columns: &mut Columns,
 ) {
     let expected = expected(run_verdict);
-    let (mut copies, mut shortages) = (vec![0; shown.len()], vec![0; shown.len()]);
+    let mut copies = vec![0; shown.len()];
+    let mut shortages = vec![0; shown.len()];
     for write in run_data.copies.writes.iter().filter(|write| shown.contains(&write.operation)) {
         let row = write.operation - shown.start;
         copies[row] = write.durable as u32 + 1;

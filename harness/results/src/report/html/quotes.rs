@@ -58,10 +58,8 @@ impl Quotes {
         for (left, (from, excerpt)) in (1..=parts.len()).rev().zip(parts) {
             let excerpt = excerpt.within(ROWS_MAX.saturating_sub(rows.len()) / left);
             if excerpt.omitted > 0 {
-                let (lines, [first, last]) = (
-                    counted(excerpt.omitted as u64, "line"),
-                    [from, from.saturating_add(length)].map(seconds),
-                );
+                let lines = counted(excerpt.omitted as u64, "line");
+                let [first, last] = [from, from.saturating_add(length)].map(seconds);
                 let note = format!(
                     "{lines} omitted since {first} s; see faultline logs RUN --from {first} --to {last}"
                 );
@@ -129,7 +127,8 @@ impl Quotes {
         let mut own = traces.iter().filter(|t| t.node == node && t.incarnation == incarnation);
         let line = own.next()?.lines.get(number.parse::<usize>().ok()?.checked_sub(1)?)?;
         let file = format!("trace/{node}.{incarnation}.jsonl");
-        let (link, time) = (self.link(&file, &file), seconds(line.time));
+        let link = self.link(&file, &file);
+        let time = seconds(line.time);
         let text = shortened(&serde_json::to_string(line).ok()?, CHARS_MAX);
         Some(format!("<br>{time} s {link} <code>{}</code>", escape(&text)))
     }

@@ -63,13 +63,15 @@ fn filter(search: &str, result: &str) -> String {
 }
 
 fn row(run: &OldRun) -> Vec<String> {
-    let (name, result) = (run.name(), run.result());
+    let name = run.name();
+    let result = run.result();
     let class = match result {
         "valid" => "pass",
         "violation" => "fail",
         _ => "undecided",
     };
-    let (link, name) = (address(&name), escape(&name));
+    let link = address(&name);
+    let name = escape(&name);
     let started = run.info.started.get(..19).unwrap_or_default().replace('T', " ");
     vec![
         format!("<a href=\"runs/{link}/\">{name}</a>"),

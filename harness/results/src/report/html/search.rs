@@ -17,7 +17,8 @@ use crate::stored::read_verdict;
 
 pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary>) -> String {
     let summary = compared.summary;
-    let (word, class) = (code_word(summary.exit_code), code_class(summary.exit_code));
+    let word = code_word(summary.exit_code);
+    let class = code_class(summary.exit_code);
     let mut page = head(&format!("{word}: search"), "form-action 'none'");
     page += &format!(
         "<header class=\"{class}\"><h1>{word} <span>{}</span></h1>{}</header>\n",

@@ -51,7 +51,8 @@ fn roles(lanes: &[Lane], time: u64, impaired: &BTreeMap<String, Vec<String>>) ->
     let mut sentences = Vec::new();
     let mut followers = Vec::new();
     for lane in lanes {
-        let (node, links) = (&lane.node, impaired.get(&lane.node));
+        let node = &lane.node;
+        let links = impaired.get(&lane.node);
         let behind = links.map_or_else(String::new, |others| {
             format!(", behind faulty links to {}", listed(others))
         });

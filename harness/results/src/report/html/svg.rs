@@ -51,7 +51,8 @@ impl TimeScale {
         let mut svg =
             format!("<line class=\"axis\" x1=\"0\" y1=\"{bottom}\" x2=\"100%\" y2=\"{bottom}\"/>");
         for (time, label) in self.ticks() {
-            let (x, y) = (self.x(time), bottom + 16.0);
+            let x = self.x(time);
+            let y = bottom + 16.0;
             let anchor = match x {
                 x if x < 2.0 => "start",
                 x if x > 98.0 => "end",
@@ -109,7 +110,8 @@ fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> 
     let mut labels: Vec<(f64, String)> = Vec::new();
     for fault in &run_verdict.faults {
         let Some(began) = fault.began else { continue };
-        let (from, to) = (scale.x(began), scale.x(fault.ended.unwrap_or(end)));
+        let from = scale.x(began);
+        let to = scale.x(fault.ended.unwrap_or(end));
         let class = if fault.effective { "band" } else { "vacuous" };
         let title = format!("{}: {}; {}", fault.id, fault.action, fault.effect);
         let _ = write!(
@@ -126,7 +128,8 @@ fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> 
     // Each name has a box of its own, which cuts it off before the next.
     let ends = labels.iter().skip(1).map(|(next, _)| next - 0.5).chain([100.0]);
     for ((from, name), to) in labels.iter().zip(ends) {
-        let (width, y) = (to - from, TOP - 4.0);
+        let width = to - from;
+        let y = TOP - 4.0;
         let _ = write!(
             svg,
             "<svg x=\"{from:.2}%\" width=\"{width:.2}%\"><text class=\"small\" y=\"{y}\">{name}</text></svg>"

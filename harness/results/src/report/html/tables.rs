@@ -35,7 +35,8 @@ pub(super) fn incidents(story: &Story<'_>) -> String {
 
 pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
     let row = |check: skipped::Row| {
-        let (class, word) = (class(check.verdict.unwrap_or(Verdict::Unknown)), check.word());
+        let class = class(check.verdict.unwrap_or(Verdict::Unknown));
+        let word = check.word();
         let name = format!("<span class=\"whole\">{}</span>", escape(&check.name));
         vec![name, format!("<b class=\"{class}\">{word}</b>"), escape(&check.detail)]
     };

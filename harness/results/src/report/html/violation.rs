@@ -33,7 +33,8 @@ pub(super) fn sections(
     quotes: &Quotes,
 ) -> String {
     let all = run_verdict.checks.iter().flat_map(|check| &check.violations);
-    let (mut firsts, mut others) = (vec![String::new(); story.entries.len()], Vec::new());
+    let mut firsts = vec![String::new(); story.entries.len()];
+    let mut others = Vec::new();
     for (number, violation) in (1..).zip(all) {
         let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
         let entry = place.map(|place| &story.entries[place]);
@@ -46,7 +47,8 @@ pub(super) fn sections(
         }
         match place.zip(entry) {
             Some((place, entry)) => {
-                let (check, text) = (escape(entry.check), escape(&entry.to_string()));
+                let check = escape(entry.check);
+                let text = escape(&entry.to_string());
                 firsts[place] = format!(
                     "<h2>Violation of {check}</h2>\n<p>{text}{}</p>{html}",
                     entry.lead_in()
@@ -170,7 +172,8 @@ fn row(run_data: &RunData, operation: &OperationReport, time: &BentTime) -> Stri
         Some(place) => format!("<a href=\"#op={place}\">{who}</a>"),
         None => who,
     };
-    let (from, outcome) = (time.x(operation.invoked), escape(&operation.outcome));
+    let from = time.x(operation.invoked);
+    let outcome = escape(&operation.outcome);
     let to = operation.completed.map_or(100.0, |end| time.x(end));
     let when = match operation.completed {
         Some(end) => format!("{} to {} s", seconds(operation.invoked), seconds(end)),

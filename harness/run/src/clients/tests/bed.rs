@@ -69,7 +69,8 @@ impl<'a> ToyRun<'a> {
             redelivers_within: Some(self.workload.quiet_time().as_nanos() as u64),
             ..work.checker_options(false)
         };
-        let (model, object) = (work.model(), work.custom.as_ref().map(ObjectFile::for_checker));
+        let model = work.model();
+        let object = work.custom.as_ref().map(ObjectFile::for_checker);
         let options = AnalysisOptions { model: Some(model), object, options, ..Default::default() };
         judge(&self.directory.path().join("history.jsonl"), &options).unwrap().judgement
     }
@@ -77,7 +78,8 @@ impl<'a> ToyRun<'a> {
 
 async fn run_phases(pool: &ClientPool, workload: &Workload, seed: u64) {
     let phase = |name| pool.recorder.record(Line::nemesis("phase", json!({ "phase": name })));
-    let (stop, never) = (CancellationToken::new(), CancellationToken::new());
+    let stop = CancellationToken::new();
+    let never = CancellationToken::new();
     pool.prepare(workload, LIMIT).await.unwrap();
     let clients = pool.open(workload, seed).await;
     phase("drive");

@@ -108,7 +108,8 @@ impl Client for Toy {
         operations: &[Operation],
         limit: Duration,
     ) -> Vec<Outcome> {
-        let (mut outcomes, mut entries) = (Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut entries = Vec::new();
         for mut operation in operations.iter().cloned() {
             let is_poll = operation.f() == "poll";
             if is_poll && self.quirk == Quirk::FirstOffsetForAll {
@@ -293,7 +294,8 @@ impl Object {
     }
 
     fn receive(&mut self, quirk: Quirk) -> Value {
-        let (now, delivery) = (Instant::now(), self.next());
+        let now = Instant::now();
+        let delivery = self.next();
         let Some((message, from)) = self.items.iter_mut().find(|(_, from)| *from <= now) else {
             return Value::Null;
         };

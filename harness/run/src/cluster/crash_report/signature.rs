@@ -70,7 +70,8 @@ impl Frames {
     /// of a name. Other threads may have printed lines in between, so only an empty line ends it.
     pub(super) fn read(report: &str, frame: Pattern, runtime: Pattern) -> Option<Self> {
         frame.find(first_lines(report, LINES_BEFORE_FRAMES_MAX))?;
-        let (mut frames, mut end_of_own) = (Vec::new(), None);
+        let mut frames = Vec::new();
+        let mut end_of_own = None;
         for found in frame.captures_iter(report) {
             let whole = found.get(0)?;
             if end_of_own.is_some_and(|end| report[end..whole.start()].contains("\n\n")) {

@@ -30,7 +30,8 @@ fn crash(log: &str) -> Crash {
 
 #[test]
 fn each_sample_has_a_signature_of_its_own() {
-    let (mut table, mut distinct) = (String::new(), BTreeSet::new());
+    let mut table = String::new();
+    let mut distinct = BTreeSet::new();
     for (name, log) in samples() {
         let what = signature(&log, &EXIT, 0).unwrap_or_default();
         table += &format!("{name}: {what}\n");
@@ -61,7 +62,8 @@ fn numbers_earlier_lines_and_lines_of_other_threads_change_no_signature() {
 fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
     let samples = samples();
     let is_named = |name: &str, end, seconds| signature(&samples[name], end, seconds).is_some();
-    let (abort, segv) = (&ProcessEnd::Signaled(6), &ProcessEnd::Signaled(11));
+    let abort = &ProcessEnd::Signaled(6);
+    let segv = &ProcessEnd::Signaled(11);
     for name in ["python-key", "node-throw", "rust-thread", "java-uncaught", "erlang-server"] {
         assert!(is_named(name, abort, 1), "{name}");
         assert!(!is_named(name, segv, 1) && !is_named(name, &EXIT, 60), "{name}");

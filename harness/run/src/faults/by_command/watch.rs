@@ -118,7 +118,8 @@ mod tests {
 
     /// One look a second: `x` shows the fault, `.` does not. The command ends at `|`.
     fn gone(seen: &str, by_effect: bool) -> Option<u64> {
-        let (mut looks, start) = (Looks { by_effect, ..Looks::default() }, Instant::now());
+        let mut looks = Looks { by_effect, ..Looks::default() };
+        let start = Instant::now();
         for (second, look) in (0..).zip(seen.chars()) {
             let now = Duration::from_secs(second);
             looks.waits_since = Some(start + now);

@@ -36,11 +36,13 @@ struct Node {
 #[async_trait]
 impl Inject for ClockChange {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
-        let (seed, recorder) = (context.planned.seed, context.system.recorder.clone());
+        let seed = context.planned.seed;
+        let recorder = context.system.recorder.clone();
         let (cluster, names, roles) = context.resolve(&self.node)?;
         cluster.ensure_running(&names)?;
         let is_reset = self.reset;
-        let (mut nodes, mut actions) = (Vec::new(), Vec::new());
+        let mut nodes = Vec::new();
+        let mut actions = Vec::new();
         for name in &names {
             let own = clock_change(self, name, seed);
             let action = words(&own, &roles.describe(name));
@@ -53,7 +55,9 @@ impl Inject for ClockChange {
                     let mut line = NodeLine::new(name).pid(began.pid);
                     line = note(line, "before_ns", &began.before);
                     line = note(line, "during_ns", &began.during);
-                    let (name, before, during) = (name.clone(), began.before, began.during);
+                    let name = name.clone();
+                    let before = began.before;
+                    let during = began.during;
                     nodes.push(Node { name, before, during, line });
                     actions.push(action);
                 }

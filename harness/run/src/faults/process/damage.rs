@@ -41,13 +41,11 @@ impl Inject for FileDamage {
         let seed = context.planned.seed;
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let who = roles.describe_all(&names);
-        let (mut nodes, action) = (
-            Vec::new(),
-            match self.change() {
-                Some(change) => format!("damage {} of {who}: {}", self.files, change.describe()),
-                None => format!("copy {} of {who}, to bring them back", self.files),
-            },
-        );
+        let mut nodes = Vec::new();
+        let action = match self.change() {
+            Some(change) => format!("damage {} of {who}: {}", self.files, change.describe()),
+            None => format!("copy {} of {who}, to bring them back", self.files),
+        };
         match self.change() {
             Some(_) => cluster.ensure_up(&names)?,
             None => cluster.ensure_running(&names)?,
@@ -114,7 +112,8 @@ impl Injected for DamagedNodes {
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let repairs_itself = system.system.follows_node_contract();
         let cluster = &mut system.cluster;
-        let (fault, seed) = (&self.fault, self.seed);
+        let fault = &self.fault;
+        let seed = self.seed;
         let mut report = Report::new();
         // With several nodes, one of them may have had no file to damage.
         let mut is_effect = false;

@@ -49,17 +49,20 @@ struct Disturbed {
 #[async_trait]
 impl Inject for Disk {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
-        let (id, seed) = (context.planned.id.as_str(), context.planned.seed);
+        let id = context.planned.id.as_str();
+        let seed = context.planned.seed;
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let mut nodes = Vec::new();
         for name in &names {
-            let (pid, calls) = (cluster.pid(name)?, cluster.file_calls(name)?);
+            let pid = cluster.pid(name)?;
+            let calls = cluster.file_calls(name)?;
             nodes.push(Node { name: name.clone(), pid, calls, gave_up: None });
         }
         for (number, node) in nodes.iter().enumerate() {
             node.calls.begin(id, self, seed.wrapping_add(number as u64));
         }
-        let (on, what) = (self.on.name(), self.disturbance().describe());
+        let on = self.on.name();
+        let what = self.disturbance().describe();
         let action = format!("{on} of {} on {} {what}", self.files, roles.describe_all(&names));
         let lines = nodes.iter().map(Node::line).collect();
         let disturbed = DisturbedNodes { id: id.to_string(), fault: self.clone(), nodes };
@@ -215,7 +218,8 @@ mod tests {
         let node = Node { name: "n1".into(), pid: 7, calls: calls.clone(), gave_up: None };
         let mut disturbed = DisturbedNodes { id: "f1".into(), fault, nodes: vec![node] };
         let mut explains = |pid| {
-            let (node, status) = ("n1".to_string(), ProcessEnd::Signaled(6));
+            let node = "n1".to_string();
+            let status = ProcessEnd::Signaled(6);
             let exit = Exit {
                 is_supervised: false,
                 node,

@@ -65,7 +65,8 @@ impl Node {
     /// Counts the complaints in the logs of the node since the limit was set.
     fn complaints(&self) -> usize {
         let count = |(path, length): &(PathBuf, u64)| -> std::io::Result<usize> {
-            let (mut log, mut text) = (std::fs::File::open(path)?, Vec::new());
+            let mut log = std::fs::File::open(path)?;
+            let mut text = Vec::new();
             log.seek(SeekFrom::Start(*length))?;
             log.read_to_end(&mut text)?;
             let text = String::from_utf8_lossy(&text).to_lowercase();
@@ -107,7 +108,8 @@ impl Injected for LimitedNodes {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
         for node in self.nodes {
-            let (complaints, Limited { pid, after, .. }) = (node.complaints(), &node.limited);
+            let complaints = node.complaints();
+            let Limited { pid, after, .. } = &node.limited;
             report.effective &= complaints > 0;
             let mut line = node.line();
             line = line.complaints(complaints as u64);

@@ -31,8 +31,10 @@ struct PowerlessNodes {
 impl Inject for PowerLoss {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let mut random = stream(context.planned.seed, "torn writes");
-        let (system, recorder) = (context.system.system.clone(), context.system.recorder.clone());
-        let (layout, since) = (context.system.layout.clone(), recorder.now().as_nanos() as u64);
+        let system = context.system.system.clone();
+        let recorder = context.system.recorder.clone();
+        let layout = context.system.layout.clone();
+        let since = recorder.now().as_nanos() as u64;
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let torn = self.torn.map(|torn| match torn.of {
             workload::TornWrite::Last => TornWrite::Last,
@@ -87,7 +89,8 @@ impl Injected for PowerlessNodes {
 }
 
 fn warning(lost: &PowerLost) -> Option<String> {
-    let (node, file) = (&lost.node, lost.spared.as_ref()?.display());
+    let node = &lost.node;
+    let file = lost.spared.as_ref()?.display();
     Some(format!(
         "{node} was writing {file}, which a power loss does not affect: if it holds state, add its \
          directory to `data`"

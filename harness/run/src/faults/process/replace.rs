@@ -45,7 +45,8 @@ struct ReplacedNode {
 #[async_trait]
 impl Inject for Replace {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
-        let (system, all) = (context.system.system.clone(), context.system.layout.voters());
+        let system = context.system.system.clone();
+        let all = context.system.layout.voters();
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let [node] = names.as_slice() else { bail!("one node is meant") };
         cluster.ensure_up(&names)?;
@@ -56,7 +57,9 @@ impl Inject for Replace {
         let removal = operator.clone();
         let removal = tokio::spawn(async move { removal.insist(MemberChange::Remove).await });
         let removal = AbortOnDropHandle::new(removal);
-        let (node, removed, added) = (node.clone(), None, None);
+        let node = node.clone();
+        let removed = None;
+        let added = None;
         let action = format!("kill and remove {}", roles.describe(&node));
         let replaced = ReplacedNode { node, ended, aside, operator, removal, removed, added };
         Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))

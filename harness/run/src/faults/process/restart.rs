@@ -43,7 +43,8 @@ impl Inject for Restart {
         let (cluster, names, roles) = context.resolve(&self.node)?;
         cluster.ensure_running(&names)?;
         let new = |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
-        let (how, every) = (self.how, self.every);
+        let how = self.how;
+        let every = self.every;
         let nodes = names.iter().map(new).collect();
         let mut restarting = RestartedNodes { how, every, next: Instant::now(), nodes };
         restarting.round(cluster).await;

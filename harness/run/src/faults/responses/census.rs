@@ -39,7 +39,8 @@ impl Census {
     /// Counts a request, and returns its name.
     pub(super) fn count(&self, link: &LinkName, turn: Turn<'_>) -> String {
         let (_, client) = link;
-        let (request, mut kinds) = (describe(turn.request), self.0.lock().expect(NO_PANIC));
+        let request = describe(turn.request);
+        let mut kinds = self.0.lock().expect(NO_PANIC);
         for kind in request.kinds {
             // A pattern would store the secret, or never match without it.
             let has_secret = *masked_bytes(kind.name.as_bytes()) != *kind.name.as_bytes();

@@ -68,7 +68,8 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
         let fail = [name("victim", victim), timed(time, json!({ "disk": disk })), writer.run_on()];
         // A restart repairs what is broken only in memory, so one variant has none.
         for (words, ending) in [("", vec![]), (", and restart it", writer.expose(victim))] {
-            let (name, is_last) = (format!("fail {what} of {victim}{words}"), ending.is_empty());
+            let name = format!("fail {what} of {victim}{words}");
+            let is_last = ending.is_empty();
             let scenario = writer.scenario(Family::Disk, name, vec![fail.concat(), ending]);
             // Only if later writes succeed can a failed one leave a hole, and a leader steps down.
             let weight = match (disk["share"].is_null(), victim) {

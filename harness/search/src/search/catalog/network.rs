@@ -42,8 +42,8 @@ pub(super) fn links(writer: &Writer<'_>) -> Vec<Scenario> {
             let busy = writer.scenario(Family::Network, format!("{state}; {event}"), steps);
             // A reset matters only while messages are in flight, and new writes repair its damage.
             let weight = if state == SLOW && busy.needs.has("connections") { 3.0 } else { 1.0 };
-            let (name, setup) =
-                (format!("idle; {}", busy.name), busy.setup.clone().with(IDLE, true));
+            let name = format!("idle; {}", busy.name);
+            let setup = busy.setup.clone().with(IDLE, true);
             all.push(Scenario { name, setup, weight, ..busy.clone() }.choosing(&[state, IDLE]));
             all.push(busy.choosing(&[state, "busy"]));
         }

@@ -62,7 +62,9 @@ pub(super) fn returns(writer: &Writer<'_>) -> Vec<Scenario> {
         1 => vec![(1, 1)],
         minority => vec![(1, 1), (1, minority), (minority, minority)],
     };
-    let (leader, follower, mut all) = (writer.leader(), writer.follower(), Vec::new());
+    let leader = writer.leader();
+    let follower = writer.follower();
+    let mut all = Vec::new();
     for (victims, others) in widths {
         for (target, fault) in writer.absences() {
             let first = Faulty { name: "victim", fault, target: &target, nodes: victims };
@@ -107,7 +109,8 @@ fn one_return(
         },
     ];
     let may_stall = first.target == "leader" && !writer.timing.fails_over(first.fault);
-    let (first, second) = (first.words(), second.words());
+    let first = first.words();
+    let second = second.words();
     let mut scenario = writer.scenario(Family::Return, format!("{first}; {second} {when}"), steps);
     if may_stall {
         scenario.postpone();

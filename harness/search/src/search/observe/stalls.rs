@@ -60,7 +60,8 @@ impl Observed<'_> {
     }
 
     fn sighting_of(&self, Stalled { kind, certainty, mut summary, wait }: Stalled) -> Sighting {
-        let (workload, all) = (&self.job.workload, list(&self.job.workload["faults"]));
+        let workload = &self.job.workload;
+        let all = list(&self.job.workload["faults"]);
         let rule = wait.map(|(rule, _)| rule).or_else(|| self.spans.len().checked_sub(1));
         let rules = Vec::from_iter(rule.map_or(0..all.len(), |rule| rule..rule + 1));
         let kind = if self.may_stay_broken(kind) { Stall::Other } else { kind };

@@ -19,7 +19,8 @@ pub(super) struct Wait<'a> {
 
 impl<'a> Wait<'a> {
     fn of(event: &'a Event) -> Option<Self> {
-        let (line, is_after_rule) = (FaultLine::of(event), !Note::Waited.is(event));
+        let line = FaultLine::of(event);
+        let is_after_rule = !Note::Waited.is(event);
         let is_for_cluster = match is_after_rule {
             // The cluster served in a wait for its baseline or its digests.
             true => {

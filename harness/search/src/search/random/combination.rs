@@ -24,8 +24,8 @@ const EFFECTIVE: Duration = Duration::from_millis(500);
 /// Returns the scenario of some seeds, unless it has no fault.
 pub(super) fn scenario(jobs: &Jobs<'_>, pool: &Pool, seeds: &[u64]) -> Option<Scenario> {
     let (cluster, moves) = seeds.split_first()?;
-    let (mut random, writers) =
-        (stream(*cluster, "cluster"), Writer::all(jobs.subject, &jobs.state.timing));
+    let mut random = stream(*cluster, "cluster");
+    let writers = Writer::all(jobs.subject, &jobs.state.timing);
     let writer = if random.chance(0.25) { *random.pick(&writers)? } else { writers[0] };
     let mut combination = Combination::new(jobs, pool, writer);
     moves.iter().for_each(|seed| combination.add_move(&mut stream(*seed, "move")));
@@ -113,8 +113,8 @@ impl<'a> Combination<'a> {
         let place = options.as_object_mut().and_then(|it| it.values_mut().find(|it| *it == VICTIM));
         let can_heal_by_name =
             place.map(|place| *place = target.into()).is_some() && NODES.contains(&target);
-        let (words, fault) =
-            (format!("{} {}", entry.kind, in_line(&options)), json!({ &entry.kind: options }));
+        let words = format!("{} {}", entry.kind, in_line(&options));
+        let fault = json!({ &entry.kind: options });
         let time = self.writer.timing.t(if random.chance(0.5) { 0.3 } else { 1.5 }).max(EFFECTIVE);
         let steps = match entry.effect {
             Effect::Acts => timed(INSTANT, fault),

@@ -11,7 +11,9 @@ use crate::search::record::{Ending, FORMAT, Header, Line, Purpose};
 use crate::search::{Archive, Summary};
 
 fn header(shard: &str, revision: &str) -> Header {
-    let (system, variant, shard) = ("toy".into(), Variant::default(), shard.parse().unwrap());
+    let system = "toy".into();
+    let variant = Variant::default();
+    let shard = shard.parse().unwrap();
     Header {
         format: FORMAT,
         system,
@@ -26,7 +28,8 @@ fn header(shard: &str, revision: &str) -> Header {
 
 /// Writes a shard with one run. Without an ending, it was killed.
 fn shard(directory: &Path, name: &str, violations: &[&str], why_unknown: Option<Option<&str>>) {
-    let (mut archive, header) = (Archive::open(directory, false).unwrap(), header(name, "a"));
+    let mut archive = Archive::open(directory, false).unwrap();
+    let header = header(name, "a");
     let shard = header.shard;
     archive.claim(header).unwrap();
     let run = record(Purpose::Baseline, &workload(&[]), violations);
@@ -85,7 +88,8 @@ fn only_the_same_search_resumes_even_after_a_torn_line() {
 #[test]
 fn files_of_others_are_neither_removed_nor_read() {
     let place = tempfile::tempdir().unwrap();
-    let (own, other) = (place.path().join("own"), place.path().join("other"));
+    let own = place.path().join("own");
+    let other = place.path().join("other");
     std::fs::create_dir_all(own.join("trials/mine")).unwrap();
     assert!((0..2).all(|_| Archive::open(&own, true).is_err()) && own.join("trials/mine").is_dir());
 

@@ -69,9 +69,11 @@ pub(super) fn points() -> Vec<CrashPoint> {
 }
 
 pub(super) fn jobs<'a>(subject: &'a Subject, state: &'a State) -> Jobs<'a> {
-    let (time, number) = (Duration::from_secs(1_800), state.next_number);
+    let time = Duration::from_secs(1_800);
+    let number = state.next_number;
     let known = Box::leak(Box::default());
-    let (running, clusters_max) = (Vec::new(), 1);
+    let running = Vec::new();
+    let clusters_max = 1;
     Jobs { subject, known, state, running, number, seed: number, time, clusters_max, left: 1_800.0 }
 }
 
@@ -116,8 +118,10 @@ pub(super) fn explore(
 #[test]
 fn every_scenario_has_its_own_name_and_is_a_valid_workload() {
     for name in ["raft", "etcd", "consul", "galera", "postgres"] {
-        let (subject, state) = (subject(name), State { timing: timing(), ..State::default() });
-        let (mut by_setup, mut names) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        let subject = subject(name);
+        let state = State { timing: timing(), ..State::default() };
+        let mut by_setup = BTreeMap::<_, Vec<_>>::new();
+        let mut names = BTreeSet::new();
         for scenario in catalog(&subject).into_iter().filter(|it| it.family != Family::Swarm) {
             assert!(names.insert(scenario.name.clone()), "{name}: {}", scenario.name);
             by_setup.entry(Vec::from_iter(scenario.setup.choices())).or_default().push(scenario);
@@ -132,8 +136,10 @@ fn every_scenario_has_its_own_name_and_is_a_valid_workload() {
 
 #[test]
 fn shrinking_keeps_every_scenario_valid() {
-    let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
-    let (mut rules, mut workload) = (BTreeMap::new(), Value::Null);
+    let subject = subject("etcd");
+    let state = State { timing: timing(), ..State::default() };
+    let mut rules = BTreeMap::new();
+    let mut workload = Value::Null;
     let is_usual = |it: &Scenario| ![Family::Swarm, Family::OtherSize].contains(&it.family);
     for scenario in catalog(&subject).into_iter().filter(is_usual) {
         let setup = scenario.setup.clone();
@@ -259,7 +265,8 @@ fn power_loss_is_given_up_only_after_its_clusters_have_failed() {
 
 #[test]
 fn family_that_was_not_reached_gets_a_second_cluster_first() {
-    let (subject, failing) = (subject("raft"), Purpose::Explore(Family::NewCluster));
+    let subject = subject("raft");
+    let failing = Purpose::Explore(Family::NewCluster);
     let families = BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family)).len();
     let jobs = explore(&subject, families + 4, |job| job.purpose == failing);
     assert_eq!(jobs.iter().filter(|job| job.purpose == failing).count(), 2);

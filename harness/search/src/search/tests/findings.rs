@@ -93,7 +93,8 @@ fn released_line_accepts_renamed_stale_reads_until_a_plain_one_joins_them() {
 
 #[test]
 fn known_violation_can_be_accepted_for_certain_faults_only() {
-    let (state, easy) = (easy_and_hard_loss(), format!("{LOST}; needs: power_loss of all nodes"));
+    let state = easy_and_hard_loss();
+    let easy = format!("{LOST}; needs: power_loss of all nodes");
     assert_eq!(exit_code(&state, &easy), ExitCode::Violation);
     assert_eq!(
         exit_code(&state, &format!("{easy}\n{LOST}; needs: pause + power_loss")),
@@ -174,7 +175,8 @@ fn violation_that_never_reproduces_fails_the_search_unless_it_is_a_rare_timeout(
 
 #[test]
 fn faults_are_not_called_needed_if_the_run_without_them_failed() {
-    let (mut state, kill) = (State::default(), workload(&[&["kill"]]));
+    let mut state = State::default();
+    let kill = workload(&[&["kill"]]);
     state.add(&Line::Run(Box::new(record(EXPLORE, &kill, &[LOST]))));
     while let Some((_, next)) = state.findings.groups()[0].clone().next {
         let mut run = record(Purpose::Confirm, &next, &[LOST]);
@@ -194,7 +196,8 @@ fn scenario_passes_only_on_a_cluster_that_keeps_working() {
         let mut state = State::default();
         state.add(&Line::Scenarios(vec![(Family::Return, "a".into())]));
         let mut run = record(EXPLORE, &workload(&[&["kill"]]), violations);
-        let (name, needs) = ("a".into(), Needs::default());
+        let name = "a".into();
+        let needs = Needs::default();
         run.scenarios.push(Played { name, needs, seconds: 1.0, ..Played::default() });
         state.add(&Line::Run(Box::new(run)));
         assert_eq!(state.scenarios["a"].has_passed, has_passed, "{violations:?}");
@@ -203,7 +206,8 @@ fn scenario_passes_only_on_a_cluster_that_keeps_working() {
 
 #[test]
 fn conclusion_says_if_no_disk_fault_could_run() {
-    let (mut state, mut run) = (State::default(), record(Purpose::Files, &workload(&[]), &[]));
+    let mut state = State::default();
+    let mut run = record(Purpose::Files, &workload(&[]), &[]);
     run.outcome = Outcome::Failed("no start".into());
     state.add(&Line::Run(Box::new(run)));
     assert!(conclude(&state, &[], &Known::default()).1.ends_with(", without disk faults"));
@@ -252,7 +256,8 @@ fn every_confirming_run_is_counted() {
 
 #[test]
 fn fault_that_only_lets_time_pass_is_not_needed() {
-    let (mut state, mut next) = (State::default(), workload(&[&["pause"], &["kill"]]));
+    let mut state = State::default();
+    let mut next = workload(&[&["pause"], &["kill"]]);
     next["duration"] = "1m".into();
     next["expect"]["stall_limit"] = "10s".into();
     state.add(&Line::Run(Box::new(record(EXPLORE, &next, &[LOST]))));

@@ -86,7 +86,8 @@ fn degradation_is_a_finding_if_it_recurs() {
 
 #[test]
 fn every_cluster_waits_out_the_full_limit() {
-    let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let state = State { timing: timing(), ..State::default() };
     let returns =
         scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(1).collect();
     let purpose = Purpose::Explore(Family::Return);
@@ -107,8 +108,8 @@ fn search_that_mostly_stalls_can_shorten_the_wait_but_not_the_limit_of_a_finding
     let mut state = State::default();
     observe(&mut state, Stall::Outage, Certainty::Violation, false);
     assert!(state.mostly_stalls());
-    let (subject, timing) =
-        (subject("etcd"), Timing { shortens_waits: true, longest_wait: 30.0, ..timing() });
+    let subject = subject("etcd");
+    let timing = Timing { shortens_waits: true, longest_wait: 30.0, ..timing() };
     let limits = [subject.stall_limit(&timing), subject.recovery(&timing)];
     assert_eq!(limits.map(|limit| limit.as_secs()), [10, 90]);
 }

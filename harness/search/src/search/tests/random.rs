@@ -42,7 +42,8 @@ fn kinds(subject: &Subject, state: &State) -> String {
 #[test]
 fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
     for name in ["raft", "etcd", "galera", "postgres"] {
-        let (subject, state) = (subject(name), learned(&[]));
+        let subject = subject(name);
+        let state = learned(&[]);
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for scenario in drawn(&subject, &state) {
             let key = (Vec::from_iter(scenario.setup.choices()), scenario.needs.losses());
@@ -96,7 +97,8 @@ fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
 
 #[test]
 fn only_a_combination_that_reached_a_new_situation_is_varied() {
-    let (mut state, mut run) = (learned(&[]), record(RANDOM, &Value::Null, &[]));
+    let mut state = learned(&[]);
+    let mut run = record(RANDOM, &Value::Null, &[]);
     let played =
         |seed| Played { seeds: vec![seed; 3], situations: [7].into(), ..Played::default() };
     run.scenarios = vec![played(1), played(2)];

@@ -44,7 +44,8 @@ fn only_a_run_that_decides_a_finding_gets_more_than_an_eighth() {
 fn slow_system_gets_fewer_registers_to_read_at_the_end() {
     let subject = subject("etcd");
     let most = |rate| {
-        let (timing, setup) = (Timing { rate, ..timing() }, subject.default_setup());
+        let timing = Timing { rate, ..timing() };
+        let setup = subject.default_setup();
         let of = |seed| subject.with_rules(&setup, vec![json!({})], &timing, timing.t(9.0), seed);
         (0..9).filter_map(|seed| of(seed)["workload"]["keys"].as_u64()).max()
     };
@@ -53,7 +54,8 @@ fn slow_system_gets_fewer_registers_to_read_at_the_end() {
 
 #[test]
 fn failover_after_a_partition_bounds_the_other_measurements() {
-    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
     state.timing.failover.remove("kill");
     assert_eq!(jobs(&subject, &state).learning().unwrap().scenarios[0].steps[2]["within"], "10s");
 }
@@ -81,7 +83,8 @@ fn clients_send_more_where_followers_refuse() {
 
 #[test]
 fn learning_runs_start_together() {
-    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
     state.timing.failover.clear();
     let mut started = Vec::new();
     while let Some(job) =
@@ -95,7 +98,8 @@ fn learning_runs_start_together() {
 
 #[test]
 fn failover_that_failed_after_only_one_fault_is_measured_again() {
-    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
     let mut run = record(Purpose::Failover, &Value::Null, &[]);
     run.timing.failover = [("pause".into(), None)].into();
     for next in [Purpose::Failover, Purpose::Files] {
@@ -110,7 +114,8 @@ fn failover_that_failed_after_only_one_fault_is_measured_again() {
 
 #[test]
 fn learning_gets_a_third_of_the_time() {
-    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let mut state = State { timing: timing(), ..State::default() };
     let turns = [Purpose::Failover, EXPLORE, EXPLORE].map(|purpose| {
         state.add(&line(record(purpose, &Value::Null, &[])));
         jobs(&subject, &state).is_turn_to_learn()
@@ -120,7 +125,8 @@ fn learning_gets_a_third_of_the_time() {
 
 #[test]
 fn new_leader_without_a_write_is_a_failover_time_and_no_warning() {
-    let (mut state, mut run) = (State::default(), record(Purpose::Failover, &Value::Null, &[]));
+    let mut state = State::default();
+    let mut run = record(Purpose::Failover, &Value::Null, &[]);
     run.timing.failover = [("pause".into(), None)].into();
     run.timing.missed =
         [("pause".into(), MissedFailover { waited: 60.0, election: Some(3.0) })].into();
@@ -132,7 +138,8 @@ fn new_leader_without_a_write_is_a_failover_time_and_no_warning() {
 
 #[test]
 fn last_cluster_ends_its_faults_before_the_search_ends_and_is_still_valid() {
-    let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let subject = subject("etcd");
+    let state = State { timing: timing(), ..State::default() };
     let duration = |left| {
         let returns =
             scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(9).collect();

@@ -10,7 +10,8 @@ impl Workload {
 
     /// Whether clients write the value 0, which programs tend to take for "nothing".
     pub fn writes_zero(&self) -> bool {
-        let (kind, system) = (self.workload.kind.profile(), &self.system);
+        let kind = self.workload.kind.profile();
+        let system = &self.system;
         let by_default = match system.maelstrom.is_some() && kind.maelstrom_omits_zero {
             true => false,
             false => system.file.is_none() || !kind.has_optional_value,

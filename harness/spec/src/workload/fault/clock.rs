@@ -173,8 +173,10 @@ impl FromStr for Amount {
     fn from_str(text: &str) -> Result<Self, String> {
         let (least, most) = text.split_once("..").unwrap_or((text, text));
         let wrong = || format!("`{text}` is not a clock offset; write +1d, -300s or 4ms..262s");
-        let (least, most) = (milliseconds(least), milliseconds(most));
-        let (least, most) = (least.ok_or_else(wrong)?, most.ok_or_else(wrong)?);
+        let least = milliseconds(least);
+        let most = milliseconds(most);
+        let least = least.ok_or_else(wrong)?;
+        let most = most.ok_or_else(wrong)?;
         if least.abs().max(most.abs()) > MOST {
             return Err(format!("`{text}` is more than ten years"));
         }

@@ -169,7 +169,8 @@ impl Packets {
     }
 
     fn delay_words(&self) -> Option<String> {
-        let (base, jitter) = (duration_words(self.delay), duration_words(self.jitter));
+        let base = duration_words(self.delay);
+        let jitter = duration_words(self.jitter);
         match self.distribution {
             _ if self.delay.is_zero() && self.jitter.is_zero() => None,
             _ if self.jitter.is_zero() => Some(format!("{base} delay")),

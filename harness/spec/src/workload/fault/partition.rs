@@ -75,7 +75,8 @@ impl TryFrom<RawPartition> for Partition {
             (None, None, Some(grudge)) => Cut::Grudge(grudge.into_iter().collect()),
             _ => return Err("a partition has exactly one of `isolate`, `shape` and `grudge`"),
         };
-        let (mode, clients) = (mode.unwrap_or_default(), clients.unwrap_or_default());
+        let mode = mode.unwrap_or_default();
+        let clients = clients.unwrap_or_default();
         let follow = follow.unwrap_or_default();
         Ok(Self { cut, direction, mode, clients, flapping, follow })
     }

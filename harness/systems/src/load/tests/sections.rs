@@ -289,7 +289,8 @@ fn port_above_the_last_one_is_refused_wherever_it_stands() {
         std::fs::write(place("w.yaml"), workload).unwrap();
         load(&place("w.yaml")).err().map(|error| error.to_string()).unwrap_or_default()
     };
-    let (tcp, given) = ("tcp: { port: 80 }", "'{{ with.port }}'");
+    let tcp = "tcp: { port: 80 }";
+    let given = "'{{ with.port }}'";
     assert_eq!(problems(tcp, given, "port: 81"), "");
     let expected = "`port: 80000` is not a valid port";
     let url = "`http://10.0.0.1:80000/` needs a port";

@@ -11,7 +11,8 @@ fn errors(steps: &str) -> String {
 
 #[test]
 fn names_heals_and_held_operations_are_validated() {
-    let (name, kill) = ("{ name: { v: leader } }", "inject: [kill: { node: $v }]");
+    let name = "{ name: { v: leader } }";
+    let kill = "inject: [kill: { node: $v }]";
     let file = "on: { file: { node: $v, on: fsync } }";
     assert_eq!(errors(&format!("{name}, {{ {file}, within: 1s, {kill} }}, {{ heal: $v }}")), "");
     for (steps, words) in [

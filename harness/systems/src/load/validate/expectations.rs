@@ -90,7 +90,8 @@ impl Validation<'_> {
     fn copies(&mut self) {
         let Some(copies) = self.workload.expect.copies else { return };
         let path = path!["expect", "copies"];
-        let (system, layout) = (&self.workload.system, self.workload.system.layout());
+        let system = &self.workload.system;
+        let layout = self.workload.system.layout();
         let nodes = layout.voters().len();
         let counted = if nodes < layout.nodes.len() { "voters" } else { "nodes" };
         let copies = copies.of(nodes);
@@ -104,7 +105,8 @@ impl Validation<'_> {
 
     /// Refuses limits for queues where there are none, unless the seed draws the objects.
     fn drains(&mut self) {
-        let (workload, expect) = (self.workload, &self.workload.expect);
+        let workload = self.workload;
+        let expect = &self.workload.expect;
         let has_queues = workload.workload.has_queues() || workload.draws_objects();
         for (key, limit) in [
             ("drains_within", expect.drains_within),

@@ -30,7 +30,8 @@ impl Validation<'_> {
         let rule = &self.workload.faults[number];
         let rule_path = path!["faults", number];
         let key = |key: &str| extended(&rule_path, [key.into()]);
-        let (duration, length) = (self.workload.duration, rule.length());
+        let duration = self.workload.duration;
+        let length = rule.length();
         let long = if rule.in_sequence { key("sequence") } else { key("for") };
         match &rule.when {
             When::Every(period) => {

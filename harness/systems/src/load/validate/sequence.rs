@@ -11,7 +11,8 @@ use super::{Validation, extended, step_path};
 
 impl Validation<'_> {
     pub(super) fn sequence(&mut self, number: usize, rule: &FaultRule) {
-        let (mut names, mut injected) = (BTreeSet::new(), Vec::new());
+        let mut names = BTreeSet::new();
+        let mut injected = Vec::new();
         if let When::On(trigger, _) = &rule.when {
             let path = path!["faults", number, "on"];
             self.variables(&path, trigger.targets(), &names);

@@ -8,7 +8,8 @@ use crate::system_file::file::SystemFile;
 
 impl Validation<'_> {
     pub(super) fn suite(&mut self) {
-        let (workload, map) = (self.workload, self.map);
+        let workload = self.workload;
+        let map = self.map;
         let has = |section, key| map.key_at(&[section, key]).is_some();
         if workload.workload.kind != ObjectKind::Commands {
             for (section, key) in [("clients", "rate"), ("workload", "keys")] {
@@ -44,7 +45,8 @@ impl Validation<'_> {
     }
 
     fn suite_nodes(&mut self, suite: &Suite) {
-        let (system, layout) = (&self.workload.system, self.workload.system.layout());
+        let system = &self.workload.system;
+        let layout = self.workload.system.layout();
         for (key, is_given) in
             [("on", suite.on.is_some()), ("await_setup", suite.await_setup.is_some())]
         {

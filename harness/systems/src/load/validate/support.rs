@@ -338,7 +338,8 @@ fn unobservable(trigger: &Trigger) -> Option<&'static str> {
 
 /// Returns why a fault cannot be injected into an existing cluster.
 fn of_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
-    let (name, kind) = (&file.name, fault.kind());
+    let name = &file.name;
+    let kind = fault.kind();
     if !BY_HOOK.contains(&kind) {
         return Some(format!(
             "Faultline cannot inject this fault into nodes that it did not start: define a hook \

@@ -48,7 +48,8 @@ impl Validation<'_> {
              true`, as `kind: kafka` has (docs/client-adapters.md)";
         self.require(chooses_nodes || !work.has_sessions(), &path!["workload", "mix"], message);
         let can_pipeline = matches!(client, Some(ClientSpec::Adapter(_)));
-        let (path, message) = (path!["workload", "in_flight"], "this needs a client adapter");
+        let path = path!["workload", "in_flight"];
+        let message = "this needs a client adapter";
         self.require(can_pipeline || work.in_flight.is_none(), &path, message);
         let message = "the final reads go to every node, so the adapter cannot have `all_nodes`";
         self.require(!(chooses_nodes && work.is_eventual()), &path!["workload", "kind"], message);

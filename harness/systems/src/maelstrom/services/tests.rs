@@ -65,7 +65,8 @@ fn lin_kv_always_returns_the_latest_value() {
 #[test]
 fn seq_kv_serves_stale_but_monotonic_reads() {
     let mut services = Services::new(1);
-    let (mut last, mut stale) = (None, 0);
+    let mut last = None;
+    let mut stale = 0;
     for value in 0..200 {
         write(&mut services, "seq-kv", "n1", value);
         assert_eq!(read(&mut services, "seq-kv", "n1"), Some(value), "its own write");

@@ -34,8 +34,10 @@ impl MessageRelay {
         messages: Arc<MessageLinks>,
         onward: impl Fn(&str, &str) -> SocketAddr,
     ) -> anyhow::Result<Self> {
-        let (mut entrances, mut dialers) = (BTreeMap::new(), BTreeMap::new());
-        let (mut late, mut tasks) = (BTreeMap::new(), JoinSet::new());
+        let mut entrances = BTreeMap::new();
+        let mut dialers = BTreeMap::new();
+        let mut late = BTreeMap::new();
+        let mut tasks = JoinSet::new();
         for from in nodes {
             let identity = load(certificates, from, None)?;
             let dialer = dialing()?;
@@ -132,14 +134,18 @@ mod tests {
         let dialer = dialing().unwrap();
         let addresses = BTreeMap::from([("n2".parse().unwrap(), relay.entrance("n1", "n2"))]);
         let sender = Peers::dial(&dialer, &identity("n1", "n2"), &addresses, |_| {}).unwrap();
-        let (sender, connection, handshake) = (Arc::new(sender), None, Duration::ZERO);
+        let sender = Arc::new(sender);
+        let connection = None;
+        let handshake = Duration::ZERO;
         Ends { relay, sender, receiver, connection, handshake, directory, _dialer: dialer }
     }
 
     fn append(term: u64, index: u64) -> Message {
         let entry = Entry { index: LogIndex(index), term: Term(term), payload: Payload::Noop };
-        let (prev_index, prev_term) = (LogIndex(index - 1), Term(term));
-        let (entries, commit) = (vec![entry], LogIndex(0));
+        let prev_index = LogIndex(index - 1);
+        let prev_term = Term(term);
+        let entries = vec![entry];
+        let commit = LogIndex(0);
         Message {
             term: Term(term),
             body: Body::AppendEntries { prev_index, prev_term, entries, commit, round: index },

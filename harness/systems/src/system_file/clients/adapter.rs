@@ -71,8 +71,10 @@ pub(super) struct AdapterClient {
 
 impl AdapterClient {
     pub(super) fn new(spec: Arc<AdapterSpec>, number: usize, context: &ClientContext) -> Self {
-        let (open, starting) = (BTreeMap::new(), BTreeMap::new());
-        let (name, context) = (format!("c{number}"), context.clone());
+        let open = BTreeMap::new();
+        let starting = BTreeMap::new();
+        let name = format!("c{number}");
+        let context = context.clone();
         Self { spec, name, first_node: None, context, open, starting }
     }
 
@@ -133,7 +135,8 @@ impl AdapterClient {
             return Ok(adapter);
         }
         let starting = self.starting.entry(node.to_string()).or_insert_with(|| {
-            let (spec, context) = (self.spec.clone(), self.context.clone());
+            let spec = self.spec.clone();
+            let context = self.context.clone();
             let ends = (self.name.clone(), node.to_string());
             AbortOnDropHandle::new(tokio::spawn(async move {
                 let start = context
@@ -218,7 +221,8 @@ impl Adapter {
         let scope = &context.scopes[&ends.1];
         let mut adapter = Self::spawn(spec, scope, context, ends)?;
         let nodes: Vec<_> = context.scopes.keys().collect();
-        let (node_id, target) = (&adapter.ends.0, NODE_ADDRESS.render(scope)?);
+        let node_id = &adapter.ends.0;
+        let target = NODE_ADDRESS.render(scope)?;
         let init =
             json!({ "type": "init", "node_id": node_id, "node_ids": nodes, "target": target });
         let mut responses = [None];
@@ -263,7 +267,8 @@ impl Adapter {
         bodies: Vec<Value>,
         responses: &mut [Option<Value>],
     ) -> Result<(), String> {
-        let (mut open, mut lines) = (BTreeMap::new(), String::new());
+        let mut open = BTreeMap::new();
+        let mut lines = String::new();
         for (mut body, response) in bodies.into_iter().zip(responses) {
             self.last_id += 1;
             body["msg_id"] = json!(self.last_id);
@@ -325,7 +330,8 @@ fn quoted(text: &str) -> String {
 
 /// Copies what an adapter prints to its standard error into a log, and keeps the last line.
 async fn follow(errors: ChildStderr, log: PathBuf, epoch: u64, last_words: Arc<Mutex<String>>) {
-    let (mut errors, mut file) = (BufReader::new(errors), None);
+    let mut errors = BufReader::new(errors);
+    let mut file = None;
     let mut line = Vec::new();
     while let Ok(1..) = (&mut errors).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await {
         let text = String::from_utf8_lossy(&line);

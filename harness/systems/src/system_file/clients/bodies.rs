@@ -11,7 +11,8 @@ use crate::Outcome;
 
 /// Returns the body of the message for an operation.
 pub(crate) fn request(operation: &Operation) -> Value {
-    let (f, key) = (message_type(operation), &operation.key);
+    let f = message_type(operation);
+    let key = &operation.key;
     match &operation.action {
         Action::Read { .. } | Action::Dequeue | Action::Receive(_) => {
             json!({ "type": f, "key": key })

@@ -59,7 +59,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn failed_start_stands_for_the_next_ones_of_its_node_for_a_while() {
-        let (starts, refused) = (FailedStarts::default(), Err("refused".to_string()));
+        let starts = FailedStarts::default();
+        let refused = Err("refused".to_string());
         let start = |node, result: &Result<(), String>| {
             starts.start(node, std::future::ready(result.clone()))
         };

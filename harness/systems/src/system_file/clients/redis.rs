@@ -287,7 +287,8 @@ fn lease(key: &str, Lease { step, owner, ttl }: &Lease) -> Command {
 }
 
 fn transaction(steps: &[Micro]) -> Command {
-    let (mut keys, mut values) = (Vec::new(), Vec::new());
+    let mut keys = Vec::new();
+    let mut values = Vec::new();
     for step in steps {
         let (f, key, value) = match step {
             Micro::Read { key } => ("r", key, None),

@@ -215,7 +215,8 @@ fn balances(accounts: u32, returned: &Value) -> Option<Value> {
 fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
     let returned = returned.as_array().filter(|returned| returned.len() == steps.len())?;
     let step = |(step, returned): (&Micro, &Value)| {
-        let (mut value, returned) = (step.value(), returned.as_array()?);
+        let mut value = step.value();
+        let returned = returned.as_array()?;
         let [f, key, result] = returned.as_slice() else { return None };
         if *f != value[0] || *key != value[1] {
             return None;

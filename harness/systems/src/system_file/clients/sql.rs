@@ -209,7 +209,8 @@ impl<'a, D: Dialect> Transaction<'a, D> {
     }
 
     async fn scan(&mut self, scan: &Scan) -> Result<Value, Failure> {
-        let (key, [from, to]) = (D::KEY, scan.bounds().map(|bound| literal(&bound)));
+        let key = D::KEY;
+        let [from, to] = scan.bounds().map(|bound| literal(&bound));
         let limit = scan.limit.map_or_else(String::new, |limit| format!(" limit {limit}"));
         let select = format!(
             "select {key}, value from faultline_registers \

@@ -27,8 +27,8 @@ impl ValueBounds {
             _ => return,
         };
         let mut bounds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (bound, value) =
-            (bounds.entry(operation.key.clone()).or_default(), value.unsigned_abs());
+        let bound = bounds.entry(operation.key.clone()).or_default();
+        let value = value.unsigned_abs();
         *bound = if is_added { bound.saturating_add(value) } else { value.max(*bound) };
     }
 

@@ -72,10 +72,12 @@ impl SystemFile {
                 path.is_file() && path.extension().is_some_and(|it| it == "yaml" || it == "yml");
             is_yaml && read_text(path, 1).is_ok_and(|it| it == self.text || it == workload.text)
         };
-        let (mut open, mut unnamed) = (vec![PathBuf::new()], Vec::new());
+        let mut open = vec![PathBuf::new()];
+        let mut unnamed = Vec::new();
         while let Some(directory) = open.pop() {
             for entry in base.join(&directory).read_dir().into_iter().flatten().flatten() {
-                let (path, name) = (entry.path(), directory.join(entry.file_name()));
+                let path = entry.path();
+                let name = directory.join(entry.file_name());
                 if run.join(COPIES).join(&name).exists() {
                     open.push(name);
                 } else if !is_hidden(&path) && !run.starts_with(&path) && !is_stored(&path) {

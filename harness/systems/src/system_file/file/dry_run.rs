@@ -139,7 +139,8 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let with: BTreeMap<_, _> = with.iter().map(|(name, value)| (name, known(value))).collect();
     let directories = json!({ "data": "/data", "files": "/files" });
     let scope = if file.is_existing_cluster() { scope } else { with_fields(&scope, directories) };
-    let (member, others) = (scope.value("node"), scope.value("peers"));
+    let member = scope.value("node");
+    let others = scope.value("peers");
     keep::made_up(&scope, file.kept_names())
         .with("member", member)
         .with("others", others)

@@ -10,7 +10,8 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
         || format!("`{base}` is no built-in system with a system file (`faultline list systems`)");
     let system = BuiltIn::find(base).ok_or_else(unknown)?;
     let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
-    let (mut all, mut inherited) = (sections(text)?, sections(system.text)?);
+    let mut all = sections(text)?;
+    let mut inherited = sections(system.text)?;
     if let Some(own) = all.get("clients") {
         forget_replaced_clients(&mut inherited, own);
     }

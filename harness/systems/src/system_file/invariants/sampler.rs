@@ -98,7 +98,8 @@ impl Shared {
                     _ if running() != Some(incarnation) => requester.disconnect(),
                     Ok(scope) => {
                         log.responded(&scope);
-                        let (node, peers) = (&node, &peers);
+                        let node = &node;
+                        let peers = &peers;
                         let time = self.recorder.now().as_nanos() as u64;
                         self.observe(&Response { node, incarnation, time, scope, peers });
                     }

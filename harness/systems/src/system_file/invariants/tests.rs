@@ -14,7 +14,8 @@ fn track(invariant: &str, responses: &str) -> (Vec<u64>, Totals) {
     let peers = &[json!({ "name": "p" }), json!({ "name": "q" })];
     let found = (0..).zip(responses.split(';')).flat_map(|(time, response)| {
         let words: Vec<_> = response.trim().splitn(3, ' ').collect();
-        let (node, incarnation) = (words[0], words[1].parse().unwrap());
+        let node = words[0];
+        let incarnation = words[1].parse().unwrap();
         let body: Value = serde_yaml::from_str(&format!("{{ {} }}", words[2])).unwrap();
         let scope = Scope::default().with("status", body["status"].as_u64().unwrap_or(200));
         let scope = scope.with("body", body).with("node", json!({ "name": node }));

@@ -48,7 +48,8 @@ impl Tracker {
     pub(super) fn new(name: &str, invariant: &Invariant) -> Self {
         let uses_peer = invariant.expressions().any(|it| it.uses("peer"));
         let (totals, last, first, groups, violated) = Default::default();
-        let (name, invariant) = (name.into(), invariant.clone());
+        let name = name.into();
+        let invariant = invariant.clone();
         Self { name, totals, invariant, uses_peer, last, first, groups, violated }
     }
 

@@ -96,7 +96,8 @@ impl DataCopy<'_> {
     /// Overwrites the files that these stand for.
     pub fn corrupt(&self, files: &[PathBuf]) -> std::io::Result<()> {
         // Only regular files are listed, so no link leads out of the copy.
-        let (written, mut present) = (Sidecars::of(files), self.0.list());
+        let written = Sidecars::of(files);
+        let mut present = self.0.list();
         present.retain(|file, _| written.stand_for(file));
         self.0.spawner.call(move || present.keys().try_for_each(|file| fs::write(file, GARBAGE)))
     }

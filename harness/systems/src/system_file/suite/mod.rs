@@ -222,7 +222,8 @@ impl InstalledSuite {
         let is_of_suite =
             |it: &&str| !it.starts_with('/') && self.spec.directory().join(it).exists();
         missed.filter(is_of_suite).find(|word| {
-            let (files, path) = (files.clone(), start.join(word));
+            let files = files.clone();
+            let path = start.join(word);
             // Only that thread sees the disks and images of nodes.
             !self.spawner.call(move || files.on_host(&path).exists())
         })

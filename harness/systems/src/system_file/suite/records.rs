@@ -45,7 +45,8 @@ impl Parser {
     /// Returns the records that these bytes complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<Record> {
         self.pending.extend(bytes);
-        let (mut records, mut rest) = (Vec::new(), self.pending.trim_ascii_start());
+        let mut records = Vec::new();
+        let mut rest = self.pending.trim_ascii_start();
         // Parsing a long record again for each of its pieces would take quadratic time.
         let is_indented_line = bytes.len() < 1024 && bytes.starts_with(b"  ");
         let is_within_line = !bytes.contains(&b'\n') && !bytes.ends_with(b"}}");

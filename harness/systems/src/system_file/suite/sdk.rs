@@ -64,7 +64,8 @@ impl Sdk {
     /// Makes the directory and the library visible in a container.
     pub(in super::super) fn mount(&self, container: &mut Container) {
         for (name, target) in [("", IN_IMAGE), ("records", RECORDS), ("libvoidstar.so", LIBRARY)] {
-            let (source, is_writable) = (self.directory.join(name), target != LIBRARY);
+            let source = self.directory.join(name);
+            let is_writable = target != LIBRARY;
             container.binds.push(Bind { source, target: target.into(), is_writable });
         }
     }
@@ -77,7 +78,8 @@ impl Sdk {
         execution: Option<Execution>,
     ) -> io::Result<u64> {
         let file = self.next_file.fetch_add(1, Ordering::Relaxed);
-        let (records, output) = (format!("records/{file}"), format!("output/{file}"));
+        let records = format!("records/{file}");
+        let output = format!("output/{file}");
         self.sink.create(file)?;
         create_for_all_users(&self.directory.join(&output))?;
         symlink(format!("../../{records}"), self.directory.join(&output).join("sdk.jsonl"))?;

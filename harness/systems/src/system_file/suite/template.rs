@@ -104,7 +104,8 @@ impl Files {
                 (Some(_), false) => return Err(format!("{} is not executable", path.display())),
                 (None, false) => {}
                 (None, true) => {
-                    let (path, known) = (path.display(), PREFIXES.map(|it| it.0).join(", "));
+                    let path = path.display();
+                    let known = PREFIXES.map(|it| it.0).join(", ");
                     return Err(format!(
                         "{path} would never run: begin its name with {known} or helper_"
                     ));
@@ -152,7 +153,8 @@ mod tests {
     fn templates_are_found_in_an_image_through_its_links_and_mounts() {
         let image = tree(&[("bin/x", 0o755), ("v1/a/helper_x", 0o755), ("v1/a/README", 0o644)]);
         std::os::unix::fs::symlink("/bin/x", image.path().join("v1/a/anytime_x")).unwrap();
-        let (source, target) = (image.path().join("bin/x"), "/v1/b/finally_y".into());
+        let source = image.path().join("bin/x");
+        let target = "/v1/b/finally_y".into();
         let binds = vec![Bind { source, target, is_writable: false }];
         let files = Files { image: Some(image.path().into()), binds };
         let a = ("/v1/a".into(), vec![(Prefix::Anytime, "anytime_x".into())]);

@@ -109,8 +109,8 @@ impl goldenscript::Runner for Cluster {
         match command.name.as_str() {
             "cluster" => self.cluster(command)?,
             "timeout" => {
-                let (id, ticks) =
-                    (node("timeout")?, arguments.next_pos().ok_or("how many ticks?")?);
+                let id = node("timeout")?;
+                let ticks = arguments.next_pos().ok_or("how many ticks?")?;
                 self.raft(id)?.election_timeout_ticks = ticks.parse()?;
             }
             "run" => self.run_ticks(arguments.next_pos().ok_or("how many ticks?")?.parse()?)?,
@@ -385,7 +385,8 @@ impl Cluster {
         let mut group = || -> Result<Vec<NodeId>> {
             arguments.next_pos().ok_or("from whom, to whom?")?.split(',').map(parse).collect()
         };
-        let (from, to) = (group()?, group()?);
+        let from = group()?;
+        let to = group()?;
         self.cut.extend(from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))));
         Ok(())
     }
@@ -393,7 +394,8 @@ impl Cluster {
     fn commit(&mut self) {
         for (id, node) in &self.nodes {
             let Some(raft) = &node.raft else { continue };
-            let (last, commit) = (raft.last_index(), raft.commit());
+            let last = raft.last_index();
+            let commit = raft.commit();
             let _ = writeln!(self.output, "{} has {last} entries, {commit} committed", name(*id));
         }
     }

@@ -83,11 +83,9 @@ fn configuration_words(
     learners: impl IntoIterator<Item = NodeId>,
 ) -> String {
     let names = |ids: Vec<NodeId>| names(&ids);
-    let (voters, outgoing, learners) = (
-        names(voters.into_iter().collect()),
-        names(outgoing.into_iter().collect()),
-        names(learners.into_iter().collect()),
-    );
+    let voters = names(voters.into_iter().collect());
+    let outgoing = names(outgoing.into_iter().collect());
+    let learners = names(learners.into_iter().collect());
     let from = if outgoing.is_empty() { String::new() } else { format!(" from {outgoing}") };
     let and = if learners.is_empty() { String::new() } else { format!(", learners {learners}") };
     format!("members are {voters}{from}{and}")

@@ -176,8 +176,12 @@ impl Sim {
         }
         let nodes: Vec<_> = self.nodes.values().filter_map(|node| node.raft.as_ref()).collect();
         let last = nodes.iter().map(|raft| {
-            let (id, term, role) = (raft.id(), raft.term(), raft.role());
-            let (commit, last, members) = (raft.commit(), raft.last_index(), raft.configuration());
+            let id = raft.id();
+let term = raft.term();
+let role = raft.role();
+            let commit = raft.commit();
+let last = raft.last_index();
+let members = raft.configuration();
             let repairing = raft.repairing;
             format!("{id}: term {term}, {commit} of {last}, repairing {repairing:?}, {members:?}, {role:?}\n")
         });

@@ -246,7 +246,8 @@ impl Sim {
         let node = self.nodes.get_mut(&id).expect("nodes are numbered");
         let kept = node.disk.durable.snapshot.as_ref().map_or(0, |s| s.meta.last_index.0);
         if node.raft.is_some() && applied >= kept + SNAPSHOT_ENTRIES {
-            let (index, data) = (LogIndex(applied), node.store.snapshot().into());
+            let index = LogIndex(applied);
+            let data = node.store.snapshot().into();
             self.step(id, Input::Snapshotted { index, data });
         }
     }
@@ -359,7 +360,8 @@ impl Sim {
         let trace = trace.expect("every start begins a trace");
         for record in records {
             self.counters.leaders += u64::from(matches!(record.event, Event::BecameLeader { .. }));
-            let (seq, record) = (trace.lines.len() as u64, record.clone());
+            let seq = trace.lines.len() as u64;
+            let record = record.clone();
             let line = Line { node: id, incarnation, seq, time: self.now, record };
             let text = serde_json::to_vec(&line).expect("a trace line always serialises");
             let written = TraceLine::parse(&text).expect("the checker reads what a node writes");

@@ -49,7 +49,8 @@ impl Sim {
             }
             4 | 5 => {
                 // Two nodes that do not hear each other, connected by a third.
-                let (one, other) = (self.any_node(), self.any_node());
+                let one = self.any_node();
+                let other = self.any_node();
                 self.cut =
                     self.links(|from, to| (from, to) == (one, other) || (to, from) == (one, other));
             }
@@ -81,7 +82,8 @@ impl Sim {
         let members = now.members();
         let known = |id: &NodeId| members.contains(id) || now.removed.contains(id);
         let outside: Vec<_> = self.nodes.keys().copied().filter(|id| !known(id)).collect();
-        let (mut voters, mut learners) = (now.voters, now.learners);
+        let mut voters = now.voters;
+        let mut learners = now.learners;
         // The planted bug about members needs many removals.
         let wild = self.nodes[&id].config.bug == Some(Bug::SingleServerChange2015);
         match self.random.between(0, 3) {
@@ -114,7 +116,8 @@ impl Sim {
             return;
         }
         let node = self.nodes.get_mut(&id).expect("nodes are numbered");
-        let (committed, durable) = (node.committed, &mut node.disk.durable);
+        let committed = node.committed;
+        let durable = &mut node.disk.durable;
         let Some(last) = durable.entries.last().map(|entry| entry.index) else { return };
         if last.0 > committed {
             durable.entries.retain(|entry| entry.index.0 <= committed);

@@ -140,7 +140,8 @@ fn seeds() -> std::ops::Range<u64> {
 
 #[test]
 fn sim_correct_clusters_are_valid_and_recover() {
-    let (mut sum, mut changed) = (Counters::default(), 0);
+    let mut sum = Counters::default();
+    let mut changed = 0;
     for seed in seeds() {
         let again = format!("FAULTLINE_SIM_SEED={seed} cargo test -p faultline-node sim");
         let Ok(run) = std::panic::catch_unwind(|| run(seed, None)) else {
@@ -171,7 +172,8 @@ fn sim_correct_clusters_are_valid_and_recover() {
 #[test]
 fn sim_the_same_seed_gives_the_same_bytes() {
     for seed in [3, 17] {
-        let (first, second) = (run(seed, None), run(seed, None));
+        let first = run(seed, None);
+        let second = run(seed, None);
         assert_eq!(first.history, second.history);
         assert_eq!(first.counters, second.counters);
     }

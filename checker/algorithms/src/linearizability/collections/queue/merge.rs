@@ -34,7 +34,8 @@ pub(super) fn order(
     if !empties.is_empty() {
         values.sort_by_cached_key(piece);
     }
-    let (mut order, mut rest) = (Vec::new(), &values[..]);
+    let mut order = Vec::new();
+    let mut rest = &values[..];
     for (before, (_, place)) in empties.iter().enumerate() {
         let (piece, after) = rest.split_at(rest.partition_point(|number| piece(number) <= before));
         append(collection, elements, piece, &mut order);
@@ -56,10 +57,12 @@ struct Step {
 
 /// Merges the operations on consecutive values.
 fn append(collection: &Collection<'_>, elements: &[Element], values: &[u32], order: &mut Vec<u32>) {
-    let (mut adds, mut fronts) = (Vec::with_capacity(values.len()), Vec::new());
+    let mut adds = Vec::with_capacity(values.len());
+    let mut fronts = Vec::new();
     for (rank, number) in values.iter().enumerate() {
         let element = &elements[*number as usize];
-        let (from, by) = (element.added_from, element.added_by);
+        let from = element.added_from;
+        let by = element.added_by;
         adds.push(Step { place: element.add, from, by, rank });
         let peeks = collection.peeks_of(*number).iter();
         fronts.extend(peeks.map(|peek| Step {
@@ -69,12 +72,15 @@ fn append(collection: &Collection<'_>, elements: &[Element], values: &[u32], ord
             rank,
         }));
         if !element.is_left() {
-            let (from, by) = (element.removed_from, element.removed_by);
+            let from = element.removed_from;
+            let by = element.removed_by;
             fronts.push(Step { place: element.remove, from, by, rank });
         }
     }
-    let (add_ends, front_ends) = (least_ends(&adds), least_ends(&fronts));
-    let (mut added, mut front) = (0, 0);
+    let add_ends = least_ends(&adds);
+    let front_ends = least_ends(&fronts);
+    let mut added = 0;
+    let mut front = 0;
     while added < adds.len() || front < fronts.len() {
         let may_add = adds.get(added).is_some_and(|add| add.from < front_ends[front]);
         let may_front =

@@ -50,7 +50,8 @@ impl Coverage {
 
     /// Adds a number to the stretches `from..to`.
     pub(super) fn add(&mut self, from: usize, to: usize, change: i32) {
-        let (first, last) = (from / LEAF, (to - 1) / LEAF);
+        let first = from / LEAF;
+        let last = (to - 1) / LEAF;
         if first == last {
             self.add_within(from, to, change);
             self.lift(first);
@@ -58,7 +59,8 @@ impl Coverage {
         }
         self.add_within(from, (first + 1) * LEAF, change);
         self.add_within(last * LEAF, to, change);
-        let (mut left, mut right) = (self.leaves + first + 1, self.leaves + last);
+        let mut left = self.leaves + first + 1;
+        let mut right = self.leaves + last;
         while left < right {
             if left & 1 == 1 {
                 self.added[left] += change;
@@ -161,8 +163,10 @@ mod tests {
                 .wrapping_add(1_442_695_040_888_963_407);
             (seed >> 33) as usize % below
         };
-        let (mut plain, mut names) = (vec![0; count], vec![0; count]);
-        let (mut coverage, mut tree) = (Coverage::new(plain.clone()), Coverers::new(count));
+        let mut plain = vec![0; count];
+        let mut names = vec![0; count];
+        let mut coverage = Coverage::new(plain.clone());
+        let mut tree = Coverers::new(count);
         for name in 1..2_000 {
             let from = draw(count);
             let to = from + 1 + draw(count - from);

@@ -53,7 +53,8 @@ pub(super) fn order(
 /// operation moves there.
 fn arrange(operations: &mut [Placed]) {
     let gaps = || operations.iter().map(|operation| operation.gap);
-    let (first, last) = (gaps().min(), gaps().max());
+    let first = gaps().min();
+    let last = gaps().max();
     if let [add, peeks @ .., remove] = operations {
         add.gap = first.unwrap_or(add.gap);
         remove.gap = last.unwrap_or(remove.gap);

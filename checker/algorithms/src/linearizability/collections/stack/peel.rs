@@ -186,7 +186,8 @@ impl<'a> Peeling<'a> {
         let (sorted, begun) = by_beginning(intervals, &cuts, stretches);
         let end_of = |number: &u32| cuts.stretch(intervals.all[*number as usize].1 - 1) as u32 + 1;
         let open = Unplaced::new(sorted.iter().map(end_of).collect(), begun);
-        let (mut slot, mut owner) = (vec![0; sorted.len()], Vec::with_capacity(sorted.len()));
+        let mut slot = vec![0; sorted.len()];
+        let mut owner = Vec::with_capacity(sorted.len());
         sorted.iter().zip(0..).for_each(|(number, place)| slot[*number as usize] = place);
         for (member, bounds) in intervals.starts.windows(2).enumerate() {
             owner.extend((bounds[0]..bounds[1]).map(|_| member as u32));
@@ -300,7 +301,8 @@ fn by_beginning(intervals: &Intervals, cuts: &Cuts, stretches: usize) -> (Vec<u3
     for stretch in 0..stretches {
         begun[stretch + 1] += begun[stretch];
     }
-    let (mut next, mut sorted) = (begun.clone(), vec![0; begins.len()]);
+    let mut next = begun.clone();
+    let mut sorted = vec![0; begins.len()];
     for (number, begin) in begins.iter().enumerate() {
         let slot = &mut next[*begin as usize];
         sorted[*slot as usize] = number as u32;

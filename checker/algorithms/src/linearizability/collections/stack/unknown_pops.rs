@@ -147,7 +147,9 @@ fn too_few_pops(
 ) -> Contradiction {
     let history = collection.history;
     let gone = || deadlines.iter().map(|(_, number)| &collection.elements[*number as usize]);
-    let (mut steps, mut shown, mut culprit) = (Vec::new(), Vec::new(), NONE);
+    let mut steps = Vec::new();
+    let mut shown = Vec::new();
+    let mut culprit = NONE;
     for element in gone().skip(deadlines.len().saturating_sub(SHOWN_MAX)) {
         culprit = observers.last(element).1;
         shown.extend([element.add, culprit]);

@@ -58,7 +58,8 @@ impl Unplaced {
 
     /// Returns an interval that contains this stretch.
     pub(super) fn at(&self, stretch: usize) -> Option<usize> {
-        let (end, stretch) = (self.begun[stretch + 1] as usize, stretch as u32);
+        let end = self.begun[stretch + 1] as usize;
+        let stretch = stretch as u32;
         let leaf = end / LEAF;
         let covers = |interval: &usize| self.ends[*interval] > stretch;
         if let Some(found) = (leaf * LEAF..end).rev().find(covers) {

@@ -129,7 +129,9 @@ fn conflict(history: &History, actions: &[Action], stuck: Stuck) -> Conflict {
 
 /// Returns the start of the last part that follows a quiescent moment with the initial state.
 fn quiescent_start(actions: &[Action]) -> usize {
-    let (mut last_end, mut inside, mut start) = (0, 0_i64, 0);
+    let mut last_end = 0;
+    let mut inside = 0_i64;
+    let mut start = 0;
     for (number, action) in actions.iter().enumerate() {
         if last_end < action.from && inside == 0 {
             start = number;

@@ -246,7 +246,8 @@ impl<'a, const W: usize> Pass<'a, W> {
             queue: Vec::new(),
             further: Vec::new(),
         };
-        let (linearizations, counts) = (Linearizations::new(witness), Counts::new());
+        let linearizations = Linearizations::new(witness);
+        let counts = Counts::new();
         Self { register, events, budget, mode, state, linearizations, counts, steps: 0, scratch }
     }
 

@@ -92,7 +92,8 @@ fn conflict(blocks: &[Block]) -> Option<(Block, Block)> {
 
 impl<'a> Chains<'a> {
     fn of(register: &'a Register) -> Result<Self, Solution> {
-        let (calls, values) = (&register.calls, register.values());
+        let calls = &register.calls;
+        let values = register.values();
         let mut chains = Self {
             register,
             happened: calls.iter().map(|call| call.is_certain()).collect(),
@@ -274,7 +275,8 @@ impl<'a> Chains<'a> {
         begun: &mut (u32, u32),
     ) -> Result<(), Vec<u32>> {
         let call = &self.register.calls[place as usize];
-        let (invoked, completed) = (call.invoked + 1, call.completed.saturating_add(1));
+        let invoked = call.invoked + 1;
+        let completed = call.completed.saturating_add(1);
         if completed < begun.0 {
             return Err(self.core(&[begun.1, place]));
         }
@@ -293,7 +295,8 @@ impl<'a> Chains<'a> {
         let start = self.sequence.len();
         self.sequence.push(place);
         let call = &self.register.calls[place as usize];
-        let (first, last) = (call.completed.saturating_add(1), call.invoked + 1);
+        let first = call.completed.saturating_add(1);
+        let last = call.invoked + 1;
         Block { first, last, proof_of_first: place, proof_of_last: place, start, end: start + 1 }
     }
 

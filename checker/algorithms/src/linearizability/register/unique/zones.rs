@@ -30,7 +30,8 @@ impl Cluster {
 
     /// Returns the cluster of one read or write.
     fn of(operation: &Operation, function: Function) -> Self {
-        let (first, last) = (operation.completed.saturating_add(1), operation.invoked + 1);
+        let first = operation.completed.saturating_add(1);
+        let last = operation.invoked + 1;
         // Reads and writes alternate at random, so a branch between them is mispredicted.
         Self {
             first,
@@ -262,7 +263,8 @@ impl Clusters {
         for (place, cluster) in self.taken() {
             windows[cluster.left_end() as usize / WINDOW].push(place as u32);
         }
-        let (mut table, mut used) = (vec![0; WINDOW], vec![0_u64; WINDOW / 64]);
+        let mut table = vec![0; WINDOW];
+        let mut used = vec![0_u64; WINDOW / 64];
         for window in &windows {
             for place in window {
                 let slot = self.clusters[*place as usize].left_end() as usize % WINDOW;
@@ -358,9 +360,12 @@ mod tests {
     fn check(clusters: &[Cluster], events: usize, expected: bool) {
         let initial = vec![Cluster::INITIAL];
         let taken = clusters.to_vec();
-        let (keys, registers, ranks) = (vec![], Registers::default(), None);
+        let keys = vec![];
+        let registers = Registers::default();
+        let ranks = None;
         let all = Clusters { clusters: taken, keys, initial, registers, room: 0, ranks };
-        let (mut sorted, mut by_window) = (Order::START, Order::START);
+        let mut sorted = Order::START;
+        let mut by_window = Order::START;
         assert_eq!(all.each_sorted(|at| sorted.take(&clusters[at])).is_ok(), expected);
         let taken = all.each_by_window(events, |at| by_window.take(&clusters[at]));
         assert_eq!(taken.is_ok(), expected);

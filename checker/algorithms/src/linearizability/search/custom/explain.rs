@@ -38,7 +38,8 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let Evidence { history, specification, kind, possible, core, .. } = evidence;
     let culprit = history.view(evidence.culprit as usize);
     let object = format!("the {}", specification.name().replace(['-', '_'], " "));
-    let (words, process) = (evidence.words(evidence.culprit), describe_process(culprit));
+    let words = evidence.words(evidence.culprit);
+    let process = describe_process(culprit);
     let mut explanation = vec![format!("{process}: {words}, {}.", describe_interval(culprit))];
     let states: Vec<_> = possible.iter().map(|state| specification.describe(state)).collect();
     explanation.push(possible_states(&object, &states));
@@ -53,18 +54,21 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
         count => format!("No order of these {count} operations explains every result."),
     });
     if let Some(cause) = evidence.cause {
-        let (process, words) =
-            (describe_process(history.view(cause as usize)), evidence.words(cause));
+        let process = describe_process(history.view(cause as usize));
+        let words = evidence.words(cause);
         explanation.push(format!(
             "Without the result of {words} ({process}), an order explains all others."
         ));
     }
     let accused = evidence.cause.unwrap_or(evidence.culprit);
-    let (culprit, words) = (history.view(accused as usize), evidence.words(accused));
-    let (process, end) = (describe_process(culprit), culprit.completed_time());
+    let culprit = history.view(accused as usize);
+    let words = evidence.words(accused);
+    let process = describe_process(culprit);
+    let end = culprit.completed_time();
     let end = end.unwrap_or_else(|| culprit.invoked_time());
     let outcome = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
-    let (at, object) = (seconds(end), object_name(culprit, &object));
+    let at = seconds(end);
+    let object = object_name(culprit, &object);
     Violation {
         fingerprint: Fingerprint::of_object("impossible result", culprit.key().is_some(), &object),
         summary: format!("{object}: impossible result at {at}: {process} {outcome} {words}"),
@@ -79,7 +83,8 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
 impl<S: Specification + ?Sized> Evidence<'_, S> {
     /// Formats an operation: `withdraw 20`, `balance -> 30`, `swap 1 -> 2`.
     fn words(&self, place: u32) -> String {
-        let (view, values) = (self.history.view(place as usize), self.history.values());
+        let view = self.history.view(place as usize);
+        let values = self.history.values();
         let Exchange { argument, ending } = self.exchanges.get(place, view.operation());
         let shown = |value| describe_value(&values.json(value));
         let mut words = name(view.f());

@@ -63,7 +63,8 @@ impl Operations<'_> {
 
     /// Returns them as they would be if the outcome of one were unknown.
     fn without_outcome(&self, index: usize) -> Self {
-        let (mut all, call) = (self.clone(), self.calls[index]);
+        let mut all = self.clone();
+        let call = self.calls[index];
         all.calls[index] = Call { kind: all.kinds.len() as u32, completed: NEVER, ..call };
         all.kinds.push(Kind { ending: Ending::Unknown, ..self.kinds[call.kind as usize].clone() });
         all
@@ -109,7 +110,8 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
     }
 
     fn read(&self, object: &Object<'_>) -> Operations<'a> {
-        let (mut kinds, mut calls) = (Vec::new(), Vec::with_capacity(object.len()));
+        let mut kinds = Vec::new();
+        let mut calls = Vec::with_capacity(object.len());
         let mut numbers: HashMap<Kind<'a>, u32, FxBuildHasher> = HashMap::default();
         let json = |value| self.history.values().json(value);
         for (place, operation) in object.iter() {
@@ -130,7 +132,8 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
                 kinds.push(kind.clone());
                 kinds.len() as u32 - 1
             });
-            let (invoked, completed) = (operation.invoked, operation.completed);
+            let invoked = operation.invoked;
+            let completed = operation.completed;
             calls.push(Call { kind: number, invoked, completed, operation: place });
         }
         Operations { kinds, calls }
@@ -187,7 +190,8 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
         core: &[u32],
         budget: &Budget,
     ) -> Option<u32> {
-        let (calls, budget) = (&operations.calls, budget.with_steps(STEPS_PER_PROBE));
+        let calls = &operations.calls;
+        let budget = budget.with_steps(STEPS_PER_PROBE);
         let is_only_fault = |index: usize| {
             let context = Context::new(self.specification, &Approximation::Over, false, &budget);
             let others = operations.without_outcome(index);

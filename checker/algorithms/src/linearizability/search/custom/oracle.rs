@@ -101,7 +101,8 @@ impl Random {
 
 /// Draws a few operations that overlap. Most results are right where they are alone.
 fn operations(random: &mut Random) -> Vec<Operation> {
-    let (count, mut bag) = (2 + random.below(5), Vec::new());
+    let count = 2 + random.below(5);
+    let mut bag = Vec::new();
     let timed = (0..count).map(|place| {
         let begin = 100 * place + random.below(10);
         let end = begin + 1 + random.below(300);
@@ -135,7 +136,8 @@ fn operations(random: &mut Random) -> Vec<Operation> {
 /// Checks random histories; `FAULTLINE_CASES` sets their number.
 fn check(consistency: ObjectConsistency) {
     let cases = std::env::var("FAULTLINE_CASES").ok().and_then(|count| count.parse().ok());
-    let (cases, mut valid) = (cases.unwrap_or(2_000), 0);
+    let cases = cases.unwrap_or(2_000);
+    let mut valid = 0;
     let object = Arc::new(CustomObject {
         text: String::new(),
         consistency,
@@ -148,7 +150,8 @@ fn check(consistency: ObjectConsistency) {
         // Each operation has a process of its own, so that nothing orders those of one.
         let keeps_time = consistency == ObjectConsistency::Linearizable;
         let expected = explained(&operations, 0, &[], keeps_time);
-        let (history, limits) = (history(&operations), Limits::default());
+        let history = history(&operations);
+        let limits = Limits::default();
         let (report, proofs) = check_custom(&history, &Bag, consistency, &limits, true);
         if operations.iter().all(|operation| operation.outcome != Outcome::Ok) {
             continue; // Nothing succeeded, so that nothing is proved.

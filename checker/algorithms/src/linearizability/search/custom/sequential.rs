@@ -133,7 +133,9 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
         let Calls { specification, calls, kinds } = self.whole;
         let mut possible = vec![specification.initial()];
         let mut seen: HashSet<_, FxBuildHasher> = possible.iter().cloned().collect();
-        let (mut fits, mut visited, mut bytes) = (vec![false; kinds.len()], 0, 0);
+        let mut fits = vec![false; kinds.len()];
+        let mut visited = 0;
+        let mut bytes = 0;
         while let Some(state) = possible.get(visited).cloned() {
             visited += 1;
             for (kind, fits) in kinds.iter().zip(&mut fits) {

@@ -36,7 +36,9 @@ impl Specification for Account {
 /// Records clients of a correct account. Some get no response, and what they asked for happens much
 /// later.
 fn recorded_account(random: &mut Random, operations: u64) -> History {
-    let (mut recorder, mut balance, mut process) = (Recorder::new(), 0, 3);
+    let mut recorder = Recorder::new();
+    let mut balance = 0;
+    let mut process = 3;
     let mut clients = [0, 1, 2].map(|process| (process, None));
     let mut late: Vec<(u64, &str, i64)> = Vec::new();
     for time in 0..3 * operations {
@@ -111,7 +113,8 @@ fn sequential_read_of_an_unwritten_value_needs_no_search() {
     }
     let begun = recorder.invoke(0, "load", Value::Null);
     recorder.ok(begun, json!(77));
-    let (history, sequential) = (recorder.history(), ObjectConsistency::Sequential);
+    let history = recorder.history();
+    let sequential = ObjectConsistency::Sequential;
     let (report, _) = check_custom(&history, &Register, sequential, &Limits::default(), false);
     assert!(report.violations[0].summary.contains("load -> 77"), "{report:?}");
 }

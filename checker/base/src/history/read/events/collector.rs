@@ -239,8 +239,11 @@ impl<'a> Collector<'a> {
         let event_type = event.event_type;
         self.nemesis.push(Some(event));
         let process = self.nemesis.len() as u32 - 1;
-        let (key, value) = (ValueId::NIL, ValueId::NIL);
-        let (function, node, error) = (NONE, NONE, NONE);
+        let key = ValueId::NIL;
+        let value = ValueId::NIL;
+        let function = NONE;
+        let node = NONE;
+        let error = NONE;
         ClientEvent { time: 0, process, key, value, event_type, function, node, error }
     }
 

@@ -48,7 +48,8 @@ impl Operations {
             }
             if event.event_type == EventType::Invoke {
                 open.insert(event.process, operations.all.len() as u32);
-                let (client, begin) = (event.process, event.time);
+                let client = event.process;
+                let begin = event.time;
                 operations.all.push(Span { client, begin, end: UNKNOWN, session: 0 });
             }
             let operation = open.get(&event.process).copied().unwrap_or(0);
@@ -59,7 +60,8 @@ impl Operations {
             taken.map_err(|wrong| (*place, wrong.reason))?;
             let span = &mut operations.all[operation as usize];
             if event.time < span.begin {
-                let (end, begin) = (event.time, span.begin);
+                let end = event.time;
+                let begin = span.begin;
                 return Err((*place, format!("it ends at {end}, before it begins at {begin}")));
             }
             if matches!(event.event_type, EventType::Ok | EventType::Fail) {

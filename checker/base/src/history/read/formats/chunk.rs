@@ -61,7 +61,8 @@ impl Source {
 
 /// Parses the lines that begin in one chunk.
 fn file_chunk(file: &File, length: u64, number: u64, line_bytes_max: u64) -> io::Result<Chunk> {
-    let (start, end) = (number * CHUNK_BYTES, ((number + 1) * CHUNK_BYTES).min(length));
+    let start = number * CHUNK_BYTES;
+    let end = ((number + 1) * CHUNK_BYTES).min(length);
     // The byte before the chunk shows whether a line begins with its first byte.
     let from = start.saturating_sub(1);
     let mut bytes = vec![0; (end - from) as usize];
@@ -248,7 +249,8 @@ impl Chunk {
             .map_err(|reason| Malformed { line: lines + 1, reason })?;
         let mut nemesis = self.nemesis.into_iter().peekable();
         let mut blanks = self.blanks.into_iter().peekable();
-        let (mut line, mut taken) = (lines, 0);
+        let mut line = lines;
+        let mut taken = 0;
         let mut next_line = || {
             while blanks.next_if(|before| *before <= taken).is_some() {
                 line += 1;

@@ -157,7 +157,8 @@ pub(crate) fn each_row(
         if !next.map_err(|error| Error::Io { path: path.into(), source: error.into() })? {
             return Ok(None);
         }
-        let (seen, end) = (seen.get(), rows.position().byte());
+        let seen = seen.get();
+        let end = rows.position().byte();
         let open = seen.open().filter(|_| end == seen.bytes);
         let is_cut_off = end == seen.bytes && (seen.last != b'\n' || open.is_some());
         // The reader reports where a row ends, and skips blank lines before it.

@@ -37,7 +37,8 @@ pub(crate) fn open(
     let prefix = prefix(&mut file)?;
     if metadata.is_file() && compression(&prefix) == Compression::None {
         let form = Form::of(&prefix, map);
-        let (length, bytes_max) = (metadata.len(), bytes_max(form.as_ref(), limits));
+        let length = metadata.len();
+        let bytes_max = bytes_max(form.as_ref(), limits);
         if length > bytes_max {
             return Err(input::too_large(bytes_max));
         }
@@ -230,8 +231,8 @@ impl<R: BufRead> Zstd<R> {
     /// Compares the checksum at the end of a frame.
     fn end(&mut self) -> io::Result<()> {
         self.is_open = false;
-        let (stored, found) =
-            (self.frame.get_checksum_from_data(), self.frame.get_calculated_checksum());
+        let stored = self.frame.get_checksum_from_data();
+        let found = self.frame.get_calculated_checksum();
         match stored {
             Some(stored) if Some(stored) != found => {
                 Err(io::Error::other("zstd: the checksum does not match"))

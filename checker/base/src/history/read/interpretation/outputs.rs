@@ -75,8 +75,8 @@ impl History {
             output => (output, true),
         });
         rows.forget_outcomes(|place| {
-            let (output, is_ok) =
-                (outputs.get(place), self.operations[place].outcome == Outcome::Ok);
+            let output = outputs.get(place);
+            let is_ok = self.operations[place].outcome == Outcome::Ok;
             output != ValueId::NIL
                 && (!is_ok
                     || outcome(&self.values, output) == Some(EventType::Ok)
@@ -87,7 +87,8 @@ impl History {
 
     /// Whether `convert` gave a completion its argument, for lack of a value.
     fn repeats_argument(&self, place: usize) -> bool {
-        let (view, Recorded { argument, response }) = (self.view(place), self.recorded[place]);
+        let view = self.view(place);
+        let Recorded { argument, response } = self.recorded[place];
         (view.outcome() != Outcome::Ok || is_change(view.f()))
             && self.values.same(argument, response)
     }

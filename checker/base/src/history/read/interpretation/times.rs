@@ -77,7 +77,8 @@ impl Times {
 
     /// Says at the end of a file whether moments and durations may have different units.
     pub(crate) fn finish(&self) -> Result<(), String> {
-        let (moments, durations) = (self.moments, self.durations);
+        let moments = self.moments;
+        let durations = self.durations;
         let are_both = moments.largest > 0 && durations.largest > 0;
         if are_both && moments.has_point != durations.has_point {
             return Err(

@@ -31,7 +31,8 @@ impl Wrappers {
         let Shape::Map(entries) = values.shape(map) else { return None };
         let mut wrapper = Wrapper::default();
         for entry in entries.chunks_exact(2) {
-            let (name, value) = (entry[0], entry[1]);
+            let name = entry[0];
+            let value = entry[1];
             let written = values.as_text(name).unwrap_or_default();
             match *self.0.entry(name).or_insert_with(|| Role::of(written)) {
                 Some(Role::Output) => wrapper.result = Some((name, value)),

@@ -117,7 +117,8 @@ fn remove_successes(history: &History, statuses: &mut Statuses, only: OnlyStatus
 
 /// Lists the documented successes, and the statuses of reads that returned a value.
 fn evident_successes(history: &History, statuses: &Statuses) -> BTreeSet<ValueId> {
-    let (values, reads) = (history.values(), reads_with_a_value(history));
+    let values = history.values();
+    let reads = reads_with_a_value(history);
     let is_success = |value: ValueId, places: &[usize]| {
         // 0 is documented as a failure, but as an exit code it is the success.
         let may_be_exit_code = values.as_integer(value) == Some(0);
@@ -140,8 +141,8 @@ fn is_common_success(history: &History, statuses: &Statuses, success: ValueId) -
 
 /// Says for each operation whether it is a read that returned a value, and so was served.
 pub(super) fn reads_with_a_value(history: &History) -> Vec<bool> {
-    let (values, reads) =
-        (history.values(), history.by_function(false, |f| is_read(&f.to_lowercase())));
+    let values = history.values();
+    let reads = history.by_function(false, |f| is_read(&f.to_lowercase()));
     // A recorder may write one of these for a read that failed.
     let is_placeholder = |value| {
         is_empty(values, value)
@@ -169,8 +170,8 @@ fn describe(
     let mut places =
         Vec::from_iter(statuses.into_values().flat_map(BTreeMap::into_values).flatten());
     places.sort_unstable();
-    let (field, f) =
-        (name(&history.values().words(field)), name(history.view(*places.first()?).f()));
+    let field = name(&history.values().words(field));
+    let f = name(history.view(*places.first()?).f());
     let cause =
         format!("the outcome of a {f} whose `{field}` is {shown}, which no rule covers: {advice}");
     Some(Uncovered { places, cause })

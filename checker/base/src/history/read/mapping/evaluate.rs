@@ -91,7 +91,8 @@ impl Evaluator {
             Term::List(terms) => self.write_list(slots, terms)?,
             Term::Call(call) => self.write_call(slots, call)?,
             Term::If(terms) => {
-                let (start, [condition, then, otherwise]) = (self.json.len(), &**terms);
+                let start = self.json.len();
+                let [condition, then, otherwise] = &**terms;
                 self.write(slots, condition)?;
                 let chosen = if is_true(&self.json[start..]) { then } else { otherwise };
                 self.json.truncate(start);

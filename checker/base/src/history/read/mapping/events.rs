@@ -49,7 +49,8 @@ enum Ending {
 impl<'m> Events<'m> {
     pub(super) fn new(mapping: &'m Mapping, records: usize) -> Self {
         let (tables, origin, clients, processes, open) = Default::default();
-        let (evaluator, events) = (Evaluator::new(mapping), Vec::with_capacity(2 * records));
+        let evaluator = Evaluator::new(mapping);
+        let events = Vec::with_capacity(2 * records);
         let notes = (0..=mapping.operations.len()).map(|_| None).collect();
         Self {
             mapping,
@@ -210,7 +211,8 @@ impl<'m> Events<'m> {
             node => self.tables.nodes.id(&unquoted(node)).ok_or("more than 255 different nodes")?,
         };
         let process = self.clients.number(self.evaluator.rule(record, Key::Client)?);
-        let (value, event_type) = (self.value(record, Key::Argument)?, EventType::Invoke);
+        let value = self.value(record, Key::Argument)?;
+        let event_type = EventType::Invoke;
         Ok(ClientEvent { time, process, key, value, event_type, function, node, error: NONE })
     }
 
@@ -308,7 +310,8 @@ impl<'m> Events<'m> {
 
     /// Whether a condition of failure holds. It may overlap `ok` only if it is more specific.
     fn refutes(&mut self, record: Record<'_>, key: Key) -> Result<bool, String> {
-        let (holds, inherited) = (self.holds(record, key)?, &record.rules.inherited);
+        let holds = self.holds(record, key)?;
+        let inherited = &record.rules.inherited;
         let overrides = inherited[Key::Ok as usize] && !inherited[key as usize];
         if holds && !overrides && self.holds(record, Key::Ok)? {
             return Err(format!("both `ok` and `{}` are true: narrow one of them", key.name()));
@@ -367,7 +370,8 @@ impl<'m> Events<'m> {
     /// Returns a time in nanoseconds; nothing if it is absent or means *never*.
     fn time(&mut self, record: Record<'_>, key: Key) -> Result<Option<u64>, String> {
         let json = self.evaluator.rule(record, key)?;
-        let (text, unit) = (unquoted(json), self.mapping.unit.unwrap_or(1));
+        let text = unquoted(json);
+        let unit = self.mapping.unit.unwrap_or(1);
         let time = match text.parse::<u64>() {
             Ok(moment::NEVER..) => return Ok(None),
             Ok(whole) => whole.saturating_mul(unit),

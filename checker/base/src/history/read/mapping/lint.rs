@@ -33,7 +33,8 @@ enum Type {
 
 impl Usage {
     pub(super) fn new(mapping: &Mapping) -> Self {
-        let (fields, sections) = (mapping.fields.len(), 1 + mapping.operations.len());
+        let fields = mapping.fields.len();
+        let sections = 1 + mapping.operations.len();
         Self {
             missed: vec![false; fields],
             types: vec![0; fields],

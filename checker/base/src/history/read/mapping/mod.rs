@@ -78,7 +78,8 @@ impl Mapping {
     fn convert(&self, records: &Records<'_>, all: &[Span]) -> Result<Events<'_>, (Place, String)> {
         let paths = Paths::new(self.fields.iter().map(|field| &field.0[..]), &records.columns);
         let mut events = Events::new(self, all.len());
-        let (mut spans, mut batch) = (&all[..0], Batch::default());
+        let mut spans = &all[..0];
+        let mut batch = Batch::default();
         for next in all.chunks(BATCH).chain([spans]) {
             let push_all = || {
                 let records = batch.slots.chunks(paths.width()).zip(&batch.others);

@@ -105,7 +105,8 @@ impl Node {
     fn child(&mut self, name: &str) -> &mut Self {
         let known = self.children.iter().position(|child| child.name == name);
         let at = known.unwrap_or_else(|| {
-            let (index, prefix) = (name.parse().ok(), format!("{}{name}.", self.prefix));
+            let index = name.parse().ok();
+            let prefix = format!("{}{name}.", self.prefix);
             self.children.push(Self { name: name.into(), index, prefix, ..Self::default() });
             self.children.len() - 1
         });

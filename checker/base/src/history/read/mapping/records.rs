@@ -83,8 +83,8 @@ impl<'a> Records<'a> {
     }
 
     fn split_json(&mut self, text: String) -> Result<(), Error> {
-        let (mut rest, mut span) =
-            (text.trim_ascii_start(), Span { range: 0..0, place: Place::row(1) });
+        let mut rest = text.trim_ascii_start();
+        let mut span = Span { range: 0..0, place: Place::row(1) };
         while !rest.is_empty() {
             let value = object_line(rest).map_or_else(|| first_value(rest), Ok);
             span = span.moved_to(&text, value.as_deref().unwrap_or(rest));
@@ -118,7 +118,9 @@ impl<'a> Records<'a> {
 
     fn push_edn(&mut self, file: &str) -> Result<(), SyntaxError> {
         let mut cursor = Cursor::new(file.as_bytes());
-        let (mut line, mut start, mut is_in_list) = (1, 0, false);
+        let mut line = 1;
+        let mut start = 0;
+        let mut is_in_list = false;
         loop {
             cursor.skip_blanks()?;
             line += newlines(&file.as_bytes()[start..cursor.at]);

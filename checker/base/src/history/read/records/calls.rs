@@ -67,7 +67,8 @@ impl<'a> Calls<'a> {
                     && name != "type")
         });
         let kind = entries.iter().find(is_call).filter(|_| has_operation)?.0.clone();
-        let (records, open) = (Records::new(map), HashMap::new());
+        let records = Records::new(map);
+        let open = HashMap::new();
         Some(Self {
             map,
             records,
@@ -175,7 +176,8 @@ impl<'a> Calls<'a> {
         origin: &mut Origin,
     ) -> Result<Line, String> {
         let call = self.take_call(&id, &record.take(Role::Client))?;
-        let (f, key) = (record.take(Role::Function), record.take(Role::Key));
+        let f = record.take(Role::Function);
+        let key = record.take(Role::Key);
         if f.as_str().is_some_and(|f| f != call.f)
             || (!key.is_null() && Some(&key) != call.key.as_ref())
         {

@@ -28,7 +28,8 @@ pub(crate) struct Entries<'a> {
 
 impl<'a> Entries<'a> {
     pub(crate) fn new(map: &'a FieldMap) -> Self {
-        let (records, operations) = (Records::new(map), Operations::default());
+        let records = Records::new(map);
+        let operations = Operations::default();
         Self { map, records, operations, calls: None, has_events: false }
     }
 

@@ -98,7 +98,8 @@ impl Connection {
 
     /// Reads the descriptions of the columns, or the rows.
     async fn until_end(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
-        let (mut packets, mut bytes) = (Vec::new(), 0);
+        let mut packets = Vec::new();
+        let mut bytes = 0;
         while bytes <= ANSWER_BYTES_MAX {
             let packet = self.receive().await?;
             // A row with a huge first column begins with the same byte.

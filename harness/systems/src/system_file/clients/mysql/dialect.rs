@@ -35,7 +35,8 @@ impl Dialect for Connection {
     }
 
     fn acquire(key: &str, owner: &str, token: i64) -> String {
-        let (key, owner) = (literal(key), literal(owner));
+        let key = literal(key);
+        let owner = literal(owner);
         format!(
             "insert into faultline_locks values ({key}, {owner}, {token}) \
              on duplicate key update owner = {owner}, token = {token}"

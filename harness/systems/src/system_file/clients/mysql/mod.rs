@@ -92,7 +92,8 @@ impl MysqlSpec {
             let levels = ISOLATION_LEVELS.join(", ");
             return Err(format!("`isolation: {isolation}` is not one of {levels}"));
         }
-        let (user, password) = (text(&self.user, "root")?, text(&self.password, "")?);
+        let user = text(&self.user, "root")?;
+        let password = text(&self.password, "")?;
         Ok(Settings {
             port: self.port(scope)?,
             isolation: isolation.replace('-', " "),

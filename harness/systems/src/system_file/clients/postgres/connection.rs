@@ -77,7 +77,8 @@ impl Connection {
 
     /// Reads messages until the server is ready for the next query.
     pub(super) async fn response(&mut self) -> Result<Response, Failure> {
-        let (mut response, mut refused) = (Response::default(), None);
+        let mut response = Response::default();
+        let mut refused = None;
         loop {
             let message = self.wire.receive(parse).await;
             let message = message.map_err(|lost| match &refused {

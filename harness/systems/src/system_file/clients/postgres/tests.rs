@@ -20,7 +20,8 @@ fn client(port: u16, kind: ObjectKind, isolation: &str) -> Bed {
 
 /// Opens a connection for an operator.
 async fn operator(server: &RealServer) -> Connection {
-    let (user, database) = ("postgres".into(), "postgres".into());
+    let user = "postgres".into();
+    let database = "postgres".into();
     let account = Account { user, database, password: String::new(), tls: None };
     loop {
         // The server listens before it lets anybody in.
@@ -43,7 +44,8 @@ async fn postgres_performs_every_operation() {
 async fn settings_last_for_one_transaction_as_a_pooler_needs() {
     let Some(server) = RealServer::postgres() else { return };
     let connection = operator(&server).await;
-    let (isolation, has_lists) = ("serializable", false);
+    let isolation = "serializable";
+    let has_lists = false;
     let mut session = PostgresSession { connection, isolation, has_lists, is_committing: false };
     session.connection.query(TABLES).await.unwrap();
     session.carry_out(&Operation::on("k", Action::Write(1))).await.unwrap();
@@ -150,7 +152,8 @@ async fn configure(operator: &mut Connection, setting: &str) {
 async fn commit_that_returns_rollback_is_a_failure() {
     let Some(server) = RealServer::postgres() else { return };
     let connection = operator(&server).await;
-    let (isolation, has_lists) = ("serializable", false);
+    let isolation = "serializable";
+    let has_lists = false;
     let mut session = PostgresSession { connection, isolation, has_lists, is_committing: false };
     let failed = session.connection.query("begin; select 1 / 0").await.unwrap_err();
     assert!(failed.to_string().starts_with("22012"), "{failed:?}");

@@ -206,7 +206,8 @@ async fn large_sets_of_redis_are_read_whole() {
 #[tokio::test(flavor = "multi_thread")]
 async fn client_logs_in_with_a_password_and_over_tls() {
     let Some(pem) = Certificate::new() else { return };
-    let (tls_port, file) = (free_port(), &pem.path);
+    let tls_port = free_port();
+    let file = &pem.path;
     let arguments = format!(
         "--requirepass sesame --user app on >other ~* +@all --tls-port {tls_port} \
          --tls-cert-file {file} --tls-key-file {file} --tls-auth-clients no"

@@ -201,7 +201,8 @@ async fn etcd_that_is_silent_or_gone_leaves_writes_open() {
 #[tokio::test(flavor = "multi_thread")]
 async fn etcd_without_a_majority_leaves_writes_open_and_fails_reads() {
     let Some(mut lab) = Lab::start("etcd", 2, 2379, &[]) else { return };
-    let (mut writer, mut reader) = (lab.write_first(1).await, lab.client());
+    let mut writer = lab.write_first(1).await;
+    let mut reader = lab.client();
     lab.servers[1].kill();
     let (written, read) =
         tokio::join!(writer.perform(Action::Write(2), LONG), reader.perform(read(), LONG));

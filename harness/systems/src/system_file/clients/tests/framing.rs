@@ -86,7 +86,8 @@ async fn outcome_is_marked_if_the_rest_of_a_body_could_change_it() {
 async fn poll_returns_the_longest_of_several_unframed_responses() {
     let (port, _) = server(&["1", "", "12", "1", "1"].map(Reply::Unframed)).await;
     let request = format!("http: {{ url: 'http://127.0.0.1:{port}/' }}");
-    let (request, scope) = (serde_yaml::from_str(&request).unwrap(), Scope::default());
+    let request = serde_yaml::from_str(&request).unwrap();
+    let scope = Scope::default();
     let (launcher, _directory) = Launcher::without_guard();
     let response = Requester::new(launcher).ask_for(&request, &scope, LONG, true).await;
     assert_eq!(response.unwrap().text("text"), Some("12"));

@@ -37,7 +37,8 @@ impl Etcd {
         if !installed("etcd") || !installed("openssl") {
             return None;
         }
-        let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
+        let port = free_port();
+        let directory = tempfile::tempdir().unwrap();
         let here = directory.path().to_path_buf();
         let made = Command::new("sh").args(["-ec", certificates]).current_dir(&here).output();
         assert!(made.as_ref().unwrap().status.success(), "{made:?}");

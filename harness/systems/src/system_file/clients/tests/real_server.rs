@@ -26,7 +26,8 @@ impl RealServer {
         if !installed("redis-server") {
             return None;
         }
-        let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
+        let port = free_port();
+        let directory = tempfile::tempdir().unwrap();
         let mut command = Command::new("redis-server");
         command.args(["--port", &port.to_string(), "--dir"]).arg(directory.path());
         command.args(["--save", "", "--repl-diskless-sync-delay", "0"]).args(arguments);
@@ -39,7 +40,8 @@ impl RealServer {
             skip_without("postgres");
             return None;
         };
-        let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
+        let port = free_port();
+        let directory = tempfile::tempdir().unwrap();
         let data = directory.path().join("data");
         // PostgreSQL refuses to run as root. Only Debian's package creates a user for it.
         let user = rustix::process::getuid().is_root().then(|| User::find("postgres").unwrap());
@@ -75,14 +77,16 @@ impl RealServer {
             skip_without("mariadbd");
             return None;
         };
-        let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
+        let port = free_port();
+        let directory = tempfile::tempdir().unwrap();
         // As root, the rsync of Galera's state transfer cannot write to the directory.
         let user = rustix::process::getuid().is_root().then(|| User::find("mysql").unwrap());
         if let Some(user) = user {
             chown(directory.path(), Some(user.id), Some(user.group)).unwrap();
         }
         let command = |program: PathBuf| {
-            let (mut command, path) = (Command::new(program), directory.path().display());
+            let mut command = Command::new(program);
+            let path = directory.path().display();
             command.args(["--no-defaults", "--skip-name-resolve", "--innodb-log-file-size=4M"]);
             command.args([format!("--datadir={path}/data"), format!("--tmpdir={path}")]);
             command.args(["--innodb-buffer-pool-size=16M", "--debug-no-sync"]).current_dir("/");

@@ -67,7 +67,9 @@ async fn expect_a_register(cluster: &mut Cluster) {
 /// Expects that the only running server of two, gives no result and does not lead.
 async fn expect_nothing_without_quorum(cluster: &Cluster, error: &str) {
     let client = || cluster.client(ObjectKind::Register, 0);
-    let (mut reader, mut writer, mut swapper) = (client(), client(), client());
+    let mut reader = client();
+    let mut writer = client();
+    let mut swapper = client();
     let mut monitor = cluster.monitor(0);
     let (status, ..) = tokio::join!(
         monitor.status(LONG),

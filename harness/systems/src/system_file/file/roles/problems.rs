@@ -110,7 +110,8 @@ impl RoleSpec {
     }
 
     fn waits_for_itself(&self, file: &SystemFile) -> bool {
-        let (mut open, mut seen) = (Vec::from_iter(&self.after), Vec::new());
+        let mut open = Vec::from_iter(&self.after);
+        let mut seen = Vec::new();
         while let Some(name) = open.pop() {
             if !seen.contains(&name) {
                 seen.push(name);

@@ -44,7 +44,8 @@ fn workload(file: &str, system: &str, rest: &str) -> Result<Workload, String> {
 #[test]
 fn roles_name_their_nodes_in_the_order_of_the_file_and_start_after_each_other() {
     let workload = workload(FILE, "nodes: 2", "faults: none").unwrap();
-    let (system, layout) = (&workload.system, workload.system.layout());
+    let system = &workload.system;
+    let layout = workload.system.layout();
     assert_eq!(layout.nodes, ["lb", "store-1", "store-2", "meta_2", "meta-1.local"]);
     assert_eq!(layout.voters(), layout.nodes[1..]);
     assert_eq!(layout.serving(), ["lb"]);

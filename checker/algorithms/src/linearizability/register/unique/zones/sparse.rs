@@ -12,7 +12,8 @@ const STRETCH_MAX: usize = 32;
 
 /// Returns the number of registers if all are linearizable, and nothing if it cannot decide.
 pub(super) fn test(functions: &[Function], history: &History) -> Option<usize> {
-    let (mut numbers, mut registers) = (Registers::default(), Vec::new());
+    let mut numbers = Registers::default();
+    let mut registers = Vec::new();
     for operation in history.operations() {
         let number = numbers.number(operation.key) as usize;
         if number == registers.len() {

@@ -94,7 +94,8 @@ impl Draft {
             self.add_field("time", time);
             self.add_unit(records, time.as_slice());
         }
-        let (mut open, mut pairs) = (HashMap::new(), Vec::new());
+        let mut open = HashMap::new();
+        let mut pairs = Vec::new();
         for record in records.iter().copied() {
             let id = [id.as_ref(), client].map(|field| field.map(|it| it.of(record)));
             match marker.of(record) == call {

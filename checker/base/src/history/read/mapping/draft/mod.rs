@@ -76,7 +76,8 @@ impl Draft {
             if is_used || is_map {
                 continue;
             }
-            let (name, expression) = (field_name(field.name()), self.read(&field));
+            let name = field_name(field.name());
+            let expression = self.read(&field);
             if is_model_field(&name) {
                 self.fields.insert(name, format!("{expression} | default(none)"));
             } else {

@@ -40,7 +40,8 @@ async fn commit_whose_wait_for_a_standby_was_interrupted_is_unknown() {
 #[tokio::test(flavor = "multi_thread")]
 async fn transaction_that_is_interrupted_before_its_commit_fails() {
     let Some(server) = RealServer::postgres() else { return };
-    let (mut holder, mut operator) = (operator(&server).await, operator(&server).await);
+    let mut holder = operator(&server).await;
+    let mut operator = operator(&server).await;
     let mut client = client(server.port, ObjectKind::Register, "read-committed");
     check(&client.perform(Action::Write(1), LONG).await, Success, "");
     holder.query("begin; lock table faultline_registers").await.unwrap();

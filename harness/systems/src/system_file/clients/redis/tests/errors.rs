@@ -30,7 +30,8 @@ async fn redis_at_its_limits_changes_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let arguments = ["--dir", directory.path().to_str().unwrap(), "--lua-time-limit", "1"];
     let Some(server) = RealServer::redis(&arguments) else { return };
-    let (port, mut client) = (server.port, client(server.port));
+    let port = server.port;
+    let mut client = client(server.port);
     check(&client.perform(Action::Write(1), LONG).await, Success, "");
 
     operate(port, "CONFIG SET maxmemory 1");

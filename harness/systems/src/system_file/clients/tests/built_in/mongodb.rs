@@ -51,7 +51,8 @@ async fn mongodb_that_is_silent_or_gone_leaves_writes_open() {
 async fn mongodb_without_a_majority_confirms_no_write_and_fails_reads() {
     let Some(mut lab) = Lab::start("mongodb", 2, 27017, &[]) else { return };
     lab.wait_until_ready().await;
-    let (mut writer, mut rewriter) = (lab.write_first(1).await, lab.write_first(1).await);
+    let mut writer = lab.write_first(1).await;
+    let mut rewriter = lab.write_first(1).await;
     check(&rewriter.perform_on("same", Action::Write(0), LONG).await, Success, "");
     let mut reader = lab.client();
     lab.servers[1].kill();

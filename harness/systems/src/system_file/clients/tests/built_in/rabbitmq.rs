@@ -13,7 +13,8 @@ impl Rabbit {
         if !["rabbitmq-server", "rabbitmqctl", "epmd", "python3"].into_iter().all(installed) {
             return None;
         }
-        let (epmd_port, peer_port) = (free_port(), free_port().to_string());
+        let epmd_port = free_port();
+        let peer_port = free_port().to_string();
         let mut epmd = Command::new("epmd");
         epmd.args(["-address", "127.0.0.1", "-port", &epmd_port.to_string()]);
         let directory = tempfile::tempdir().unwrap();

@@ -49,7 +49,8 @@ impl Cluster {
 
     /// Starts the main program of a node, and waits until it listens.
     pub(super) fn start(&mut self, node: usize) {
-        let (file, scope) = (self.file.clone(), &self.scopes[node]);
+        let file = self.file.clone();
+        let scope = &self.scopes[node];
         let spec = file.node.as_ref().unwrap();
         for (name, text) in &spec.files {
             let path = self.directory.path().join(format!("n{}", node + 1)).join(name);

@@ -150,7 +150,8 @@ impl Timeline {
                     if snapshot.is_some() {
                         report("restart from a snapshot");
                     }
-                    (last, role) = (*last_index, "follower");
+                    last = *last_index;
+                    role = "follower";
                 }
                 Event::BecameFollower { .. } => {
                     if was == "leader" {

@@ -104,7 +104,8 @@ impl Choice {
             self.assumption = (!self.options.eventual).then(|| {
                 format!("the history ends with final reads, so earlier reads may be stale; --model {strict} demands linearizability")
             });
-            (self.model, self.options) = (model, options);
+            self.model = model;
+            self.options = options;
         } else if waits_for_last_reads(history) {
             let evidence = "several clients read once more after a long pause, as in tests of eventual consistency";
             self.rival = Some(Rival { model, options, evidence, flags });

@@ -159,7 +159,8 @@ impl<'a> Queue<'a> {
         if operation.outcome == Outcome::Ok {
             element.acknowledged += 1;
             if operation.completed > element.known {
-                (element.known, element.put) = (operation.completed, place);
+                element.known = operation.completed;
+                element.put = place;
             }
         }
     }

@@ -40,7 +40,8 @@ fn operations(events: &[Event]) -> Vec<Operation> {
         match event.event_type {
             EventType::Ok => {
                 let operation = &mut operations[own].2;
-                (operation.certain, operation.completed) = (true, place);
+                operation.certain = true;
+                operation.completed = place;
                 operation.value = event.value.clone();
             }
             EventType::Fail => drop(operations.remove(own)),

@@ -277,7 +277,8 @@ impl<S: ObjectStore> Disk<S> {
         }
         if let Some(inode) = to {
             let node = self.get(inode)?;
-            (node.name, node.parent) = (name.into(), directory);
+            node.name = name.into();
+            node.parent = directory;
         }
         self.touch(directory)
     }
@@ -473,7 +474,8 @@ impl<S: ObjectStore> Disk<S> {
     fn touch(&mut self, inode: Inode) -> io::Result<()> {
         let now = self.now();
         let attributes = &mut self.get(inode)?.attributes;
-        (attributes.mtime, attributes.ctime) = (now, now);
+        attributes.mtime = now;
+        attributes.ctime = now;
         self.changes += 1;
         Ok(())
     }

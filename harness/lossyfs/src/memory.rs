@@ -209,7 +209,8 @@ impl MemoryDisk {
             }
         }
         self.disk.journal.all_durable();
-        (self.disk.writes, self.disk.syncs) = (0, 0);
+        self.disk.writes = 0;
+        self.disk.syncs = 0;
         Ok(())
     }
 

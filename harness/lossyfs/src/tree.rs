@@ -57,7 +57,8 @@ impl Disk {
         // Inner directories come after outer ones.
         directories.iter().rev().try_for_each(std::fs::remove_dir)?;
         disk.journal.all_durable();
-        (disk.writes, disk.changes) = (0, 0);
+        disk.writes = 0;
+        disk.changes = 0;
         Ok(disk)
     }
 

@@ -137,7 +137,8 @@ pub(super) struct LabelArguments {
 /// Applies `--deny-warnings` to the exit code.
 pub(super) fn apply_warnings(summary: &mut Summary, warnings: WarningArguments) {
     let code = warnings.exit_code(summary.conclusion());
-    (summary.denies_warnings, summary.exit_code) = (code != summary.exit_code, code);
+    summary.denies_warnings = code != summary.exit_code;
+    summary.exit_code = code;
 }
 
 /// Warns of known violations that no run has.

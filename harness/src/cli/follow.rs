@@ -70,7 +70,8 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
 /// that check reads other fields, such as `owner`, and guesses the model from all the evidence.
 fn is_refuted(path: &Path, settings: &Settings) -> bool {
     let mut settings = settings.clone();
-    (settings.base.measure_power, settings.base.certify) = (false, false);
+    settings.base.measure_power = false;
+    settings.base.certify = false;
     !path.is_dir()
         && match analysis::analyze(path, &settings) {
             Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,

@@ -135,7 +135,8 @@ impl LogsArguments {
             selection.from <= selection.to,
             "the time to show ends before it begins: check --from and --to"
         );
-        (selection.nodes, selection.is_unfolded) = (self.node.clone(), self.all);
+        selection.nodes = self.node.clone();
+        selection.is_unfolded = self.all;
         Ok(selection)
     }
 }

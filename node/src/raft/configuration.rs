@@ -106,7 +106,8 @@ impl Configuration {
             }
             MemberChange::Remove(_) => {}
             MemberChange::Replace { voters: new, learners: others } => {
-                (voters, learners) = (new.clone(), others.clone());
+                voters = new.clone();
+                learners = others.clone();
             }
         }
         Ok((voters, learners))

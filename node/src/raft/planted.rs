@@ -83,7 +83,8 @@ impl Raft {
             && let Body::PreVote { last_index, last_term }
             | Body::RequestVote { last_index, last_term, .. } = body
         {
-            (*last_index, *last_term) = (self.log.last_index(), self.log.last_term());
+            *last_index = self.log.last_index();
+            *last_term = self.log.last_term();
         }
         self.process(input);
     }

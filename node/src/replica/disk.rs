@@ -66,7 +66,8 @@ impl Replica {
         let is_large = self.applied_bytes >= SNAPSHOT_LOG_BYTES.max(self.snapshot_bytes);
         if is_long || is_large {
             let data = self.store.snapshot();
-            (self.snapshot_bytes, self.applied_bytes) = (data.len(), 0);
+            self.snapshot_bytes = data.len();
+            self.applied_bytes = 0;
             let data = data.into();
             self.step(Input::Snapshotted { index: applied, data });
         }

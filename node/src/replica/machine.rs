@@ -43,7 +43,8 @@ impl Replica {
             }
             Payload::Noop => {}
         }
-        (self.applied, self.idle_ticks) = (index, 0);
+        self.applied = index;
+        self.idle_ticks = 0;
         let is_command = matches!(commit.entry.payload, Payload::Command(_));
         let is_common = index.0.is_multiple_of(DIGEST_ENTRIES) || !is_command;
         if is_common { self.trace_state() } else { Ok(()) }

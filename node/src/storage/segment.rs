@@ -191,7 +191,8 @@ impl Segment {
     /// Removes what was written from the offset `end` on.
     pub(super) fn truncate(&mut self, end: u64) -> Result<(), Error> {
         self.file.set_len(end).map_err(io("truncate", &self.path))?;
-        (self.end, self.allocated) = (end, end);
+        self.end = end;
+        self.allocated = end;
         Ok(())
     }
 }

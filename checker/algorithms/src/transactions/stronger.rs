@@ -72,7 +72,8 @@ impl Case<'_> {
         let holds =
             order.is_some() || models.into_iter().take_while(|_| !budget.is_late()).any(has_level);
         if holds {
-            (search.order, search.level) = (order.map(|it| it.0), Some(LevelResult::Holds));
+            search.order = order.map(|it| it.0);
+            search.level = Some(LevelResult::Holds);
         }
         holds
     }

@@ -43,7 +43,8 @@ impl History {
             if let Some(other) = others.get(place) {
                 operation.value = part.values.of(&other.value);
                 recorded.response = operation.value;
-                (operation.outcome, operation.completed) = (other.outcome, other.completed);
+                operation.outcome = other.outcome;
+                operation.completed = other.completed;
                 operation.error = part.errors.id_or_other("mismatch");
             }
             part.recorded.push(recorded);

@@ -84,7 +84,8 @@ impl History {
         let mismatch = other.errors.id_or_other("mismatch");
         for (place, operation) in other.operations.iter_mut().enumerate() {
             let Some((value, outcome)) = end(&mut other.values, place, operation) else { continue };
-            (operation.value, operation.outcome) = (value, outcome);
+            operation.value = value;
+            operation.outcome = outcome;
             other.recorded[place].response = value;
             operation.error = if outcome == Outcome::Fail { mismatch } else { NONE };
         }
@@ -133,7 +134,8 @@ impl History {
             completed: later(operation.completed),
             ..*operation
         }));
-        (self.operations, self.rows) = (operations, None);
+        self.operations = operations;
+        self.rows = None;
         self.infos
             .iter_mut()
             .for_each(|(place, event)| (*place, *event) = (*place + count, later(*event)));
@@ -157,7 +159,8 @@ impl History {
             times.push(self.time(event));
             lines.set(event + more, self.line(event));
         }
-        (self.times, self.lines) = (times, lines);
+        self.times = times;
+        self.lines = lines;
     }
 }
 

@@ -29,7 +29,8 @@ impl History {
                 other.infos.push((place as u32, operation.completed));
                 other.recorded[place].response = ValueId::NIL;
                 operation.value = self.recorded[place].argument;
-                (operation.outcome, operation.completed) = (Outcome::Info, NEVER);
+                operation.outcome = Outcome::Info;
+                operation.completed = NEVER;
                 last = last.wrapping_add(1);
                 successors.insert(process, last);
             }

@@ -27,7 +27,8 @@ impl History {
                 _ if value == *response => rounded[2],
                 _ => rounded[0],
             };
-            (*argument, *response) = (rounded[1], rounded[2]);
+            *argument = rounded[1];
+            *response = rounded[2];
         }
     }
 }

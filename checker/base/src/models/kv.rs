@@ -127,7 +127,8 @@ impl SequentialSpecification for Kv {
 
 impl Kv {
     fn set_read<'a>(&mut self, certain: impl Iterator<Item = (&'a Operation, u32)>) {
-        (self.read, self.ends) = (Vec::new(), Vec::new());
+        self.read = Vec::new();
+        self.ends = Vec::new();
         for (operation, event) in certain {
             if let Operation::Get(text) = operation {
                 self.read.push(SEPARATOR);

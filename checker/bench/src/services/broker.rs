@@ -55,7 +55,8 @@ impl System for Broker {
     type Operation = BrokerOperation;
 
     fn at(&mut self, time: u64, client: usize) {
-        (self.now, self.client) = (time, client);
+        self.now = time;
+        self.client = client;
     }
 
     fn invoke(&mut self, random: &mut Random) -> BrokerOperation {

@@ -45,7 +45,8 @@ impl System for Leases {
     type Operation = LeaseOperation;
 
     fn at(&mut self, time: u64, client: usize) {
-        (self.now, self.client) = (time, client);
+        self.now = time;
+        self.client = client;
     }
 
     fn invoke(&mut self, random: &mut Random) -> LeaseOperation {

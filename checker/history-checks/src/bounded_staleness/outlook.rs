@@ -62,7 +62,8 @@ impl Outlook {
         let due = |at: &u32| outlook.writes[*at as usize].due;
         let mut required: Vec<_> = all.filter(|at| due(at) != NEVER).collect();
         required.sort_by_key(due);
-        (outlook.reads, outlook.required) = (observers, required);
+        outlook.reads = observers;
+        outlook.required = required;
         outlook.add_demands(accesses);
         outlook
     }

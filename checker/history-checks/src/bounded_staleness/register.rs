@@ -179,7 +179,8 @@ impl<'a> Register<'a> {
             let is_only = last == 0 || self.sources[last - 1].value != value;
             let write = &mut self.writes[self.sources[last].write];
             if is_only && over(operation) < write.over {
-                (write.over, write.read_by) = (over(operation), Some(place));
+                write.over = over(operation);
+                write.read_by = Some(place);
             }
         }
     }

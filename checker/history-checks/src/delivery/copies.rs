@@ -84,7 +84,8 @@ impl Copies<'_> {
         let mut ack = None;
         for delivery in deliveries {
             if end(ack) < self.traffic.receive(delivery).invoked {
-                (copy, previous_ack) = (copy + 1, ack.take());
+                copy = copy + 1;
+                previous_ack = ack.take();
             }
             if !self.may_be(copy, delivery) {
                 return Some((previous_ack?, delivery));

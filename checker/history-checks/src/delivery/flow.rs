@@ -101,7 +101,8 @@ impl Network {
     fn reach(&mut self, number: u32, edge: u32, reached: &mut Vec<u32>) {
         let node = &mut self.nodes[number as usize];
         if node.search < self.searches {
-            (node.search, node.reached_by) = (self.searches, edge);
+            node.search = self.searches;
+            node.reached_by = edge;
             reached.push(number);
         }
     }

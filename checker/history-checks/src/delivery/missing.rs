@@ -35,7 +35,8 @@ pub(super) fn check(
     for copy in &unsettled {
         let (doubt, watched) = Doubt::about(copy, replies, drain);
         let (count, longest) = doubts.entry((copy.copies.message.queue, doubt)).or_insert((0, 0));
-        (*count, *longest) = (*count + 1, watched.max(*longest));
+        *count = *count + 1;
+        *longest = watched.max(*longest);
     }
     let describe = |((queue, doubt), (count, longest)): ((u32, Doubt), _)| {
         let missing = counted(count, "acknowledged message");

@@ -78,7 +78,9 @@ fn weaken_nested(calls: &mut [Call]) -> bool {
             Effect::Acquired if *token == request.token && request.invoked < *until => *depth += 1,
             Effect::Acquired => (*depth, *token) = (1, request.token),
             Effect::Released if *depth > 1 => {
-                (*depth, request.effect, is_weakened) = (*depth - 1, Effect::Abandoned, true);
+                *depth = *depth - 1;
+                request.effect = Effect::Abandoned;
+                is_weakened = true;
             }
             Effect::Released | Effect::Refused => *depth = 0,
             _ => {}

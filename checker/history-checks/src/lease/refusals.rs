@@ -36,7 +36,8 @@ pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
             } else if !responses.is_status(*kind) {
                 continue;
             }
-            (line.response, line.unnamed_number) = (ValueId::NIL, ValueId::NIL);
+            line.response = ValueId::NIL;
+            line.unnamed_number = ValueId::NIL;
             found.push((line.is_ok(), line.place));
         }
     }
@@ -65,7 +66,8 @@ fn refuse_other_holders(values: &Values, lines: &mut [Line]) -> Vec<(bool, u32)>
             && (holder != line.owner || line.holder == holder)
             && requester(line) != ValueId::NIL;
         if is_other && owners.contains(&holder) && owners.contains(&requester(line)) {
-            (line.ending, line.response) = (Ending::Refused, ValueId::NIL);
+            line.ending = Ending::Refused;
+            line.response = ValueId::NIL;
             found.push((false, line.place));
         }
     }

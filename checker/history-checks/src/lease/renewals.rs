@@ -45,7 +45,8 @@ fn fallen_grant(history: &History, lines: &[Line]) -> Option<u32> {
             if renewed <= current? || !seen.insert(renewed) {
                 return None;
             }
-            (renewal, current) = (Some((renewed, operation.completed)), Some(renewed));
+            renewal = Some((renewed, operation.completed));
+            current = Some(renewed);
         }
     }
     // Times of expiry grow too, but every later token is below them.

@@ -196,7 +196,8 @@ impl<'a> Builder<'a> {
                 return;
             } else if let Some(claimant) = self.claimant(&request) {
                 self.lease.orphan.get_or_insert((place, reason));
-                (request.owner, request.effect) = (claimant, Effect::Abandoned);
+                request.owner = claimant;
+                request.effect = Effect::Abandoned;
             }
         }
         self.has_begun |= effect.grants() || effect == Effect::MaybeAcquired;

@@ -249,7 +249,8 @@ fn hints(calls: &[Call]) -> Vec<u32> {
             *hint = ahead.begun.min(ahead.end);
         }
         if request.effect == Effect::Acquired {
-            (ahead.begun, ahead.end) = (NEVER, 0);
+            ahead.begun = NEVER;
+            ahead.end = 0;
         }
     }
     hints

@@ -129,7 +129,8 @@ impl<'a> Analysis<'a> {
                 Some((_, last, _)) => *last = Slot::at(rank),
                 None => spans.push((start.min(Slot::at(rank)), Slot::at(rank), batch)),
             }
-            (previous, next) = (Some(rank), Some(Slot::before(rank + 1)));
+            previous = Some(rank);
+            next = Some(Slot::before(rank + 1));
         }
     }
 

@@ -69,7 +69,8 @@ impl Consumer {
         let mut cursors: Vec<_> = std::mem::take(&mut self.cursors).into_iter().collect();
         cursors.sort_unstable_by_key(|(log, _)| *log);
         batches.extend(cursors.iter().filter_map(|(log, cursor)| self.omitted(*log, cursor)));
-        (self.rewound_by, self.last_poll) = (None, None);
+        self.rewound_by = None;
+        self.last_poll = None;
         self.undo.clear();
     }
 

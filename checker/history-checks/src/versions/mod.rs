@@ -328,7 +328,8 @@ impl<'a> Versions<'a> {
                 let written = &mut self.written[*slot as usize];
                 let by = over(operation);
                 if is_read && written.writer != NONE && by < written.version.by {
-                    (written.version.by, written.proof) = (by, access.place);
+                    written.version.by = by;
+                    written.proof = access.place;
                 } else if !is_read && written.writer != NONE {
                     written.again = true;
                 } else if !is_read {

@@ -259,7 +259,8 @@ impl<'a> Case<'a> {
             if let Some((_, new)) = values.pair(argument)
                 && from_absent.contains(&place)
             {
-                (argument, output) = (values.push_list(&[ValueId::NIL, new]), ValueId::NIL);
+                argument = values.push_list(&[ValueId::NIL, new]);
+                output = ValueId::NIL;
             }
             // This is asked only for rows without an outcome, so a stated failure stays one.
             let completion = match outcomes.get(&place) {
@@ -292,7 +293,8 @@ impl<'a> Case<'a> {
     /// Returns the verdict of another reading. It is unknown if the model rejects that reading.
     fn check(&self, other: &History, time_max: Duration) -> Verdict {
         let mut settings = self.settings.clone();
-        (settings.base.certify, settings.base.measure_power) = (false, false);
+        settings.base.certify = false;
+        settings.base.measure_power = false;
         settings.base.limits.time = self.time_left().min(time_max);
         let evaluated = check_history(other, Path::new(""), self.model, &settings);
         evaluated.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)

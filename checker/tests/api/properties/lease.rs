@@ -388,7 +388,8 @@ fn search_ends_at_the_limits_of_the_check() {
     let check = |time, memory_bytes, operations: &[&str]| {
         let mut settings = Settings::default();
         settings.options = TEN_SECONDS.parse().unwrap();
-        (settings.base.limits.time, settings.base.limits.memory_bytes) = (time, memory_bytes);
+        settings.base.limits.time = time;
+        settings.base.limits.memory_bytes = memory_bytes;
         report_lines(settings, operations).unwrap()
     };
     let turns: Vec<_> = (0..300).map(|turn| format!("{} lock {turn} true", 20 * turn)).collect();
@@ -496,8 +497,8 @@ fn output_true_is_a_success_where_null_may_be_a_refusal() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), [line(1, "7"), line(2, output)].join("\n")).unwrap();
         let mut settings = Settings::default();
-        (settings.options, settings.base.model) =
-            (TEN_SECONDS.parse().unwrap(), Some(Model::Lease));
+        settings.options = TEN_SECONDS.parse().unwrap();
+        settings.base.model = Some(Model::Lease);
         analyze(file.path(), &settings).unwrap().judged.judgement.checks[0].verdict
     };
     assert_eq!([check("true"), check("null")], [Verdict::Invalid, Verdict::Unknown]);

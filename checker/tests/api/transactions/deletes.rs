@@ -94,7 +94,8 @@ pub(super) fn analyzed(history: &History, options: &str) -> Result<Judged, Strin
     let file = tempfile::NamedTempFile::new().unwrap();
     history.write(Format::Json, &mut file.as_file()).unwrap();
     let mut settings = Settings::default();
-    (settings.options, settings.base.certify) = (options.parse().unwrap(), true);
+    settings.options = options.parse().unwrap();
+    settings.base.certify = true;
     let checked = analyze(file.path(), &settings).map_err(|error| error.to_string())?.judged;
     let certificate = checked.certificate.as_ref().unwrap();
     certificate.verify(&History::read(file.path()).unwrap(), &certificate.history.file).unwrap();

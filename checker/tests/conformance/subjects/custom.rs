@@ -158,10 +158,12 @@ let mut ops = Vec::new();
             let outcomes = Object::outcomes(&state, f, &argument);
             let mut op = slot.op(f, argument.clone(), argument.clone());
             if outcomes.is_empty() && op.is_ok() {
-                (op.outcome, op.error) = (Outcome::Fail, Some("mismatch".into()));
+                op.outcome = Outcome::Fail;
+op.error = Some("mismatch".into());
             } else if !outcomes.is_empty() && slot.is_executed {
                 let (result, next) = random.pick(&outcomes[..outcomes.len().min(2)]);
-                (op, state) = (slot.op(f, argument, result), next);
+                op = slot.op(f, argument, result);
+state = next;
             }
             ops.push(op);
         }

@@ -51,7 +51,8 @@ let other = random.pick(&case.ops);
         match random.below(6) {
             0 | 1 if is_refused(op) => server::accept(*self, op, json!(random.within(1..=5))),
             2 if op.is_ok() => {
-                (op.outcome, op.error) = (Outcome::Fail, Some("mismatch".into()));
+                op.outcome = Outcome::Fail;
+op.error = Some("mismatch".into());
                 op.response = op.argument.clone();
             }
             3 if op.is_ok() && op.f == "release" => op.f = "renew".into(),

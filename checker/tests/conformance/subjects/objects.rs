@@ -83,7 +83,8 @@ let mut states = BTreeMap::new();
             self.execute(&mut state, &mut random.pick(&case.ops), random);
         }
         let op = &mut case.ops[place];
-        (op.outcome, op.error) = (Outcome::Ok, None);
+        op.outcome = Outcome::Ok;
+op.error = None;
         self.execute(&mut state, op, random);
     }
 

@@ -138,7 +138,8 @@ impl Server {
 }
 
 fn refuse(op: &mut Op) {
-    (op.outcome, op.error) = (Outcome::Fail, Some("mismatch".into()));
+    op.outcome = Outcome::Fail;
+op.error = Some("mismatch".into());
 }
 
 fn written(op: &Op) -> Option<&Value> {

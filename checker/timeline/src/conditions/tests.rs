@@ -24,7 +24,8 @@ fn healthy(conditions: &Conditions, premise: Premise) -> String {
 fn a_majority_is_healthy_without_the_nodes_and_links_that_faults_touch() {
     let mut some = five();
     assert_eq!(healthy(&some, Premise::Majority), "n1 n2 n3 n4 n5");
-    (some.down, some.outage.stopped) = (set(&["n1"]), set(&["n1"]));
+    some.down = set(&["n1"]);
+    some.outage.stopped = set(&["n1"]);
     assert_eq!(healthy(&some, Premise::Majority), "n2 n3 n4 n5");
     some.impaired = links(&[("n2", "n3")]);
     assert_eq!(healthy(&some, Premise::Majority), "n3 n4 n5");
@@ -36,7 +37,8 @@ fn a_majority_is_healthy_without_the_nodes_and_links_that_faults_touch() {
 fn a_ring_of_majorities_is_healthy_for_one_voter_only() {
     let mut ring = five();
     let cut = [("n1", "n3"), ("n1", "n4"), ("n2", "n4"), ("n2", "n5"), ("n3", "n5")];
-    (ring.impaired, ring.outage.cut) = (links(&cut), links(&cut));
+    ring.impaired = links(&cut);
+    ring.outage.cut = links(&cut);
     assert_eq!(healthy(&ring, Premise::Majority), "");
     assert_eq!(healthy(&ring, Premise::OneVoter), "n1 n2 n5");
 }
@@ -58,7 +60,8 @@ fn a_joint_change_needs_both_majorities() {
     let joint = |down: &[&str]| {
         let voters = serde_json::json!([["n1", "n2", "n3"], ["n3", "n4", "n5"]]);
         let mut joint = conditions(serde_json::json!({ "voters": voters }));
-        (joint.down, joint.outage.stopped) = (set(down), set(down));
+        joint.down = set(down);
+        joint.outage.stopped = set(down);
         healthy(&joint, Premise::Majority)
     };
     assert_eq!(joint(&["n1", "n5"]), "n2 n3 n4");
@@ -72,7 +75,8 @@ fn stretch_outlasts_the_lines_between_the_end_of_a_fault_and_its_conditions() {
     let second = 1_000_000_000;
     let at = |from, down: &[&str], stopped: &[&str]| {
         let mut conditions = five();
-        (conditions.down, conditions.outage.stopped) = (set(down), set(stopped));
+        conditions.down = set(down);
+        conditions.outage.stopped = set(stopped);
         Period { from, conditions }
     };
     let storm = |gap| {
@@ -91,7 +95,8 @@ fn stretch_outlasts_the_lines_between_the_end_of_a_fault_and_its_conditions() {
 fn a_stretch_lasts_while_one_majority_is_healthy() {
     let at = |from, down: &[&str]| {
         let mut conditions = five();
-        (conditions.down, conditions.outage.stopped) = (set(down), set(down));
+        conditions.down = set(down);
+        conditions.outage.stopped = set(down);
         Period { from, conditions }
     };
     let periods = [at(0, &[]), at(10, &["n1"]), at(20, &["n2"]), at(30, &["n3"]), at(40, &[])];

@@ -222,7 +222,8 @@ impl Node {
         self.has_unclear_errors |= end.event_type == EventType::Info;
         let kind = self.kinds.entry(operation_kind(&end.f, &end.value).into()).or_default();
         kind.has_succeeded |= end.event_type == EventType::Ok;
-        (kind.is_served, kind.ended) = (is_served, end.time);
+        kind.is_served = is_served;
+        kind.ended = end.time;
         if matches!(open.phase.as_str(), "heal" | "final-reads") {
             self.has_responded_since_heal |= was_sent && cause != Some(Cause::Timeout);
             kind.is_served_since_heal |= is_served;

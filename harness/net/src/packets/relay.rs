@@ -306,7 +306,8 @@ impl<'a> Outbox<'a> {
             self.flush(link);
         }
         if self.count == 0 {
-            (self.stride, self.ecn) = (datagram.len(), ecn);
+            self.stride = datagram.len();
+            self.ecn = ecn;
         }
         self.bytes.extend_from_slice(datagram);
         self.count += 1;
@@ -322,6 +323,7 @@ impl<'a> Outbox<'a> {
         }
         self.bytes.clear();
         self.passages.clear();
-        (self.count, self.unchecked) = (0, 0);
+        self.count = 0;
+        self.unchecked = 0;
     }
 }

@@ -208,7 +208,8 @@ impl Etcd {
                     pieces.push(Piece::Message(message.into(), bytes));
                 }
                 Ok(None) if wanted as u64 <= MESSAGE_BYTES_MAX => {
-                    (self.rest, self.wanted) = (before.to_vec(), wanted);
+                    self.rest = before.to_vec();
+                    self.wanted = wanted;
                     return;
                 }
                 Ok(None) | Err(Unreadable) => {

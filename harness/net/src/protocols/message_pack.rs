@@ -26,7 +26,8 @@ impl Pairs {
 
     /// Takes up to so many bytes, whatever they are.
     pub(super) fn take(&mut self, length: usize) -> Vec<u8> {
-        (self.measured, self.missing) = (0, 0);
+        self.measured = 0;
+        self.missing = 0;
         self.bytes.split_to(length.min(self.bytes.len())).to_vec()
     }
 

@@ -105,7 +105,8 @@ fn fold<'a>(lines: &[&'a Line]) -> Vec<Row<'a>> {
         let folded = &series[..series.len() - 1];
         folded.iter().for_each(|index| rows[*index].count = 0);
         let first = &mut rows[folded[0]];
-        (first.count, first.last) = (folded.len(), lines[folded[folded.len() - 1]]);
+        first.count = folded.len();
+        first.last = lines[folded[folded.len() - 1]];
     }
     rows.retain(|row| row.count > 0);
     rows

@@ -407,7 +407,8 @@ mod tests {
         let file = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();
         let [page, summary] = ["report.html", "summary.md"].map(file);
         let mut run = run_record::tests::record(None);
-        (run.workload, run.command) = (FORGED.into(), hostile.command.clone());
+        run.workload = FORGED.into();
+        run.command = hostile.command.clone();
         let directory = dir.path().to_path_buf();
         let info = Box::new(hostile.clone());
         run.outcome = Outcome::Checked { directory, info, run_verdict: checked.clone() };

@@ -93,8 +93,8 @@ mod tests {
     fn failed_hook_is_shown_beside_a_violation() {
         let mut failure = run_verdict(Verdict::Invalid);
         let faults = &mut failure.checks[1];
-        (faults.attachments.failed_hook, faults.detail) =
-            (Some("`heal`".into()), "`heal` failed".into());
+        faults.attachments.failed_hook = Some("`heal`".into());
+        faults.detail = "`heal` failed".into();
         assert!(shown(&failure).contains("\nhook     `heal` failed\n"));
     }
 

@@ -276,10 +276,10 @@ mod tests {
         for number in 1..=count {
             let mut incident = Incident::default();
             incident.faults = vec![verdict.faults[0].id.clone()];
-            (incident.began, incident.recovered) =
-                (number * 3 * SECOND / 2, Some(number * 3 * SECOND));
-            (incident.leader_before, incident.leader_after) =
-                (Some("n2".into()), Some("n1".into()));
+            incident.began = number * 3 * SECOND / 2;
+            incident.recovered = Some(number * 3 * SECOND);
+            incident.leader_before = Some("n2".into());
+            incident.leader_after = Some("n1".into());
             incident.write_gap_ns = Some(if number == 70 { 22 * SECOND } else { SECOND });
             verdict.incidents.push(incident);
         }

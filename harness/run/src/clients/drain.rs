@@ -169,7 +169,8 @@ impl Queue {
             return false;
         }
         if outcome.event_type != EventType::Fail {
-            (self.changed, self.empty_since) = (now, None);
+            self.changed = now;
+            self.empty_since = None;
         }
         is_ok
     }

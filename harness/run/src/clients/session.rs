@@ -32,7 +32,8 @@ impl Session {
         match action {
             SessionAction::Crash => runner.crash_as_operation(),
             SessionAction::Assign(_) | SessionAction::Subscribe(_) => {
-                (self.planned, self.current) = (action, None);
+                self.planned = action;
+                self.current = None;
                 self.provide_keys(runner, keys).await;
             }
             SessionAction::Poll | SessionAction::Transaction { .. } => {

@@ -345,7 +345,9 @@ mod tests {
     #[test]
     fn counters_are_put_into_words() {
         let mut total = Tally::default();
-        (total.counters.seen, total.counters.dropped, total.counters.held) = (50, 7, 3);
+        total.counters.seen = 50;
+        total.counters.dropped = 7;
+        total.counters.held = 3;
         total.counters.released = 3;
         assert_eq!(cut_words(Mode::Drop, &total, 2, 4), "data kept waiting 3 times on 2 links");
         total.counters.held = 0;

@@ -38,7 +38,8 @@ impl Request for Transfer {
             let leader = Some(from.node.as_str());
             let other = voter(&Target::Follower, &voters, &ClusterView { leader, ..*view })?;
             let term = Some(session.hand_over(&other).await?);
-            (from.node, from.term) = (other, term);
+            from.node = other;
+            from.term = term;
         }
         let term = session.hand_over(&to).await?;
         let action = format!("{} transfers its leadership to {to}", roles.describe(&from.node));

@@ -46,7 +46,8 @@ impl Handler {
         let Exec { node, words, directory, mut environment } = exec;
         let (mut program, placement) = self.site(&node)?;
         let (name, arguments) = words.split_first().context("the command is empty")?;
-        (program.path, program.arguments) = (name.into(), arguments.into());
+        program.path = name.into();
+        program.arguments = arguments.into();
         if node == CLIENTS {
             environment.insert("FAULTLINE_NODES".into(), self.serving_addresses().join(","));
             program.environment.extend(environment);

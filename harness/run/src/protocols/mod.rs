@@ -18,7 +18,8 @@ fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
         let (kind, line) = bytes[..end].split_first()?;
         // The length of nil is -1.
         let length = str::from_utf8(line).ok().and_then(|it| it.parse::<u32>().ok());
-        (bytes, left) = (&bytes[end + 2..], left - 1);
+        bytes = &bytes[end + 2..];
+        left = left - 1;
         match (kind, length) {
             (b'$' | b'=', Some(length)) => bytes = bytes.get(length as usize + 2..)?,
             (b'*' | b'~' | b'>', Some(length)) => left += u64::from(length),

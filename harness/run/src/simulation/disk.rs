@@ -57,7 +57,9 @@ impl HostDisk {
     /// Returns the data directory for a process that is about to start.
     pub(super) fn directory(&self, calls: Option<Arc<FileCalls>>, now: Duration) -> Directory {
         let mut state = self.lock();
-        (state.calls, state.now, state.busy_until) = (calls, now, now);
+        state.calls = calls;
+        state.now = now;
+        state.busy_until = now;
         state.stalled_by.clear();
         state.paths.clear();
         drop(state);
@@ -229,7 +231,8 @@ impl DataFile for OpenFile {
                 state.disturb_open(FileOperation::Write, self.number)? && bytes.len() > 1;
             let (now, later) = bytes.split_at(if is_short { bytes.len() / 2 } else { bytes.len() });
             state.files.write(self.number, offset, now)?;
-            (bytes, offset) = (later, offset + now.len() as u64);
+            bytes = later;
+            offset = offset + now.len() as u64;
         }
         Ok(())
     }

@@ -170,7 +170,8 @@ impl SuiteRunner {
         let output = processes.output.text();
         suite.sdk.detach(file);
         ensure!(!self.interrupt.is_cancelled(), "interrupted");
-        (control.f, control.command) = (CONTROL.into(), command.name.clone());
+        control.f = CONTROL.into();
+        control.command = command.name.clone();
         control.has_ok_output = self.rules.shows_work(&output);
         (control.end, control.status) = match status {
             Some(status) => self.rules.classify(status, &output, Default::default()),

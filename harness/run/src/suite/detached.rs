@@ -22,7 +22,8 @@ impl SuiteRunner {
                 (End::TimedOut, "timed out")
             }
         };
-        (execution.end, execution.status) = (end, status.into());
+        execution.end = end;
+        execution.status = status.into();
         self.journal().end(0, execution, &[]);
     }
 }

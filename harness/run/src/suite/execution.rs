@@ -100,7 +100,8 @@ impl Job {
             prefix.meets_faults().then(|| lock(&runner.grace_period).overlaps(&execution));
         (execution.end, execution.status) = self.classify(status, &execution);
         if self.failed_for_lack_of_fault(status, &execution) {
-            (execution.end, execution.in_incident) = (End::Excused, None);
+            execution.end = End::Excused;
+            execution.in_incident = None;
             execution.status += ", it requested a fault after `duration`";
         }
         let is_ok = execution.end == End::Ok && !runner.journal().lacks_ok_output(&execution);

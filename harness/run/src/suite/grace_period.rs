@@ -46,7 +46,8 @@ mod tests {
 
     fn on(node: &str, began: u64) -> Execution {
         let mut execution = Execution::default();
-        (execution.target, execution.began) = (Some(node.into()), began);
+        execution.target = Some(node.into());
+        execution.began = began;
         execution
     }
 

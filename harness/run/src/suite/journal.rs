@@ -65,8 +65,10 @@ impl Journal {
     ) -> Execution {
         self.begun += 1;
         let mut execution = Execution::default();
-        (execution.id, execution.node) = (self.begun, node);
-        (execution.f, execution.command) = (command.prefix.f().into(), command.name.clone());
+        execution.id = self.begun;
+        execution.node = node;
+        execution.f = command.prefix.f().into();
+        execution.command = command.name.clone();
         execution.began = self.record(client, &execution, EventType::Invoke);
         self.requesters.begin(&execution);
         execution

@@ -101,7 +101,8 @@ impl Kind {
             self.recent.pop_front();
         }
         self.recent.push_back(code);
-        (self.early_responses, self.last_seen) = (self.early_responses + 1, number);
+        self.early_responses = self.early_responses + 1;
+        self.last_seen = number;
     }
 
     fn add_late(&mut self, code: Code, server: Option<Ipv4Addr>) {

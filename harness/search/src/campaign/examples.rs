@@ -70,7 +70,8 @@ pub(super) fn shard(
     let mut run = record(shard.index + 1, outcome, violations);
     run.plan.variant.build = Some(build.clone());
     let mut origin = Origin::new(&Inventory::default(), shard, (1, last_seed), None);
-    (origin.started, origin.build) = (format!("2027-01-{day:02}T02:00:00.000Z"), build);
+    origin.started = format!("2027-01-{day:02}T02:00:00.000Z");
+    origin.build = build;
     origin.systems.insert("store".into(), system.into());
     let cases = vec![Case::of(&run.plan)];
     let plan = CampaignPlan { cases, first_seed: 1, last_seed, origin: Some(origin.clone()) };

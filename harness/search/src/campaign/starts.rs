@@ -29,7 +29,8 @@ impl StartFailures {
     pub(super) fn add(&mut self, record: &Record) -> Option<String> {
         let streak = self.0.entry(Case::of(&record.plan)).or_default();
         let Some(reason) = start_failure(record) else {
-            (streak.count, streak.has_started) = (0, true);
+            streak.count = 0;
+            streak.has_started = true;
             return None;
         };
         let masked = reason.replace(|c: char| c.is_ascii_digit(), "");

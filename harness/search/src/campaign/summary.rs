@@ -394,7 +394,8 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
         group.runs += 1;
         group.also.extend(record.violations.iter().skip(1).cloned());
         if group.example.run_directory.is_none() && record.run_directory.is_some() {
-            (group.command, group.example) = (record.plan.command(), record.clone());
+            group.command = record.plan.command();
+            group.example = record.clone();
         }
     }
     let mut groups: Vec<_> = groups.into_values().collect();

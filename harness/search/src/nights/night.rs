@@ -182,7 +182,8 @@ impl Occurrences {
     /// Adds runs. The first one with a directory is the example.
     fn add(&mut self, runs: impl IntoIterator<Item = u64>, command: String, run: Option<PathBuf>) {
         if self.runs.is_empty() || self.run.is_none() && run.is_some() {
-            (self.command, self.run) = (command, run);
+            self.command = command;
+            self.run = run;
         }
         self.runs.extend(runs);
     }

@@ -37,7 +37,8 @@ impl Capacity {
     pub(super) fn runs(&mut self, running: usize) -> usize {
         if running == 0 {
             // A run that all others wait for, such as a baseline, says little about them.
-            (self.estimate.weight, self.measured) = (0.0, Instant::now());
+            self.estimate.weight = 0.0;
+            self.measured = Instant::now();
             self.meter.read(&self.directory);
         }
         let elapsed = self.measured.elapsed();

@@ -89,7 +89,8 @@ pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
         match event.f.as_str() {
             _ if Note::RuleStarted.is(event) && rule == 1 => phase = Some(LOAD),
             _ if Note::Named.is(event) && FaultLine::of(event).name() == Some("victim") => {
-                (phase, victim) = (phases.get(rule.wrapping_sub(1)).copied(), event.node.as_ref());
+                phase = phases.get(rule.wrapping_sub(1)).copied();
+                victim = event.node.as_ref();
             }
             _ if Note::RuleEnded.is(event) => phase = None,
             "file-operations" => {

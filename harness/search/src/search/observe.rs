@@ -85,7 +85,8 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         record.suspicions = log_lines::crash_messages(&directory, &BTreeSet::new());
     }
     if run.was_interrupted {
-        (record.outcome, record.scenarios) = (Outcome::Interrupted, Vec::new());
+        record.outcome = Outcome::Interrupted;
+        record.scenarios = Vec::new();
         record.unknown_cause = None;
         record.suspicions.clear();
         record.cannot_pass = None;

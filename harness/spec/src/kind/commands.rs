@@ -143,7 +143,9 @@ impl Suite {
         }
         let has_lists = work.first.is_some() || work.drivers.is_some() || work.eventually.is_some();
         if work.template.is_some() {
-            (base.first, base.drivers, base.eventually) = (None, None, None);
+            base.first = None;
+            base.drivers = None;
+            base.eventually = None;
         }
         let directory = match work.directory {
             Some(directory) => here.join(directory),

@@ -164,8 +164,8 @@ fn generate(object: &Object, initial: &Value, random: &mut Random) -> Vec<Operat
         if let Some((result, next)) = outcome.filter(|_| !is_unknown || random.chance(0.7)) {
             let has_result = !["cas", "clear", "maybe", "put"].contains(&f);
             let is_wrong = has_result && random.chance(0.12);
-            (ending, state) =
-                (Ending::Returned(if is_wrong { value(random) } else { result }), next);
+            ending = Ending::Returned(if is_wrong { value(random) } else { result });
+            state = next;
         }
         // No two moments are equal.
         let start = number + 3 - random.below(3);

@@ -25,11 +25,13 @@ impl Workload {
         let mut events = false;
         for rule in &mut self.faults {
             if let When::On(trigger @ Trigger::Leader(_), _) = &mut rule.when {
-                (*trigger, events) = (Trigger::Operations(OPERATIONS), true);
+                *trigger = Trigger::Operations(OPERATIONS);
+                events = true;
             }
             for weighted in rule.steps.iter_mut().flat_map(|step| &mut step.faults) {
                 if let Some(fault) = on_any_node(&weighted.fault) {
-                    (weighted.fault, targets) = (fault, true);
+                    weighted.fault = fault;
+                    targets = true;
                 }
             }
         }

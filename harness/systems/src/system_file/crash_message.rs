@@ -97,7 +97,8 @@ impl CrashMessage {
         match self.awaits.take() {
             Some(Awaited::Exception { function, lines }) if lines < TRACEBACK_LINES_MAX => {
                 if let (Some(function), Some(class)) = (&function, group(&PYTHON_EXCEPTION, line)) {
-                    (self.signature, self.text) = (format!("{class} in {function}"), line.into());
+                    self.signature = format!("{class} in {function}");
+                    self.text = line.into();
                 } else {
                     let function = group(&PYTHON_FRAME, line).map(String::from).or(function);
                     self.awaits = Some(Awaited::Exception { function, lines: lines + 1 });

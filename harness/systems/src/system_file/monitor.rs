@@ -55,7 +55,9 @@ impl Monitor for SystemFileMonitor {
             };
             has_responded = true;
             if leads && (!status.leads || term > status.term) {
-                (status.leads, status.term, status.source) = (true, term, Some(name));
+                status.leads = true;
+                status.term = term;
+                status.source = Some(name);
                 status.leads_since = since;
             }
         }

@@ -199,7 +199,8 @@ impl Tracer {
                 self.forget(|thread| thread.process == pid && thread.id != id);
                 (self.thread(id).times, self.thread(id).is_held) = Default::default();
                 let process = self.process(pid);
-                (process.patch, process.is_new) = (None, true);
+                process.patch = None;
+                process.is_new = true;
                 Command::Continue(0)
             }
             _ => Command::Continue(0),
@@ -282,7 +283,8 @@ impl Tracer {
                 }
             }
         }
-        (process.patch, process.has_filter) = (Some(patch), true);
+        process.patch = Some(patch);
+        process.has_filter = true;
         Ok(())
     }
 

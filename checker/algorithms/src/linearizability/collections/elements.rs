@@ -222,7 +222,9 @@ impl<'a> Collection<'a> {
         if element.remove != NONE {
             return Err(element.remove);
         }
-        (element.remove, element.removed_from, element.removed_by) = (place, from, by);
+        element.remove = place;
+        element.removed_from = from;
+        element.removed_by = by;
         Ok(())
     }
 
@@ -341,7 +343,8 @@ impl Collection<'_> {
         let then = "That had completed before the element was added by";
         let mut culprit =
             self.about(element.value, "read from the future", observer, then, element.add);
-        (culprit.argument.culprit, culprit.argument.shown) = (observer, vec![element.add]);
+        culprit.argument.culprit = observer;
+        culprit.argument.shown = vec![element.add];
         culprit
     }
 

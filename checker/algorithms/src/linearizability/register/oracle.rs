@@ -168,7 +168,8 @@ impl Draft {
             operation.result = register.map_or_else(|| a.clone(), |value| value.clone());
         } else if f == "cas" && !matches {
             if !self.lost {
-                (operation.outcome, operation.error) = (Outcome::Fail, Some("mismatch"));
+                operation.outcome = Outcome::Fail;
+                operation.error = Some("mismatch");
             }
         } else if let Some(value) = register.filter(|_| happens) {
             *value = if f == "write" { a.clone() } else { b.clone() };
@@ -279,7 +280,8 @@ fn check_all(
             .map(|call| {
                 let mut operation = operations[call.operation as usize].clone();
                 if call.completed == NEVER {
-                    (operation.completed, operation.outcome) = (None, Outcome::Info);
+                    operation.completed = None;
+                    operation.outcome = Outcome::Info;
                 }
                 operation
             })

@@ -236,7 +236,8 @@ fn operations(model: Model, random: &mut Random) -> Vec<Operation> {
         }
         match run(model, &state, f, &argument, token) {
             Some((returned, next)) if !is_info || random.below(2) == 0 => {
-                (result, state) = (returned, next);
+                result = returned;
+                state = next;
             }
             Some(_) => {}
             None if is_info => {}

@@ -215,7 +215,8 @@ fn contradiction(
         let others: Vec<_> = (0..facts.len() as u32).filter(|node| *node != left as u32).collect();
         let fewer = facts.restricted(&others);
         if let Some(smaller) = refute(&fewer) {
-            (facts, refutation) = (fewer, Some(smaller));
+            facts = fewer;
+            refutation = Some(smaller);
         }
     }
     let conflicts = refutation.map(|refutation| refutation.conflicts).unwrap_or_default();

@@ -101,7 +101,8 @@ impl Rows {
             rows.filter(|(place, row)| is_inferred(*place) && row.operation.completed != NEVER)
         {
             row.has_outcome = false;
-            (row.operation.outcome, row.operation.error) = (Outcome::Ok, NONE);
+            row.operation.outcome = Outcome::Ok;
+            row.operation.error = NONE;
         }
     }
 }
@@ -145,7 +146,8 @@ impl History {
         names: &[String],
         mut read: impl FnMut(&mut Values, usize, &Row) -> Reading,
     ) {
-        (self.rows, self.functions) = (None, Names::default());
+        self.rows = None;
+        self.functions = Names::default();
         let functions: Vec<_> = names.iter().map(|name| self.functions.id_or_other(name)).collect();
         self.infos.clone_from(&rows.infos);
         self.fields.truncate(rows.fields);
@@ -178,8 +180,8 @@ impl History {
             Completion::Ok(response) => operation.value = response,
             Completion::Fail => operation.outcome = Outcome::Fail,
             Completion::Mismatch => {
-                (operation.outcome, operation.error) =
-                    (Outcome::Fail, self.errors.id_or_other(FORBIDDEN));
+                operation.outcome = Outcome::Fail;
+                operation.error = self.errors.id_or_other(FORBIDDEN);
             }
             Completion::Info => (operation.outcome, operation.completed) = (Outcome::Info, NEVER),
         }

@@ -53,7 +53,8 @@ impl<'a> Commits<'a> {
     fn follow(&mut self, place: Place<'a>) -> Option<Violation> {
         let event = &place.line().event;
         if matches!(event, Event::Started { .. }) && self.duty.is_over() {
-            (self.highest, self.missing) = (None, None); // No majority was counted with its log.
+            self.highest = None;
+            self.missing = None; // No majority was counted with its log.
         }
         self.duty.follow(place.trace, event);
         match event {

@@ -69,7 +69,8 @@ pub fn check(traces: &[Trace]) -> Report {
                     after.follow(new);
                     let wrong = leader.wrong(committed, voters, after);
                     violations.extend(wrong.map(|wrong| broken(leader.elected, place, &wrong)));
-                    (leader.changed_at, leader.joint) = (at.index, None);
+                    leader.changed_at = at.index;
+                    leader.joint = None;
                 }
                 event => voters.follow(event),
             }

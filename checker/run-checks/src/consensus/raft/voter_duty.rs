@@ -38,7 +38,8 @@ impl VoterDuty {
     pub(super) fn follow(&mut self, trace: &Trace, event: &Event) {
         match event {
             Event::Started { voters } => {
-                (self.last_index, self.committed) = (0, 0);
+                self.last_index = 0;
+                self.committed = 0;
                 // A trace that does not name the voters may be that of one.
                 if voters.is_empty() || voters.contains(&trace.node) {
                     self.duty = Duty::Bound;
@@ -62,7 +63,8 @@ impl VoterDuty {
             Event::Truncated { from } => self.last_index = *from,
             Event::Committed { at } => self.committed = at.index,
             Event::Installed { at, log_ends } => {
-                (self.committed, self.last_index) = (at.index, *log_ends);
+                self.committed = at.index;
+                self.last_index = *log_ends;
             }
             _ => {}
         }

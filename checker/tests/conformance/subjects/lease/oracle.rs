@@ -81,7 +81,8 @@ fn execute<'a>(request: &'a Request, mut service: Service<'a>) -> Option<Service
             if !is_holder {
                 service.now = service.now.max(service.until);
             }
-            (service.holder, service.token) = (Some(&request.owner), request.token);
+            service.holder = Some(&request.owner);
+service.token = request.token;
             service.until = service.until.max(promise);
             service.greatest_granted = service.greatest_granted.max(request.token);
         }

@@ -111,7 +111,8 @@ impl World {
         }
         let is_granted = is_accepted && slot.outcome == Outcome::Ok;
         if f == "acquire" && (is_granted || op.is_indeterminate()) {
-            (claim.token, claim.since) = (is_granted.then_some(lock.token), slot.end);
+            claim.token = is_granted.then_some(lock.token);
+claim.since = slot.end;
             self.known[client] = Some(claim);
         } else if f == "release" && !random.one_in(4) {
             self.known[client] = None;
@@ -179,7 +180,8 @@ impl Lock {
         match f {
             "write" if claim.token >= Some(self.written) => self.written = claim.token.unwrap(),
             "acquire" if self.holder.is_none() => {
-                (self.holder, self.until) = (Some(claim.owner.clone()), until);
+                self.holder = Some(claim.owner.clone());
+self.until = until;
                 self.token += 1;
             }
             "acquire" if is_holder => self.until = until,

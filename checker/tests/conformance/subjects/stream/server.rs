@@ -174,7 +174,8 @@ let value = self.value();
         }
         for record in self.state.logs.iter_mut().flatten() {
             if record.pending == Some(slot.start) {
-                (record.pending, record.is_removed) = (None, !slot.is_executed);
+                record.pending = None;
+record.is_removed = !slot.is_executed;
             }
         }
         let f = match steps.iter().flatten().count() {

@@ -131,7 +131,8 @@ impl Pipeline {
                 Message::request()
             });
             let (own, rest) = data.split_at(message.read(data)?);
-            (data, position) = (rest, position.plus(own.len()));
+            data = rest;
+            position = position.plus(own.len());
             // It no longer waits if the server has responded early.
             if let Some((bytes, end @ None)) = self.waiting.back_mut() {
                 keep(bytes, own);
@@ -205,7 +206,8 @@ fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
         if *kind == APPLICATION && previous != Some(CHANGE_CIPHER) && length != ALERT_BYTES {
             break;
         }
-        (data, previous) = (rest.get(length..).unwrap_or_default(), Some(*kind));
+        data = rest.get(length..).unwrap_or_default();
+        previous = Some(*kind);
     }
     data
 }

@@ -55,7 +55,8 @@ impl Upload {
     }
 
     pub(super) fn note_request(&mut self, now: Duration) {
-        (self.last_request, self.has_response) = (now, false);
+        self.last_request = now;
+        self.has_response = false;
         self.probe = match self.probe {
             Probe::Sent | Probe::Outdated => Probe::Outdated,
             Probe::Unsent | Probe::Acknowledged => Probe::Unsent,

@@ -91,7 +91,8 @@ impl FileCalls {
 
     pub(super) fn note_start(&self) {
         let mut outside = lock(&self.outside);
-        (outside.serves_since, outside.awaits_start) = (None, false);
+        outside.serves_since = None;
+        outside.awaits_start = false;
     }
 
     /// Follows a call that opens or replaces a file.

@@ -89,7 +89,8 @@ impl Rules {
     pub(super) fn resume(&mut self, incarnation: u64) {
         self.incarnation = Some(incarnation);
         for rule in &mut self.active {
-            (rule.is_suspended, rule.counts.disturbed_since_start) = (false, 0);
+            rule.is_suspended = false;
+            rule.counts.disturbed_since_start = 0;
         }
     }
 

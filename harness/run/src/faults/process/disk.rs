@@ -168,7 +168,8 @@ impl Injected for DisturbedNodes {
         };
         match self.nodes.iter_mut().find(affected) {
             Some(node) if exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract => {
-                (node.pid, node.gave_up) = (exit.pid, Some(exit.clone()));
+                node.pid = exit.pid;
+                node.gave_up = Some(exit.clone());
                 true
             }
             _ => false,
@@ -244,7 +245,8 @@ mod tests {
     fn write_that_was_not_shortened_has_no_effect_and_says_why() {
         let fault = serde_json::from_str(r#"{"node":"n1","on":"write","short":true}"#).unwrap();
         let mut disturbed = Disturbed { counts: Counts::default(), mapped: Vec::new() };
-        (disturbed.counts.matched, disturbed.counts.not_shortened) = (2, 2);
+        disturbed.counts.matched = 2;
+        disturbed.counts.not_shortened = 2;
         assert!(!disturbed.has_effect());
         let words = format!("2 matching operations on n1, 0 disturbed by seccomp{NOT_SHORTENED}");
         assert_eq!(disturbed.describe("n1", &fault, Some("seccomp")), words);

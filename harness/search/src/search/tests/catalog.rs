@@ -99,7 +99,9 @@ pub(super) fn explore(
             Chooser { jobs: &jobs, catalog: &catalog, pool: &pool }.choose().unwrap();
         let job = jobs.of_scenarios(Purpose::Explore(chosen[0].family), setup, chosen);
         let mut run = record(job.purpose, &job.workload, &[]);
-        (run.number, run.setup, run.took) = (job.number, job.setup.clone(), 60.0);
+        run.number = job.number;
+        run.setup = job.setup.clone();
+        run.took = 60.0;
         let played = |it: &Scenario| Played {
             name: it.name.clone(),
             needs: it.needs.clone(),

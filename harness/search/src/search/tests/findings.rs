@@ -181,7 +181,8 @@ fn faults_are_not_called_needed_if_the_run_without_them_failed() {
     while let Some((_, next)) = state.findings.groups()[0].clone().next {
         let mut run = record(Purpose::Confirm, &next, &[LOST]);
         if next != kill {
-            (run.outcome, run.violations) = (Outcome::Failed("no start".into()), Vec::new());
+            run.outcome = Outcome::Failed("no start".into());
+            run.violations = Vec::new();
         }
         state.add(&Line::Run(Box::new(run)));
     }

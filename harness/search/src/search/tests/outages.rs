@@ -25,7 +25,8 @@ fn history() -> Value {
 fn observe(state: &mut State, stall: Stall, certainty: Certainty, is_leaderless: bool) {
     let mut run = record(Purpose::Explore(Family::Return), &history(), &[stall.fingerprint()]);
     run.violations[0].observation = Observation { certainty, is_leaderless };
-    (run.violations[0].rules, run.directory) = (vec![2], Some("trials/a/b".into()));
+    run.violations[0].rules = vec![2];
+    run.directory = Some("trials/a/b".into());
     state.add(&Line::Run(Box::new(run)));
 }
 

@@ -112,8 +112,10 @@ impl Tracker {
         }
         let text = scope.text("text").or_else(|| scope.text("output")).unwrap_or_default();
         let mut found = Counterexample::default();
-        (found.name, found.peer) = (self.name.clone(), peer);
-        (found.earlier, found.sample) = (earlier, sample);
+        found.name = self.name.clone();
+        found.peer = peer;
+        found.earlier = earlier;
+        found.sample = sample;
         found.expression = self.invariant.rule()?.1.source().into();
         found.response = shortened(text, TEXT_CHARS_MAX);
         Ok(Some(found))
@@ -132,7 +134,8 @@ impl Tracker {
         }
         let (rule, expression) = self.invariant.rule()?;
         let mut sample = Sample::default();
-        (sample.node, sample.incarnation) = (response.node.into(), response.incarnation);
+        sample.node = response.node.into();
+        sample.incarnation = response.incarnation;
         (sample.time, sample.value) = (response.time, operand(rule, expression, scope)?);
         let per = self.invariant.per.as_ref();
         sample.per = per.map(|per| operand(Rule::Agree, per, scope)).transpose()?;

@@ -72,7 +72,8 @@ impl Coverage {
                 self.added[right] += change;
                 self.least[right] += change;
             }
-            (left, right) = (left / 2, right / 2);
+            left = left / 2;
+            right = right / 2;
         }
         self.lift(first);
         self.lift(last);

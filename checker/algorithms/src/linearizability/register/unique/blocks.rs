@@ -281,10 +281,12 @@ impl<'a> Chains<'a> {
             return Err(self.core(&[begun.1, place]));
         }
         if completed < block.first {
-            (block.first, block.proof_of_first) = (completed, place);
+            block.first = completed;
+            block.proof_of_first = place;
         }
         if invoked > block.last {
-            (block.last, block.proof_of_last) = (invoked, place);
+            block.last = invoked;
+            block.proof_of_last = place;
         }
         *begun = (*begun).max((invoked, place));
         self.sequence.push(place);

@@ -32,7 +32,8 @@ pub(super) fn place(register: &Register, mut order: Vec<u32>) -> Option<Vec<u32>
             Some((supposed, order))
         });
         let (register, reordered) = found?;
-        (supposed, order) = (Some(register), reordered);
+        supposed = Some(register);
+        order = reordered;
     }
 }
 

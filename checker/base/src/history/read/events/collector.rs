@@ -147,7 +147,8 @@ impl<'a> Collector<'a> {
     /// Adds a call, or a return with its output.
     pub(crate) fn push_call(&mut self, line: Line) {
         self.layout();
-        (self.has_process, self.may_be_tuples) = (true, false);
+        self.has_process = true;
+        self.may_be_tuples = false;
         if self.wrong.is_none() {
             self.wrong = self.add(line).err();
         }
@@ -161,11 +162,15 @@ impl<'a> Collector<'a> {
         are_whole: bool,
     ) {
         let history = &mut self.pairing.history;
-        (history.values, history.functions) = (tables.values, tables.functions);
-        (history.nodes, history.errors) = (tables.nodes, tables.errors);
-        (self.order.has_operations, self.order.has_exact_times) = (are_whole, true);
+        history.values = tables.values;
+        history.functions = tables.functions;
+        history.nodes = tables.nodes;
+        history.errors = tables.errors;
+        self.order.has_operations = are_whole;
+        self.order.has_exact_times = true;
         events.iter().for_each(|event| self.order.see(event));
-        (self.events, self.has_process) = (events, true);
+        self.events = events;
+        self.has_process = true;
     }
 
     /// Returns what was assumed about the file, to add to it.
@@ -336,7 +341,8 @@ impl<'a> Collector<'a> {
         {
             let pair = values.pair(event.value).filter(|_| event.key == ValueId::NIL);
             if let Some((key, value)) = pair.filter(|(key, _)| is_key(values, *key)) {
-                (event.key, event.value) = (key, value);
+                event.key = key;
+                event.value = value;
             }
             // A completion without a value has lost its key with it.
             let invoked =
@@ -354,7 +360,8 @@ impl<'a> Collector<'a> {
         for Collected { event, .. } in &mut self.events {
             let ended = matches!(event.event_type, EventType::Fail | EventType::Info);
             if ended && event.function != NONE && event.error == NONE && event.value == timed_out {
-                (event.value, event.error) = (ValueId::NIL, errors.id_or_other("timed-out"));
+                event.value = ValueId::NIL;
+                event.error = errors.id_or_other("timed-out");
             }
         }
     }

@@ -130,7 +130,8 @@ impl PartialEvent {
     pub(crate) fn split(&mut self) {
         let parts = self.tuple().map(|(key, value)| (key.clone(), value.clone()));
         if let Some((key, value)) = parts {
-            (self.key, self.value) = (Some(key), value);
+            self.key = Some(key);
+            self.value = value;
         }
     }
 

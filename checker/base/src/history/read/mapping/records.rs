@@ -128,7 +128,8 @@ impl<'a> Records<'a> {
             match (cursor.peek(), is_in_list) {
                 (None, false) => return Ok(()),
                 (Some(b'[' | b'('), false) | (Some(b']' | b')'), true) => {
-                    (cursor.at, is_in_list) = (start + 1, !is_in_list);
+                    cursor.at = start + 1;
+                    is_in_list = !is_in_list;
                 }
                 _ => match cursor.value(0) {
                     Ok(value) => self.push(Place::row(line), |text| *text += &value.to_string()),

@@ -89,8 +89,9 @@ impl<'a> Data<'a> {
         for (places, length) in self.all.iter_mut().zip(lengths) {
             let Some(list) = places.argument.take() else { continue };
             let mut elements = (0..length).map(|at| list.child(&at.to_string()));
-            (places.key, places.argument, places.old) =
-                (elements.next(), elements.next_back(), elements.next());
+            places.key = elements.next();
+            places.argument = elements.next_back();
+            places.old = elements.next();
             places.outputs.retain(|field| !field.overlaps(&list));
         }
     }

@@ -75,9 +75,12 @@ const COPIED_MAX: usize = 4_000;
 
 /// Replaces every unsafe character by its escape sequence, as in JSON.
 pub fn escaped(text: &str) -> String {
-    let escape = |character: char| match is_unsafe(character) {
-        true => format!("\\u{:04x}", u32::from(character)),
-        false => character.into(),
+    let escape = |character: char| {
+        if is_unsafe(character) {
+            format!("\\u{:04x}", u32::from(character))
+        } else {
+            character.into()
+        }
     };
     text.chars().map(escape).collect()
 }

@@ -50,9 +50,10 @@ pub fn located(path: &Path) -> Cow<'_, Path> {
     if path.exists() {
         return path.into();
     }
-    let other = match path.extension().is_some_and(|extension| extension == "gz") {
-        true => path.with_extension(""),
-        false => path.with_added_extension("gz"),
+    let other = if path.extension().is_some_and(|extension| extension == "gz") {
+        path.with_extension("")
+    } else {
+        path.with_added_extension("gz")
     };
     if other.is_file() { other.into() } else { path.into() }
 }

@@ -74,9 +74,10 @@ pub trait Specification {
         state: &Self::State,
         call: &Call<'_>,
     ) -> Result<Vec<Self::State>, String> {
-        match lacks_result(self, call) {
-            true => Err(format!("the next state depends on the unknown result of `{}`", call.f)),
-            false => self.try_step(state, call),
+        if lacks_result(self, call) {
+            Err(format!("the next state depends on the unknown result of `{}`", call.f))
+        } else {
+            self.try_step(state, call)
         }
     }
 

@@ -154,9 +154,10 @@ impl<O: Clone> Simulation<O> {
         let number = self.operations.len();
         let latency = self.random.exponential(LATENCY) + 1_000;
         let crashes = self.random.chance(load.info) && !system.is_draining();
-        let effect = match crashes {
-            false => Some(time + self.random.below(latency)),
-            true => self.random.chance(0.5).then(|| time + self.random.below(LATE_EFFECT)),
+        let effect = if crashes {
+            self.random.chance(0.5).then(|| time + self.random.below(LATE_EFFECT))
+        } else {
+            Some(time + self.random.below(latency))
         };
         for _ in 0..system.steps(operation) {
             let within = effect.unwrap_or(time + latency) - time;

@@ -226,10 +226,7 @@ impl System for Text {
             return TextOperation::Get(String::new());
         }
         let piece = self.new_piece(random);
-        match random.chance(0.5) {
-            true => TextOperation::Put(piece),
-            false => TextOperation::Append(piece),
-        }
+        if random.chance(0.5) { TextOperation::Put(piece) } else { TextOperation::Append(piece) }
     }
 
     fn apply(&mut self, operation: &mut TextOperation) -> bool {

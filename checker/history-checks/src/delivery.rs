@@ -145,9 +145,10 @@ impl Totals {
         if rules.is_complete && rules.guarantee == Guarantee::AtMostOnce {
             self.missing += message.acknowledged.saturating_sub(message.delivered) as usize;
         }
-        match copies.is_unexpected() {
-            true => self.findings.add("unexpected", || copies.unexpected()),
-            false => self.count_repeats(copies, fates, rules.guarantee),
+        if copies.is_unexpected() {
+            self.findings.add("unexpected", || copies.unexpected())
+        } else {
+            self.count_repeats(copies, fates, rules.guarantee)
         }
     }
 

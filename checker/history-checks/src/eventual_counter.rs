@@ -283,9 +283,8 @@ fn joined(ranges: &[(i128, i128)]) -> Vec<(i128, i128)> {
 /// `exactly 7`, `3 to 7`, `3 or 7`.
 impl std::fmt::Display for PossibleSums {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let range = |(low, high): &(i128, i128)| match low == high {
-            true => low.to_string(),
-            false => format!("{low} to {high}"),
+        let range = |(low, high): &(i128, i128)| {
+            if low == high { low.to_string() } else { format!("{low} to {high}") }
         };
         match self.0.as_slice() {
             [only] if only.0 == only.1 => write!(f, "exactly {}", only.0),

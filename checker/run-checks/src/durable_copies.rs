@@ -93,9 +93,10 @@ pub fn check(history: &History, expected: u64) -> Report {
     let mut hidden = 0;
     let mut unproved = 0;
     for copies in &writes {
-        match copies.unseen == disks.nodes.len() {
-            true => hidden += 1,
-            false => *by_copies.entry(copies.durable).or_default() += 1,
+        if copies.unseen == disks.nodes.len() {
+            hidden += 1
+        } else {
+            *by_copies.entry(copies.durable).or_default() += 1
         }
         if copies.durable as u64 >= expected {
             continue;

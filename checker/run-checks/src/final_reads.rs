@@ -37,9 +37,10 @@ fn check_by(
     // Eventually consistent objects are read on every node.
     let nodes: Vec<_> =
         phase.value["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let missing = keys.iter().flat_map(|key| match nodes.is_empty() {
-        true => Vec::from_iter((!read_back(key, None)).then(|| key.clone())),
-        false => {
+    let missing = keys.iter().flat_map(|key| {
+        if nodes.is_empty() {
+            Vec::from_iter((!read_back(key, None)).then(|| key.clone()))
+        } else {
             let unread = nodes.iter().filter(|node| !read_back(key, Some(node)));
             unread.map(|node| format!("{key} on {node}")).collect()
         }

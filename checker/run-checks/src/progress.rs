@@ -132,9 +132,10 @@ impl Goal {
 
     /// Returns until when progress can be expected. The final reads include no writes.
     fn end(&self, history: &History) -> Option<u64> {
-        match self.needs_writes() {
-            true => history.views().rfind(|it| self.includes(it)).map(|it| it.invoked_time()),
-            false => Some(history.events().checked_sub(1).map_or(0, |last| history.time(last))),
+        if self.needs_writes() {
+            history.views().rfind(|it| self.includes(it)).map(|it| it.invoked_time())
+        } else {
+            Some(history.events().checked_sub(1).map_or(0, |last| history.time(last)))
         }
     }
 

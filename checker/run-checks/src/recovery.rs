@@ -46,9 +46,10 @@ pub fn check(history: &History, within: Duration, host: &Host) -> Report {
 fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> Report {
     let waits = Wait::of_each_kind(history, heal);
     let is_served = waits.iter().any(|wait| wait.served.is_some());
-    let (waits, not_awaited): (Vec<_>, Vec<_>) = match is_served && stopped_early(history, within) {
-        true => waits.into_iter().partition(|wait| wait.served.is_some() || wait.asked.is_none()),
-        false => (waits, vec![]),
+    let (waits, not_awaited): (Vec<_>, Vec<_>) = if is_served && stopped_early(history, within) {
+        waits.into_iter().partition(|wait| wait.served.is_some() || wait.asked.is_none())
+    } else {
+        (waits, vec![])
     };
     let checked: Vec<_> = waits.iter().map(|wait| wait.evaluate(history, within, host)).collect();
     let worst = checked.into_iter().max_by_key(|report| report.verdict);
@@ -127,9 +128,10 @@ impl<'a> Wait<'a> {
                 && !operation.changes_only_client()
         });
         let kinds: BTreeSet<_> = before.map(|operation| operation.kind()).collect();
-        match kinds.is_empty() {
-            true => vec![Self::of(history, heal, None)],
-            false => kinds.into_iter().map(|kind| Self::of(history, heal, Some(kind))).collect(),
+        if kinds.is_empty() {
+            vec![Self::of(history, heal, None)]
+        } else {
+            kinds.into_iter().map(|kind| Self::of(history, heal, Some(kind))).collect()
         }
     }
 
@@ -172,9 +174,10 @@ impl<'a> Wait<'a> {
         // If the harness held back writes at the heal, their time begins with the next one.
         let was_held = writes_held(history).contains(&heal)
             && kind.is_some_and(|kind| Access::of(kind).may_write());
-        let asked = match !was_held && of_kind().any(waits) {
-            true => Some(heal),
-            false => after().map(|operation| operation.invoked_time()).min(),
+        let asked = if !was_held && of_kind().any(waits) {
+            Some(heal)
+        } else {
+            after().map(|operation| operation.invoked_time()).min()
         };
         // By chance there may be no request of this kind, but some client must ask for something.
         let asked = if asked.is_none() && kind.is_none() { Some(heal) } else { asked };
@@ -303,9 +306,10 @@ pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
 fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
     let faults = not_healed(history, heal);
     let conditions = conditions_at(history, heal)?;
-    let what = match conditions.entry_points().is_empty() && !conditions.leaves_no_leader() {
-        true => "clients have no healthy path to the voters",
-        false => "no majority is healthy",
+    let what = if conditions.entry_points().is_empty() && !conditions.leaves_no_leader() {
+        "clients have no healthy path to the voters"
+    } else {
+        "no majority is healthy"
     };
     if !conditions.leaves_no_healthy_majority() || faults.is_empty() {
         return None;

@@ -266,9 +266,10 @@ fn unequal(first: &Digest<'_>, other: &Digest<'_>) -> Violation {
         Some(applied) => format!("after applying {applied}"),
         None => "in their last digests".to_string(),
     };
-    let pair = match first.node == other.node {
-        true => format!("{} has two different states", first.node),
-        false => format!("{} and {} have different states", first.node, other.node),
+    let pair = if first.node == other.node {
+        format!("{} has two different states", first.node)
+    } else {
+        format!("{} and {} have different states", first.node, other.node)
     };
     let report = |digest: &Digest<'_>| {
         format!("{} reported {} at {}.", digest.node, digest.digest, seconds(digest.time))

@@ -28,9 +28,10 @@ impl Check for Notices {
 
         // The speed of the host must decide no expectation, and change no report of a simulation.
         let is_exact = !expected.is_empty() || input.run.is_some_and(|run| run.is_simulated);
-        let budget = match is_exact {
-            true => Budget::full(&input.limits),
-            false => Budget::after(input.spent, input.prepared.operations().len(), &input.limits),
+        let budget = if is_exact {
+            Budget::full(&input.limits)
+        } else {
+            Budget::after(input.spent, input.prepared.operations().len(), &input.limits)
         };
         Ok(measure(input, &budget).report(expected).into())
     }

@@ -147,13 +147,16 @@ impl<'a> Request<'a> {
             Response::Balances(balances) => json!(balances),
             Response::Reads(responses) => {
                 let mut responses = responses.iter();
-                let step = |(f, key, value): (&str, _, _)| match is_read(f) {
-                    true => json!([
-                        f,
-                        json(key),
-                        responses.next().map(|response| self.completion(response))
-                    ]),
-                    false => json!([f, json(key), json(value)]),
+                let step = |(f, key, value): (&str, _, _)| {
+                    if is_read(f) {
+                        json!([
+                            f,
+                            json(key),
+                            responses.next().map(|response| self.completion(response))
+                        ])
+                    } else {
+                        json!([f, json(key), json(value)])
+                    }
                 };
                 self.steps().map(step).collect()
             }
@@ -394,9 +397,10 @@ impl State {
             (Self::Registers(registers), "txn") => {
                 let mut responses = Vec::new();
                 for (f, key, value) in request.steps() {
-                    match is_read(f) {
-                        true => responses.push(Response::Value(read(registers, key))),
-                        false => drop(registers.insert(key, value)),
+                    if is_read(f) {
+                        responses.push(Response::Value(read(registers, key)))
+                    } else {
+                        drop(registers.insert(key, value))
                     }
                 }
                 Response::Reads(responses)
@@ -416,9 +420,10 @@ impl State {
                 let mut responses = Vec::new();
                 for (f, key, value) in request.steps() {
                     let list = lists.entry(key).or_default();
-                    match is_read(f) {
-                        true => responses.push(Response::Elements(list.clone())),
-                        false => list.push(value),
+                    if is_read(f) {
+                        responses.push(Response::Elements(list.clone()))
+                    } else {
+                        list.push(value)
                     }
                 }
                 Response::Reads(responses)

@@ -107,9 +107,10 @@ fn try_mutant(
         Mutant::Equivalent => None,
         Mutant::Unobserved => Some(false),
         Mutant::Observed(history) => {
-            let each = match witness.permits_old_reads {
-                true => WORK_PER_WEAK_TRANSACTION,
-                false => WORK_PER_CHECKED,
+            let each = if witness.permits_old_reads {
+                WORK_PER_WEAK_TRANSACTION
+            } else {
+                WORK_PER_CHECKED
             };
             *work += each * history.operations().len() + history.values().size();
             Some((subject.detects)(&history))

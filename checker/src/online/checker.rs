@@ -171,9 +171,10 @@ impl Checker {
         let prefix = Some(Prefix::new(vec![], &self.settings));
         let begin_empty = self.settings.options.initial.is_empty();
         let reports_change = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
-        match begin_empty && waiting.into_iter().any(reports_change) {
-            true => (self.registers, self.fallback) = (Some(Registers::new()), prefix),
-            false => self.prefix = prefix,
+        if begin_empty && waiting.into_iter().any(reports_change) {
+            (self.registers, self.fallback) = (Some(Registers::new()), prefix)
+        } else {
+            self.prefix = prefix
         }
     }
 

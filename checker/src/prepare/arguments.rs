@@ -229,9 +229,10 @@ fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
     let f = name(operation.f());
     let line = operation.line();
     let end = operation.completed().map_or(line, |event| history.line(event));
-    let remedy = match history.origin.is_mapped {
-        true => ": in the map, put `result` under the `operations` that have one",
-        false => "",
+    let remedy = if history.origin.is_mapped {
+        ": in the map, put `result` under the `operations` that have one"
+    } else {
+        ""
     };
     format!(
         "line {end}: this {f} began with {began} (line {line}) and ended ok with {ended}, so it is \

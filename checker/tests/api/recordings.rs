@@ -191,9 +191,12 @@ fn converted_operations_that_touch_stay_with_their_client() {
         assert!(!original.loses_sessions(format), "{format}");
         // Operations of one process never truly overlap.
         let text = String::from_utf8(text).unwrap();
-        let earlier = |line: &str| match line.contains("continues") {
-            true => line.replace("\"time\":6", "\"time\":5").replace(":time 6", ":time 5") + "\n",
-            false => format!("{line}\n"),
+        let earlier = |line: &str| {
+            if line.contains("continues") {
+                line.replace("\"time\":6", "\"time\":5").replace(":time 6", ":time 5") + "\n"
+            } else {
+                format!("{line}\n")
+            }
         };
         let forged: String = text.lines().map(earlier).collect();
         check_wrong(forged, "continues process 1, which is not done yet");

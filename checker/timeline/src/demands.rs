@@ -77,9 +77,10 @@ impl Demands {
     }
 
     pub fn is_write(&self, operation: &View<'_>) -> bool {
-        match self.reads.is_empty() {
-            true => operation.access().may_write(),
-            false => !self.reads.contains(operation.f()),
+        if self.reads.is_empty() {
+            operation.access().may_write()
+        } else {
+            !self.reads.contains(operation.f())
         }
     }
 

@@ -61,9 +61,10 @@ fn track(
             continue;
         }
         time = history.time(event as usize);
-        match operation.invoked() == event as usize {
-            true => tracker.begin(time, place, ends[place as usize]),
-            false => tracker.end(time, place, is_success(&operation)),
+        if operation.invoked() == event as usize {
+            tracker.begin(time, place, ends[place as usize])
+        } else {
+            tracker.end(time, place, is_success(&operation))
         }
     }
     tracker.close(time, None);

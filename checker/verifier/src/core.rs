@@ -88,9 +88,10 @@ impl Verifier<'_> {
         if let Some(change) = self.omitted(places, NEVER)?.first() {
             return self.refuse_without(change.place);
         }
-        match sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
-            true => Err(Failure::unproved(POSSIBLE.into())),
-            false => Ok(()),
+        if sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
+            Err(Failure::unproved(POSSIBLE.into()))
+        } else {
+            Ok(())
         }
     }
 

@@ -57,9 +57,10 @@ pub fn read_bytes(path: &Path, mib_max: u64) -> io::Result<Vec<u8>> {
         return Err(io::Error::new(ErrorKind::InvalidInput, "not a regular file"));
     }
     let file = File::open(path)?;
-    let mut reader: Box<dyn Read> = match path.extension().is_some_and(|name| name == "gz") {
-        true => Box::new(MultiGzDecoder::new(file)),
-        false => Box::new(file),
+    let mut reader: Box<dyn Read> = if path.extension().is_some_and(|name| name == "gz") {
+        Box::new(MultiGzDecoder::new(file))
+    } else {
+        Box::new(file)
     };
     let mut bytes = Vec::new();
     // The size that a file claims (in /proc, for example) may be wrong, so the bytes are counted.

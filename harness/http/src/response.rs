@@ -52,9 +52,10 @@ impl Received {
 
     /// All JSON values but numbers show their own end.
     pub fn without_length(scope: Scope, body: String) -> Self {
-        match serde_json::from_str::<Value>(&body).is_ok_and(|it| !it.is_number()) {
-            true => Self { scope, unframed: None, first_value: Some(body) },
-            false => Self { scope, unframed: Some(body), first_value: None },
+        if serde_json::from_str::<Value>(&body).is_ok_and(|it| !it.is_number()) {
+            Self { scope, unframed: None, first_value: Some(body) }
+        } else {
+            Self { scope, unframed: Some(body), first_value: None }
         }
     }
 }

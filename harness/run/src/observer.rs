@@ -229,9 +229,10 @@ impl Observer {
         // The probe of a paused node hangs until its timeout.
         let confirmed = |board: &Board| {
             let is_fresh = |leader: &Leader| board[&leader.node].asked >= since;
-            match self.bulletin.is_sharded {
-                true => leaders(board).find(is_fresh),
-                false => leader(board).filter(is_fresh),
+            if self.bulletin.is_sharded {
+                leaders(board).find(is_fresh)
+            } else {
+                leader(board).filter(is_fresh)
             }
         };
         self.bulletin.find(limit.saturating_sub(ALL_NODES_LIMIT), confirmed).await

@@ -144,9 +144,10 @@ impl Detection {
         {
             return ExitCode::Violation;
         }
-        match sound.iter().any(|tally| tally.unknown > 0) {
-            true => ExitCode::Undecided,
-            false => ExitCode::Valid,
+        if sound.iter().any(|tally| tally.unknown > 0) {
+            ExitCode::Undecided
+        } else {
+            ExitCode::Valid
         }
     }
 

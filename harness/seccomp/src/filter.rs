@@ -85,9 +85,10 @@ mod tests {
             let filter = filter(groups);
             for number in 0..600 {
                 let mut calls = CALLS.iter().filter(|call| call.number == i64::from(number));
-                let expected = match calls.any(|call| groups.contains(&call.group)) {
-                    true => libc::SECCOMP_RET_USER_NOTIF,
-                    false => libc::SECCOMP_RET_ALLOW,
+                let expected = if calls.any(|call| groups.contains(&call.group)) {
+                    libc::SECCOMP_RET_USER_NOTIF
+                } else {
+                    libc::SECCOMP_RET_ALLOW
                 };
                 assert_eq!(run(&filter, ARCHITECTURE, number), expected, "{groups:?}, {number}");
                 let elsewhere = run(&filter, ARCHITECTURE ^ 1, number);

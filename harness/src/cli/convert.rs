@@ -78,9 +78,10 @@ enum Pairs {
 
 pub(super) fn convert(arguments: &ConvertArguments) -> Exit {
     let (target, compression) = form_and_compression(arguments).map_err(usage)?;
-    let input = match arguments.input.is_dir() {
-        true => arguments.input.join("history.jsonl"),
-        false => arguments.input.clone(),
+    let input = if arguments.input.is_dir() {
+        arguments.input.join("history.jsonl")
+    } else {
+        arguments.input.clone()
     };
     let mut options =
         arguments.fields.read_options(arguments.input_limits.limits()).map_err(usage_in_lines)?;

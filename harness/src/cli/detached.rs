@@ -67,9 +67,10 @@ impl Harness {
     /// Lets the harness outlive this process, unless our output has no reader any more. Then the
     /// caller has exited, and the supposed owner may only have adopted us.
     pub(super) fn detach(mut self) -> io::Result<()> {
-        match has_event(io::stdout(), PollFlags::ERR) {
-            true => Err(io::ErrorKind::BrokenPipe.into()),
-            false => self.socket.write_all(b"."),
+        if has_event(io::stdout(), PollFlags::ERR) {
+            Err(io::ErrorKind::BrokenPipe.into())
+        } else {
+            self.socket.write_all(b".")
         }
     }
 }

@@ -96,21 +96,18 @@ struct Follower {
 
 impl Follower {
     fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
-        let (evaluate, history) = match path.is_dir() {
-            true => {
-                let plan = CheckPlan::read(path)?;
-                let options = objects::with_object(path, options)?;
-                let evaluate = Checker::with_demands(
-                    &plan,
-                    &analysis::read_demands(path)?,
-                    &path.join("trace"),
-                    &options,
-                );
-                (evaluate.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
-            }
-            false => {
-                (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf())
-            }
+        let (evaluate, history) = if path.is_dir() {
+            let plan = CheckPlan::read(path)?;
+            let options = objects::with_object(path, options)?;
+            let evaluate = Checker::with_demands(
+                &plan,
+                &analysis::read_demands(path)?,
+                &path.join("trace"),
+                &options,
+            );
+            (evaluate.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
+        } else {
+            (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf())
         };
         Ok(Self {
             is_checking: true,
@@ -179,10 +176,7 @@ impl Follower {
             line += &format!(", {keys} keys, {live} values still possible");
         }
         line += "; no violation so far";
-        match std::io::stderr().is_terminal() {
-            true => self.bar.set_message(line),
-            false => self.print(&line),
-        }
+        if std::io::stderr().is_terminal() { self.bar.set_message(line) } else { self.print(&line) }
     }
 
     fn print(&self, line: &str) {

@@ -47,9 +47,10 @@ pub(super) fn intercept(arguments: InterceptArguments) -> ExitCode {
         err!("faultline intercept: the system calls cannot be intercepted: {error}");
         return ExitCode::RunFailed;
     }
-    let input = match arguments.input {
-        true => take_over(std::io::stdin()).ok().flatten().map(Stdio::from),
-        false => None,
+    let input = if arguments.input {
+        take_over(std::io::stdin()).ok().flatten().map(Stdio::from)
+    } else {
+        None
     };
     let input = input.unwrap_or_else(Stdio::null);
     if program == OURSELVES

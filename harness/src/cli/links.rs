@@ -61,9 +61,10 @@ pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool
     if !system.uses_host_network() {
         return;
     }
-    let remedy = match AssumedMissing::default().has_switch() {
-        true => "use `links: switch`",
-        false => Capability::Switch.remedy(),
+    let remedy = if AssumedMissing::default().has_switch() {
+        "use `links: switch`"
+    } else {
+        Capability::Switch.remedy()
     };
     err!(
         "faultline: the nodes shared the network of this machine. If their ports collide, make \

@@ -161,9 +161,12 @@ pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Resu
     while !has_ended {
         // Output is read last, so it is complete after an exit.
         has_ended = reply.is_finished();
-        streams.relay(|stream, bytes| match live.json {
-            true => captured[stream as usize].extend(bytes),
-            false => is_unread |= stream.write(bytes).is_err(),
+        streams.relay(|stream, bytes| {
+            if live.json {
+                captured[stream as usize].extend(bytes)
+            } else {
+                is_unread |= stream.write(bytes).is_err()
+            }
         });
         if is_unread {
             return Ok(BROKEN_PIPE);

@@ -63,9 +63,10 @@ pub(super) fn logs(arguments: &LogsArguments) -> Exit {
         excerpt = excerpt.within(ROWS_AROUND);
     }
     let mut notes = log.caveats.clone();
-    match arguments.json {
-        true => excerpt.rows.iter().for_each(|row| out!("{}", row.json())),
-        false => excerpt.lines().for_each(|line| out!("{line}")),
+    if arguments.json {
+        excerpt.rows.iter().for_each(|row| out!("{}", row.json()))
+    } else {
+        excerpt.lines().for_each(|line| out!("{line}"))
     }
     match excerpt.omitted {
         0 if excerpt.rows.is_empty() => notes.push("there is no line in that time".into()),

@@ -45,9 +45,10 @@ pub(super) struct MergeArguments {
 pub(super) fn merge(arguments: &MergeArguments) -> Exit {
     let mut errors = Vec::new();
     let known = noting(arguments.known.read(), &mut errors).unwrap_or_default();
-    match arguments.parts.iter().any(|part| is_search(part)) {
-        true => arguments.searches(&known, errors),
-        false => arguments.campaigns(&known, errors).map_err(usage),
+    if arguments.parts.iter().any(|part| is_search(part)) {
+        arguments.searches(&known, errors)
+    } else {
+        arguments.campaigns(&known, errors).map_err(usage)
     }
 }
 

@@ -26,9 +26,10 @@ pub(super) struct RunsArguments {
 
 pub(super) fn runs(arguments: &RunsArguments) -> Exit {
     let runs = list(&arguments.out).map_err(usage)?;
-    match arguments.json {
-        true => runs.iter().for_each(|run| out!("{}", json(run))),
-        false => out!("{}", text(&runs)),
+    if arguments.json {
+        runs.iter().for_each(|run| out!("{}", json(run)))
+    } else {
+        out!("{}", text(&runs))
     }
     Ok(ExitCode::Valid)
 }

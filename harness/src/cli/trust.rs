@@ -24,10 +24,11 @@ pub(super) fn ask_before_faults<'a>(
         };
         let faults = workload.faults.iter().flat_map(FaultRule::faults);
         let takes_requests = Fault::KINDS.iter().any(|kind| workload.prepares_for(kind));
-        let hooks: Vec<&str> = match workload.drawn.is_empty() && !takes_requests {
-            true => faults.map(Fault::hook_name).collect(),
+        let hooks: Vec<&str> = if workload.drawn.is_empty() && !takes_requests {
+            faults.map(Fault::hook_name).collect()
+        } else {
             // Another seed may draw any of them, and a command may request any.
-            false => file.hooks.keys().map(String::as_str).collect(),
+            file.hooks.keys().map(String::as_str).collect()
         };
         lines.extend(hooks.into_iter().filter_map(|hook| line(file, hook)));
     }
@@ -36,12 +37,11 @@ pub(super) fn ask_before_faults<'a>(
     }
     err!("faultline: these commands inject faults into nodes that Faultline did not start:");
     lines.iter().for_each(|line| err!("  {}", sanitize::line(line)));
-    match trust || is_agreed("Run them?") {
-        true => Ok(()),
-        false => {
-            let reason = "nothing was started: add --trust to allow faults on this cluster";
-            Err(super::fail(ExitCode::Usage, &reason))
-        }
+    if trust || is_agreed("Run them?") {
+        Ok(())
+    } else {
+        let reason = "nothing was started: add --trust to allow faults on this cluster";
+        Err(super::fail(ExitCode::Usage, &reason))
     }
 }
 

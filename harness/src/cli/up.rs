@@ -64,9 +64,10 @@ pub(super) fn up(arguments: &UpArguments) -> Exit {
     let run = harness.await_cluster()?;
     let status = status_of(&run)?;
     harness.detach().map_err(run_failed)?;
-    match arguments.json {
-        true => out!("{}", json!({ "run": run, "nodes": status.nodes, "leader": status.leader })),
-        false => out!("{}", run.display()),
+    if arguments.json {
+        out!("{}", json!({ "run": run, "nodes": status.nodes, "leader": status.leader }))
+    } else {
+        out!("{}", run.display())
     }
     Ok(ExitCode::Valid)
 }

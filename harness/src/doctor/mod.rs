@@ -148,11 +148,12 @@ pub(crate) fn refusal(
         let reasons: Vec<_> = missing(needs, &findings).into_iter().map(description).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     };
-    let of_system = match workload.needs_switch() {
-        true => problem("a system in network namespaces", &[Capability::Switch]).map(|why| {
+    let of_system = if workload.needs_switch() {
+        problem("a system in network namespaces", &[Capability::Switch]).map(|why| {
             why + "; for what runs without it, see docs/faults.md#without-network-namespaces"
-        }),
-        false => None,
+        })
+    } else {
+        None
     };
     let of_copies = problem("`copies`", for_copies);
     let of_copies = of_copies.or_else(|| problem("watching files", for_files));

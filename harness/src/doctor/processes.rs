@@ -195,8 +195,9 @@ pub(super) fn clocks() -> Result<String, String> {
     let shown =
         |measured: &Measured, wanted: i64| (measured.offset_ns - wanted).abs() <= measured.error_ns;
     let obeys = |pair: &[Measured]| shown(&pair[0], CLOCK_JUMP_NS) && shown(&pair[1], 0);
-    match seen.chunks(2).all(obeys) {
-        true => Ok("both clocks of a process were set forward by an hour and back".into()),
-        false => Err(format!("the clocks of a process show unexpected values: {seen:?}")),
+    if seen.chunks(2).all(obeys) {
+        Ok("both clocks of a process were set forward by an hour and back".into())
+    } else {
+        Err(format!("the clocks of a process show unexpected values: {seen:?}"))
     }
 }

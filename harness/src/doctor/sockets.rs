@@ -136,9 +136,10 @@ pub(super) fn refusal() -> Result<String, String> {
         port.recv(&mut [0])?;
         Ok(true)
     };
-    match attempt().map_err(|error: io::Error| error.to_string())? {
-        true => Ok("a datagram was refused, and the next one accepted".into()),
-        false => Err("datagrams sent to a closed port are dropped silently".into()),
+    if attempt().map_err(|error: io::Error| error.to_string())? {
+        Ok("a datagram was refused, and the next one accepted".into())
+    } else {
+        Err("datagrams sent to a closed port are dropped silently".into())
     }
 }
 

@@ -32,9 +32,10 @@ pub(super) fn add_tests(environment: &mut Environment<'static>) {
         });
     }
     environment.add_test("in", |state: &State<'_, '_>, item: &Item, all: &Item| {
-        match is_list(all) {
-            true => is_member(state, item, all),
-            false => minijinja::tests::is_in(state, item, all),
+        if is_list(all) {
+            is_member(state, item, all)
+        } else {
+            minijinja::tests::is_in(state, item, all)
         }
     });
 }

@@ -8,9 +8,10 @@ use std::process::Command;
 /// If not, the test is skipped.
 pub(crate) fn installed(part: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let found = match part.ends_with(".a") {
-        true => has_library(part),
-        false => std::env::split_paths(&path).any(|directory| directory.join(part).is_file()),
+    let found = if part.ends_with(".a") {
+        has_library(part)
+    } else {
+        std::env::split_paths(&path).any(|directory| directory.join(part).is_file())
     };
     if !found {
         skip_without(part);

@@ -43,9 +43,10 @@ fn texts(directory: &Path) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
-        match path.is_dir() {
-            true => found.extend(texts(&path)),
-            false => found.push((path.clone(), std::fs::read_to_string(path).unwrap())),
+        if path.is_dir() {
+            found.extend(texts(&path))
+        } else {
+            found.push((path.clone(), std::fs::read_to_string(path).unwrap()))
         }
     }
     found

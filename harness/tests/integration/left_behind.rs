@@ -154,9 +154,10 @@ fn without_pid_namespace_children_of_nodes_outlive_a_killed_harness_until_a_clea
             place.processes().len() == 3
         });
 
-        let undone = match by_run {
-            false => place.output(&["cleanup"]),
-            true => place.output(&["run", "quiet.yaml", "--seed", "1"]),
+        let undone = if by_run {
+            place.output(&["run", "quiet.yaml", "--seed", "1"])
+        } else {
+            place.output(&["cleanup"])
         };
         assert_eq!(undone.status.code(), Some(0), "{}", text(&undone));
         assert!(text(&undone).contains("the keys of the run: removed"), "{}", text(&undone));

@@ -96,9 +96,10 @@ pub(crate) fn next_stop(of: Option<Pid>, blocks: bool) -> io::Result<Option<(Pid
         return Ok(status.map(|status| (thread, stop(thread, status))));
     }
     // This hands the end on to the parent. If that is this process, another thread reaps it.
-    match is_own_child(thread) {
-        true => std::thread::sleep(std::time::Duration::from_millis(1)),
-        false => drop(take(WaitIdOptions::EXITED)),
+    if is_own_child(thread) {
+        std::thread::sleep(std::time::Duration::from_millis(1))
+    } else {
+        drop(take(WaitIdOptions::EXITED))
     }
     Ok(Some((thread, Stop::Ended)))
 }

@@ -128,10 +128,7 @@ impl Configuration {
             numbers.sort_unstable_by(|a, b| b.cmp(a));
             numbers.get(majority(numbers.len()) - 1).copied().unwrap_or_default()
         };
-        match self.is_joint() {
-            true => of(&self.voters).min(of(&self.outgoing)),
-            false => of(&self.voters),
-        }
+        if self.is_joint() { of(&self.voters).min(of(&self.outgoing)) } else { of(&self.voters) }
     }
 }
 

@@ -116,9 +116,10 @@ impl Raft {
             self.begin_snapshot(peer);
             return false;
         };
-        let entries = match progress.may_send(limits) {
-            true => self.log.slice(progress.next_index, limits.message_bytes_max).to_vec(),
-            false => Vec::new(),
+        let entries = if progress.may_send(limits) {
+            self.log.slice(progress.next_index, limits.message_bytes_max).to_vec()
+        } else {
+            Vec::new()
         };
         let knows_commit = progress.sent_commit >= self.commit.min(prev_index);
         if entries.is_empty() && knows_commit && !even_empty {

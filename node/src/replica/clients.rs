@@ -88,9 +88,10 @@ impl Replica {
     /// Begins a leadership transfer for a client that waits for its end.
     fn begin_transfer(&mut self, to: NodeId, reply: Reply) {
         let term = self.raft.term();
-        let may = match self.transfer.is_some() {
-            true => Err(Answer::Refused(Refusal::TransferInProgress)),
-            false => self.raft.check_transfer(to),
+        let may = if self.transfer.is_some() {
+            Err(Answer::Refused(Refusal::TransferInProgress))
+        } else {
+            self.raft.check_transfer(to)
         };
         match may {
             Err(answer) => reply.send(self.response(answer)),

@@ -96,9 +96,12 @@ pub(super) fn io_or_no_space<'a>(
     action: &'static str,
     path: &'a Path,
 ) -> impl Fn(std::io::Error) -> Error + Copy + 'a {
-    move |source| match is_no_space(&source) {
-        true => Error::NoSpace { action, path: path.to_path_buf() },
-        false => Error::Io { action, path: path.to_path_buf(), source },
+    move |source| {
+        if is_no_space(&source) {
+            Error::NoSpace { action, path: path.to_path_buf() }
+        } else {
+            Error::Io { action, path: path.to_path_buf(), source }
+        }
     }
 }
 

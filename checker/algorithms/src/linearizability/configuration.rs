@@ -69,9 +69,10 @@ pub(super) fn undominated<G: Ord, const W: usize>(
             }
             let mut place = first;
             while place < kept.len() {
-                match dominates(&candidate.at, &kept[place].at) {
-                    true => drop(kept.swap_remove(place)),
-                    false => place += 1,
+                if dominates(&candidate.at, &kept[place].at) {
+                    drop(kept.swap_remove(place))
+                } else {
+                    place += 1
                 }
             }
             kept.push(*candidate);

@@ -29,9 +29,10 @@ pub(super) fn placed<T: Ord + Copy>(timed: Vec<(Operation, T, T)>) -> Vec<Operat
     times.sort_unstable();
     let mut operations: Vec<_> = timed.into_iter().map(|(operation, ..)| operation).collect();
     for (position, (_, place, ends)) in times.into_iter().enumerate() {
-        match ends {
-            true => operations[place].completed = Some(position),
-            false => operations[place].invoked = position,
+        if ends {
+            operations[place].completed = Some(position)
+        } else {
+            operations[place].invoked = position
         }
     }
     operations.sort_by_key(|operation| operation.invoked);

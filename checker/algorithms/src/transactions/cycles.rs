@@ -31,10 +31,7 @@ impl CyclicSubgraph {
         let closed = Pattern { shape, order, timed: false };
         let is_possible =
             order != Order::RealTime || self.graph.arcs().iter().any(|arc| arc.rests_on == order);
-        let mut found = match is_possible {
-            true => Search::new(self, closed, steps).run()?,
-            false => None,
-        };
+        let mut found = if is_possible { Search::new(self, closed, steps).run()? } else { None };
         if order == Order::RealTime {
             let timed = Search::new(self, Pattern { timed: true, ..closed }, steps).run()?;
             let shorter =
@@ -283,9 +280,10 @@ impl<'a> Search<'a> {
     }
 
     fn is_end(&self, node: u32, state: State, goal: u32) -> bool {
-        let there = match self.pattern.timed {
-            true => self.subgraph.completed[node as usize] < self.subgraph.invoked[goal as usize],
-            false => node == goal,
+        let there = if self.pattern.timed {
+            self.subgraph.completed[node as usize] < self.subgraph.invoked[goal as usize]
+        } else {
+            node == goal
         };
         there && self.pattern.accepts(state)
     }

@@ -311,15 +311,15 @@ impl Explanation<'_> {
             let order: Vec<_> = sources.iter().map(source).chain(order.iter().map(pair)).collect();
             let because = |edge: &Edge| self.because(edge, number(edge.from), number(edge.to));
             let because: Vec<_> = cycle.iter().map(because).collect();
-            let because = match because.is_empty() {
-                true => "no order explains their reads".to_string(),
-                false => because.join(", and "),
+            let because = if because.is_empty() {
+                "no order explains their reads".to_string()
+            } else {
+                because.join(", and ")
             };
-            steps.push(match order.is_empty() {
-                true => format!("These contradict each other: {because}."),
-                false => {
-                    format!("If {}, these contradict each other: {because}.", order.join(" and "))
-                }
+            steps.push(if order.is_empty() {
+                format!("These contradict each other: {because}.")
+            } else {
+                format!("If {}, these contradict each other: {because}.", order.join(" and "))
             });
         }
         if cycles.len() > CYCLES_MAX {

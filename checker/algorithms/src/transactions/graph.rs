@@ -259,10 +259,13 @@ fn components_in_time(transactions: &Transactions<'_>, graph: &Graph, live: &[bo
                 (0, link) => Next::Node(link),
                 _ => graph.from(node).get(at - 1).map_or(Next::End, |arc| Next::Node(arc.to)),
             },
-            Some(link) if at == 0 => match link + 1 < chain {
-                true => Next::Node(node + 1),
-                false => Next::Skip,
-            },
+            Some(link) if at == 0 => {
+                if link + 1 < chain {
+                    Next::Node(node + 1)
+                } else {
+                    Next::Skip
+                }
+            }
             Some(link) => after[link as usize].get(at - 1).map_or(Next::End, |to| Next::Node(*to)),
         });
     component.truncate(graph.len());

@@ -104,9 +104,10 @@ impl<'a> Transactions<'a> {
         let mut stray_row = None;
         for (place, operation) in (0..).zip(history.operations()) {
             starts.push(reader.micros.len() as u32);
-            let read = match Some(operation.function) == txn {
-                true => reader.transaction(operation),
-                false => Err("not a txn".to_string()),
+            let read = if Some(operation.function) == txn {
+                reader.transaction(operation)
+            } else {
+                Err("not a txn".to_string())
             };
             read.map_err(|reason| {
                 let line = history.line(operation.invoked as usize);

@@ -210,9 +210,10 @@ enum LevelResult {
 
 impl Case<'_> {
     fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Results, DuplicateWrite> {
-        Ok(self.findings(match self.transactions.has_gaps() {
-            true => phantoms::check(self, assumptions, budget)?,
-            false => self.check_reads(assumptions, budget)?,
+        Ok(self.findings(if self.transactions.has_gaps() {
+            phantoms::check(self, assumptions, budget)?
+        } else {
+            self.check_reads(assumptions, budget)?
         }))
     }
 

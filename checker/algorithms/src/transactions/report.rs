@@ -92,9 +92,10 @@ impl Case<'_> {
             None if holds => format!("an order of the versions fits {}", self.consistency),
             None => format!("no anomaly found that {} forbids", self.consistency),
         };
-        let beyond = match search.anomalies.is_empty() {
-            true => String::new(),
-            false => format!("; {}", facts(search, ruled_out)),
+        let beyond = if search.anomalies.is_empty() {
+            String::new()
+        } else {
+            format!("; {}", facts(search, ruled_out))
         };
         (Verdict::Valid, format!("{scope}; {proved}{beyond}"))
     }

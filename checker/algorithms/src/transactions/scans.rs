@@ -128,9 +128,10 @@ impl<'a> KeySpace<'a> {
             reads.entry(*key).or_insert((*id, ValueId::NIL));
         }
         self.covered += reads.len();
-        match self.covered <= READS_MAX {
-            true => Ok(reads.into_values().collect()),
-            false => Err(format!("the scans cover more than {READS_MAX} keys in total")),
+        if self.covered <= READS_MAX {
+            Ok(reads.into_values().collect())
+        } else {
+            Err(format!("the scans cover more than {READS_MAX} keys in total"))
         }
     }
 

@@ -17,9 +17,10 @@ pub(super) fn error_kind(message: &str) -> String {
         let end = from_word.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(from_word.len());
         let (word, after) = from_word.split_at(end);
         kind += gap;
-        match is_code(&kind, word, after) {
-            true => kind += word,
-            false => push_masked(&mut kind, word),
+        if is_code(&kind, word, after) {
+            kind += word
+        } else {
+            push_masked(&mut kind, word)
         }
         rest = after;
     }

@@ -35,10 +35,8 @@ impl History {
             let Recorded { argument, response } = self.recorded[*place as usize];
             let value = operation.value;
             operation.value = part.values.copy(&self.values, value);
-            let mut copy = |id| match id == value {
-                true => operation.value,
-                false => part.values.copy(&self.values, id),
-            };
+            let mut copy =
+                |id| if id == value { operation.value } else { part.values.copy(&self.values, id) };
             let mut recorded = Recorded { argument: copy(argument), response: copy(response) };
             if let Some(other) = others.get(place) {
                 operation.value = part.values.of(&other.value);
@@ -67,9 +65,10 @@ impl History {
             part.times.push(self.time(event as usize));
             part.lines.set(position, self.line(event as usize));
             let operation = &mut part.operations[place];
-            match is_completion {
-                true => operation.completed = position as u32,
-                false => operation.invoked = position as u32,
+            if is_completion {
+                operation.completed = position as u32
+            } else {
+                operation.invoked = position as u32
             }
         }
         part

@@ -331,9 +331,10 @@ impl History {
     /// truncated.
     pub fn missing_end(&self) -> Option<String> {
         let is_unfinished = self.phase("drive").is_some() && self.phase("end").is_none();
-        let unfinished = match self.is_interrupted() {
-            true => Some("the run was interrupted".to_string()),
-            false => is_unfinished.then(|| "the harness did not finish it".to_string()),
+        let unfinished = if self.is_interrupted() {
+            Some("the run was interrupted".to_string())
+        } else {
+            is_unfinished.then(|| "the harness did not finish it".to_string())
         };
         let cut_off = self.cut_off.map(|line| {
             format!(

@@ -175,9 +175,10 @@ const SMALL: u32 = 1 << 22;
 
 impl ProcessStates {
     fn get(&self, process: u32) -> ProcessState {
-        let slot = match process < SMALL {
-            true => self.small.get(process as usize),
-            false => self.large.get(&process),
+        let slot = if process < SMALL {
+            self.small.get(process as usize)
+        } else {
+            self.large.get(&process)
         };
         slot.copied().unwrap_or(ProcessState::Idle)
     }

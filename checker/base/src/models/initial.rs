@@ -122,9 +122,10 @@ const SHOWN_MAX: usize = 4;
 /// Quotes an argument for a shell, unless it is plain.
 fn quoted(argument: String) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"=_.-".contains(&byte);
-    match argument.bytes().all(is_plain) {
-        true => argument,
-        false => format!("'{}'", argument.replace('\'', r"'\''")),
+    if argument.bytes().all(is_plain) {
+        argument
+    } else {
+        format!("'{}'", argument.replace('\'', r"'\''"))
     }
 }
 
@@ -179,10 +180,13 @@ pub(super) fn operations(
         },
         Model::Kv if state.is_string() => Ok(vec![one("put", state)]),
         Model::Kv => Err("a string"),
-        Model::Counter | Model::CounterBounds | Model::EventualCounter => match state.is_i64() {
-            true => Ok(vec![one("add", state)]),
-            false => Err("an integer"),
-        },
+        Model::Counter | Model::CounterBounds | Model::EventualCounter => {
+            if state.is_i64() {
+                Ok(vec![one("add", state)])
+            } else {
+                Err("an integer")
+            }
+        }
         Model::Set | Model::SetFull => each("add"),
         Model::Queue | Model::TotalQueue => each("enqueue"),
         Model::Delivery => each("publish"),

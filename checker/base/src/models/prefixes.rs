@@ -45,10 +45,7 @@ impl<T: Ord + Copy> Prefixes<T> {
 
     /// Returns the state without elements.
     pub(crate) fn empty(&self) -> Prefix {
-        match self.read.is_empty() {
-            true => Prefix::Unread,
-            false => Prefix::Known { first: 0, length: 0 },
-        }
+        if self.read.is_empty() { Prefix::Unread } else { Prefix::Known { first: 0, length: 0 } }
     }
 
     /// Returns the state after appending more elements.

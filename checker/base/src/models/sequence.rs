@@ -96,9 +96,10 @@ impl<const LAST_IN_FIRST_OUT: bool> SequentialSpecification for Sequence<LAST_IN
         if state.is_empty() {
             return "empty".into();
         }
-        match LAST_IN_FIRST_OUT {
-            true => format!("from the top {}", listed(values, state.iter().rev().copied())),
-            false => format!("from the front {}", listed(values, state.iter().copied())),
+        if LAST_IN_FIRST_OUT {
+            format!("from the top {}", listed(values, state.iter().rev().copied()))
+        } else {
+            format!("from the front {}", listed(values, state.iter().copied()))
         }
     }
 

@@ -72,9 +72,10 @@ impl FromStr for CheckOptions {
         let compacted = fields.remove("compacted").map_or(Ok(false), serde_json::from_value);
         let compacted = compacted.map_err(|error| format!("compacted: {error}"))?;
         // Only the text shows a field that occurs twice.
-        let released = match count == fields.len() {
-            true => serde_json::from_str(json),
-            false => serde_json::from_value(fields.into()),
+        let released = if count == fields.len() {
+            serde_json::from_str(json)
+        } else {
+            serde_json::from_value(fields.into())
         };
         Ok(Self { released: released.map_err(reason)?, compacted, named })
     }

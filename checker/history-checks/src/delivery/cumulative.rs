@@ -86,9 +86,10 @@ impl<'a> Channels<'a> {
             // That the channel is shared is inferred, so this proves no violation.
             let is_foreign = traffic.message(delivery).queue != reply.queue
                 && traffic.queues[reply.queue as usize].key != ValueId::NIL;
-            match is_foreign {
-                true => replies.settle(traffic, reply, delivery),
-                false => replies.apply(traffic, reply, delivery),
+            if is_foreign {
+                replies.settle(traffic, reply, delivery)
+            } else {
+                replies.apply(traffic, reply, delivery)
             }
         }
     }

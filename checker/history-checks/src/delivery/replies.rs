@@ -155,9 +155,10 @@ struct Resolver<'a> {
 impl<'a> Resolver<'a> {
     fn resolve_all(&mut self) {
         let by_message = replies_name_messages(self.traffic);
-        let namings = match by_message {
-            true => [Naming::Message, Naming::Tag],
-            false => [Naming::Tag, Naming::Message],
+        let namings = if by_message {
+            [Naming::Message, Naming::Tag]
+        } else {
+            [Naming::Tag, Naming::Message]
         };
         self.take_replies_to_all(by_message);
         let named = self.open.len();

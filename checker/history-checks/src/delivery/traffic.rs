@@ -412,9 +412,10 @@ impl<'a> Reader<'a> {
     /// Reads the value of a reply. Anything but a map of arguments names a delivery as it is.
     fn arguments(&mut self, value: ValueId, names: &FxHashSet<ValueId>) -> Arguments {
         let arguments = Arguments::of(self.traffic.history.values(), value);
-        match arguments.tag == ValueId::NIL || self.is_among(value, names) {
-            true => Arguments { tag: value, ..Arguments::default() },
-            false => arguments,
+        if arguments.tag == ValueId::NIL || self.is_among(value, names) {
+            Arguments { tag: value, ..Arguments::default() }
+        } else {
+            arguments
         }
     }
 

@@ -39,12 +39,11 @@ impl<'a> Copies<'a> {
     ) -> Violation {
         let words = self.words();
         let last = self.receive(delivery);
-        let again = match is_contested {
-            true => {
-                "It was not delivered again. There are too few matching acks to cover it and the \
+        let again = if is_contested {
+            "It was not delivered again. There are too few matching acks to cover it and the \
                  other messages they may refer to."
-            }
-            false => "No consumer acknowledged it, and it was not delivered again.",
+        } else {
+            "No consumer acknowledged it, and it was not delivered again."
         };
         let steps = vec![received(last, &words), again.into(), self.empty(drain, looks)];
         let fingerprint = fingerprint!("message {words} was not delivered again");

@@ -124,9 +124,10 @@ impl<'a> Explainer<'a> {
             facts.map(|(it, value)| format!("{it} {}", self.words(value))).collect();
         facts.extend((request.effect == Effect::Refused).then(|| "refused".into()));
         let operation = describe(self.view(request.place));
-        match facts.is_empty() {
-            true => format!("{operation}."),
-            false => format!("{operation} ({}).", facts.join(", ")),
+        if facts.is_empty() {
+            format!("{operation}.")
+        } else {
+            format!("{operation} ({}).", facts.join(", "))
         }
     }
 

@@ -101,9 +101,10 @@ impl<'a> Owners<'a> {
     fn referred(&self, line: &Line, process: u32) -> (Owner, ValueId) {
         let is_token = (self.prefers_tokens || !self.names.contains(&line.argument))
             && self.by_token.contains_key(&line.argument);
-        let (name, token) = match is_token {
-            true => (line.owner, first([line.token, line.argument])),
-            false => (first([line.owner, line.argument]), line.token),
+        let (name, token) = if is_token {
+            (line.owner, first([line.token, line.argument]))
+        } else {
+            (first([line.owner, line.argument]), line.token)
         };
         let granted = self.by_token.get(&token).copied();
         let last = self.last.get(&process).copied();

@@ -139,9 +139,10 @@ impl<'a> Reader<'a> {
         let ttl = sources.ttl(self.values)?;
         let ending = self.ending(operation, sources.is_refusal(ttl));
         let is_grant = action == Action::Acquire && ending == Ending::Ok;
-        let (lock, is_lock_guessed) = match is_grant && sources.has_handle(operation.key, owner) {
-            true => self.register_handle(&sources, operation.key),
-            false => (sources.lock(), sources.request.is_lock_guessed),
+        let (lock, is_lock_guessed) = if is_grant && sources.has_handle(operation.key, owner) {
+            self.register_handle(&sources, operation.key)
+        } else {
+            (sources.lock(), sources.request.is_lock_guessed)
         };
         let Sources { recorded, request, response, .. } = sources;
         let unnamed_number = match (action, operation.outcome, token) {

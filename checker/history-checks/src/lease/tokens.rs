@@ -99,9 +99,10 @@ pub(super) fn doubt_numbered(history: &History, lease: &Lease) -> Option<String>
 
 /// Splits a string into a prefix and its final number.
 fn split_number(text: &str) -> Option<(&str, u128)> {
-    let (prefix, radix) = match text.starts_with("0x") {
-        true => ("0x", 16),
-        false => (text.trim_end_matches(|it: char| it.is_ascii_digit()), 10),
+    let (prefix, radix) = if text.starts_with("0x") {
+        ("0x", 16)
+    } else {
+        (text.trim_end_matches(|it: char| it.is_ascii_digit()), 10)
     };
     Some((prefix, u128::from_str_radix(&text[prefix.len()..], radix).ok()?))
 }

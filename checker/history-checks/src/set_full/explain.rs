@@ -25,15 +25,11 @@ impl<'a> Set<'a> {
             None => steps.push("No read ever returned it.".into()),
         }
         shown.extend(self.read_view(element.last_seen));
-        let (place, why) = match is_on_one_node {
-            true => {
-                let node = reader_name(lacking);
-                (
-                    format!(" on {node}"),
-                    format!("It was the last read of {node}. {}", self.why_late),
-                )
-            }
-            false => (String::new(), "No read that began later has it.".into()),
+        let (place, why) = if is_on_one_node {
+            let node = reader_name(lacking);
+            (format!(" on {node}"), format!("It was the last read of {node}. {}", self.why_late))
+        } else {
+            (String::new(), "No read that began later has it.".into())
         };
         steps.push(format!(
             "The read by {}, {}, began after that and lacks it. {why}",

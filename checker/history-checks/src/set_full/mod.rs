@@ -53,9 +53,10 @@ pub fn check(history: &History, linearizable: bool) -> Report {
 
 /// Checks every set of a history as the options say.
 pub fn check_with(history: &History, options: &Options) -> Report {
-    let quiet = match options.eventual {
-        true => Some(QuietTime::of(history, options.slow_host)),
-        false => QuietTime::of_marked(history),
+    let quiet = if options.eventual {
+        Some(QuietTime::of(history, options.slow_host))
+    } else {
+        QuietTime::of_marked(history)
     };
     let reads = Reads { quiet, eventual: options.eventual, linearizable: options.linearizable };
     let report = evaluate(history, &reads, true).report(&options.stable_latency_max);
@@ -193,9 +194,12 @@ impl<'a> Set<'a> {
     }
 
     fn take_last_reads(&mut self, object: &Object<'a>, reads: &Reads) {
-        let last = reads.quiet.as_ref().and_then(|quiet| match reads.eventual {
-            true => Some(quiet.last_reads(self.history, object)),
-            false => quiet.marked_reads(self.history, object),
+        let last = reads.quiet.as_ref().and_then(|quiet| {
+            if reads.eventual {
+                Some(quiet.last_reads(self.history, object))
+            } else {
+                quiet.marked_reads(self.history, object)
+            }
         });
         let Some(last) = last else { return };
         self.why_late = last.why_late();
@@ -296,9 +300,10 @@ impl<'a> Set<'a> {
             if is_there || self.known(&self.elements[number_of_element]) >= read.invoked {
                 continue;
             }
-            match last.is_late {
-                true => self.elements[number_of_element].missing = number as u32,
-                false => self.doubt = Some(MAY_LEARN.into()),
+            if last.is_late {
+                self.elements[number_of_element].missing = number as u32
+            } else {
+                self.doubt = Some(MAY_LEARN.into())
             }
         }
     }
@@ -375,9 +380,10 @@ impl<'a> Set<'a> {
         }
         let known = self.known(element);
         let absent = self.read_at(element.last_absent).map(|read| read.invoked);
-        let is_lost = |absent: u32| match self.eventual {
-            true => element.missing != NONE,
-            false => {
+        let is_lost = |absent: u32| {
+            if self.eventual {
+                element.missing != NONE
+            } else {
                 last.is_none_or(|last| last.completed < absent)
                     || (element.missing != NONE && !self.linearizable)
             }

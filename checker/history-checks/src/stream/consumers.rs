@@ -97,9 +97,10 @@ impl<'a> Analysis<'a> {
             Position::At(from) => {
                 let from = Offset::of(self.history.values(), from)?;
                 let next = entries.rank_from(batch.log, from);
-                let has_whole_gap = match next == first {
-                    true => from.is_first(),
-                    false => from.follows(entries.offset(next - 1)),
+                let has_whole_gap = if next == first {
+                    from.is_first()
+                } else {
+                    from.follows(entries.offset(next - 1))
                 };
                 if has_whole_gap { Slot::before(next) } else { Slot::at(next) }
             }

@@ -72,10 +72,13 @@ impl Analysis<'_> {
         let with_own_start = self.processes_with_own_start();
         let member = |place: u32| {
             let operation = self.operation(place);
-            members[place as usize].filter(|it| match it.is_transaction {
-                // An aborted transaction gives back what it has polled.
-                true => operation.outcome != Outcome::Fail,
-                false => it.is_subscribed || !with_own_start.contains(&operation.process),
+            members[place as usize].filter(|it| {
+                if it.is_transaction {
+                    // An aborted transaction gives back what it has polled.
+                    operation.outcome != Outcome::Fail
+                } else {
+                    it.is_subscribed || !with_own_start.contains(&operation.process)
+                }
             })
         };
         for batch in &self.logs.batches {

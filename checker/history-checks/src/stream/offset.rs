@@ -52,9 +52,10 @@ impl Offset {
 
     /// Whether no offset lies between `previous` and this one.
     pub(super) fn follows(self, previous: Self) -> bool {
-        match previous.is_id {
-            true => self <= Self { sequence: previous.sequence.saturating_add(1), ..previous },
-            false => self.number.wrapping_sub(previous.number) == 1,
+        if previous.is_id {
+            self <= Self { sequence: previous.sequence.saturating_add(1), ..previous }
+        } else {
+            self.number.wrapping_sub(previous.number) == 1
         }
     }
 

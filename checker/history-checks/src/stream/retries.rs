@@ -39,10 +39,11 @@ impl Originals {
     pub(super) fn explain(&self, Attempt { log, value, offset }: Attempt) -> bool {
         let Some(offset) = offset else { return self.values.contains(&(log, value)) };
         let entry = (log, value, offset);
-        match self.values.contains(&(log, value)) {
-            true => self.acknowledged.contains(&entry) || self.polled.contains(&entry),
+        if self.values.contains(&(log, value)) {
+            self.acknowledged.contains(&entry) || self.polled.contains(&entry)
+        } else {
             // Servers compare the IDs of messages, and not their values.
-            false => self.offsets.contains(&(log, offset)),
+            self.offsets.contains(&(log, offset))
         }
     }
 }

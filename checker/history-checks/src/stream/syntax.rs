@@ -139,9 +139,10 @@ fn of_send(values: &mut Values, argument: ValueId, response: ValueId) -> Option<
     if receipt.deleted == Some(0) {
         return Some(Completion::Fail);
     }
-    let offset = match says_more {
-        true => response,
-        false => Offset::of(values, receipt.offset).map(|_| receipt.offset)?,
+    let offset = if says_more {
+        response
+    } else {
+        Offset::of(values, receipt.offset).map(|_| receipt.offset)?
     };
     Some(Completion::Ok(values.push_list(&[offset, argument])))
 }

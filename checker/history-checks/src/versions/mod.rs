@@ -371,9 +371,12 @@ impl<'a> Versions<'a> {
             Access { value, .. } => std::slice::from_ref(value),
         };
         let seen: FxHashSet<_> = elements(read).iter().collect();
-        let is_seen = |element: &ValueId| match element.is_scalar() {
-            true => seen.contains(element),
-            false => seen.iter().any(|other| values.same(**other, *element)),
+        let is_seen = |element: &ValueId| {
+            if element.is_scalar() {
+                seen.contains(element)
+            } else {
+                seen.iter().any(|other| values.same(**other, *element))
+            }
         };
         let missing = elements(earlier).iter().find(|element| !is_seen(element))?;
         Some(describe_value(&values.json(*missing)))

@@ -297,9 +297,10 @@ impl<'a> Suite<'a> {
 
     /// Summarizes what was checked, as in `12 executions, 2 killed; 3 of 3 assertions reached`.
     fn scope(&self, reached: &BTreeMap<&str, bool>) -> String {
-        let mut scope = match self.outline.is_detached {
-            true => "the test ran outside Faultline, so its own result was not checked".into(),
-            false => counted(self.executions.len(), "execution"),
+        let mut scope = if self.outline.is_detached {
+            "the test ran outside Faultline, so its own result was not checked".into()
+        } else {
+            counted(self.executions.len(), "execution")
         };
         if let Some(template) = &self.outline.template {
             scope += &format!(" of the template {}", quoted(template));

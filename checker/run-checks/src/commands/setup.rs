@@ -109,9 +109,10 @@ impl Suite<'_> {
         } else {
             return None;
         };
-        let advice = match self.ended_before_faults(broken) {
-            true => "fix the command",
-            false => "delay the first fault",
+        let advice = if self.ended_before_faults(broken) {
+            "fix the command"
+        } else {
+            "delay the first fault"
         };
         let command = quoted(&broken.command);
         Some(format!("{command} never worked, so the suite may be broken: {advice}"))

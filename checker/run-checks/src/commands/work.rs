@@ -123,9 +123,10 @@ impl Work<'_> {
         if latest.any(|it| self.outline.is_success(it)) {
             return None;
         }
-        let what = match self.outline.has_ok_output {
-            true => "succeeded with output that matches `ok_output`",
-            false => "succeeded",
+        let what = if self.outline.has_ok_output {
+            "succeeded with output that matches `ok_output`"
+        } else {
+            "succeeded"
         };
         let last = drivers().next_back().map(|it| format!("; the last: {}", describe(it)));
         Some(format!("no driver {what} after the heal{}", last.unwrap_or_default()))

@@ -89,9 +89,12 @@ impl<'a> Object<'a> {
         let initial = if is_length || case.model == Model::Counter { "0" } else { "" };
         let text =
             |it| if it == ValueId::NIL { initial.into() } else { history.values().words(it) };
-        let state = |value| match is_length && value != ValueId::NIL {
-            true => text(value).len().to_string(),
-            false => text(value),
+        let state = |value| {
+            if is_length && value != ValueId::NIL {
+                text(value).len().to_string()
+            } else {
+                text(value)
+            }
         };
         let mut steps = Vec::new();
         for (view, operation) in history.views().zip(history.operations()) {

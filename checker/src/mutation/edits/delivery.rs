@@ -66,9 +66,10 @@ fn from_empty_queue(history: &History, count: usize, change: fn(Value) -> Value)
     for place in ok_operations(history, "receive") {
         let key = history.operations()[place].key;
         let response = history.recorded()[place].response;
-        match response == ValueId::NIL || values.list(response).is_some_and(<[_]>::is_empty) {
-            true => places.extend(last.get(&key).map(|last| (place, *last))),
-            false => drop(last.insert(key, response)),
+        if response == ValueId::NIL || values.list(response).is_some_and(<[_]>::is_empty) {
+            places.extend(last.get(&key).map(|last| (place, *last)))
+        } else {
+            drop(last.insert(key, response))
         }
     }
     at_places(&places, count, move |(place, last)| responds(place, change(values.json(last))))

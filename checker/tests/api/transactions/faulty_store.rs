@@ -118,8 +118,9 @@ fn spoil(value: &mut Value, random: &mut Random) {
 
 fn write(state: &mut State, step: &Value) {
     let value = state.entry(step[1].to_string()).or_insert_with(|| json!([]));
-    match step[0] == "append" {
-        true => value.as_array_mut().unwrap().push(step[2].clone()),
-        false => *value = step[2].clone(),
+    if step[0] == "append" {
+        value.as_array_mut().unwrap().push(step[2].clone())
+    } else {
+        *value = step[2].clone()
     }
 }

@@ -23,10 +23,11 @@ fn operations(random: &mut Random) -> Vec<Op> {
             slot.outcome = Outcome::Info;
         }
         let value = random.pick(&[json!(0), json!(false), json!(""), json!(1), Value::Null]);
-        match random.one_in(2) {
-            true => slot.op("read", Value::Null, value),
-            false => slot.op("write", value.clone(), value),
-        }
+        if random.one_in(2) {
+slot.op("read", Value::Null, value)
+} else {
+slot.op("write", value.clone(), value)
+}
     };
     slots.into_iter().map(op).collect()
 }

@@ -277,10 +277,11 @@ let mut response = op.argument.clone();
             Repeatable => reads.all(|read| is_gap(&op.response, read) || shows(&states[0], read)),
             _ => states.iter().any(|state| {
                 steps(&op.response).enumerate().all(|(at, (is_read, key, seen))| {
-                    match op.response[at][0] == "scan" {
-                        true => self.scan(state, op, at) == *seen,
-                        false => !is_read || shows(state, (at, key, seen)),
-                    }
+                    if op.response[at][0] == "scan" {
+self.scan(state, op, at) == *seen
+} else {
+!is_read || shows(state, (at, key, seen))
+}
                 })
             }),
         }

@@ -59,12 +59,11 @@ impl Role {
     /// Whether a service can join without waiting for more or less than in Compose. `after` has
     /// the other roles that it depends on.
     fn admits(&self, service: &Service, after: &BTreeSet<usize>) -> bool {
-        let keeps_order = match self.is_awaited_by(service) {
-            false => !self.in_order && *after == self.after,
-            true => {
-                let follows = self.nodes.last().is_some_and(|last| awaits(service, last));
-                follows && (self.in_order || self.nodes.len() == 1) && after.is_subset(&self.after)
-            }
+        let keeps_order = if self.is_awaited_by(service) {
+            let follows = self.nodes.last().is_some_and(|last| awaits(service, last));
+            follows && (self.in_order || self.nodes.len() == 1) && after.is_subset(&self.after)
+        } else {
+            !self.in_order && *after == self.after
         };
         keeps_order && are_replicas(&self.nodes[0], service)
     }

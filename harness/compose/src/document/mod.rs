@@ -126,9 +126,10 @@ impl<'de> Visitor<'de> for Reader<'_> {
     fn visit_enum<A: EnumAccess<'de>>(self, access: A) -> Result<Value, A::Error> {
         let (tag, content): (String, _) = access.variant()?;
         if tag != RESET && tag != OVERRIDE {
-            return match self.is_extension {
-                true => content.newtype_variant_seed(self),
-                false => Err(de::Error::custom(format!("unknown tag `!{tag}`"))),
+            return if self.is_extension {
+                content.newtype_variant_seed(self)
+            } else {
+                Err(de::Error::custom(format!("unknown tag `!{tag}`")))
             };
         }
         let value = content.newtype_variant_seed(self)?;

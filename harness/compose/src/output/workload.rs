@@ -29,9 +29,10 @@ fn faults(role: &Role, has_peers: bool) -> Vec<String> {
     let mut lines = Vec::from_iter(has_peers.then(|| line("partition", "isolate")));
     let power_loss = line("power_loss", "node");
     lines.push(line("kill", "node"));
-    lines.push(match role.nodes[0].has_data() {
-        true => power_loss,
-        false => format!("# {power_loss}   # needs `data` in the system file"),
+    lines.push(if role.nodes[0].has_data() {
+        power_loss
+    } else {
+        format!("# {power_loss}   # needs `data` in the system file")
     });
     lines
 }

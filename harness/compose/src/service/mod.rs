@@ -237,9 +237,10 @@ impl Service {
         let path = file.required("path")?;
         let format = file.text("format")?;
         ensure!(matches!(format.as_deref(), None | Some("raw")), "`env_file.format` must be raw");
-        match file.flag("required")? != Some(false) || Path::new(&path).exists() {
-            true => into.read(Path::new(&path), format.is_some())?,
-            false => self.notes.push(format!("the optional `env_file` {path} does not exist")),
+        if file.flag("required")? != Some(false) || Path::new(&path).exists() {
+            into.read(Path::new(&path), format.is_some())?
+        } else {
+            self.notes.push(format!("the optional `env_file` {path} does not exist"))
         }
         if format.is_some() && into.own.values().any(|it| secrets::placeholder_at(it).is_some()) {
             let todo = "runs do not read secrets as `format: raw`: quotes, `#` and `$` are syntax";

@@ -91,9 +91,10 @@ fn ambiguous<T>(images: &[T], names: impl Fn(&T) -> Vec<String>) -> String {
 
 fn listed<T>(images: &[T], names: impl Fn(&T) -> Vec<String>) -> String {
     let names = Vec::from_iter(images.iter().flat_map(names).collect::<BTreeSet<_>>());
-    match names.is_empty() {
-        true => "none has a name".into(),
-        false => format!("names: {}", sanitize::line(&names.join(", "))),
+    if names.is_empty() {
+        "none has a name".into()
+    } else {
+        format!("names: {}", sanitize::line(&names.join(", ")))
     }
 }
 

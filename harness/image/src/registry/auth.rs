@@ -130,9 +130,12 @@ fn parameters(header: &str, scheme: &str) -> Option<Parameters> {
 
 /// Encodes a query or a form.
 fn encoded(fields: &[(&str, &str)]) -> String {
-    let escape = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
+    let escape = |byte: u8| {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
     };
     let field = |(key, value): &(&str, &str)| {
         format!("{key}={}", value.bytes().map(escape).collect::<String>())

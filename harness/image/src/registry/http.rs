@@ -95,9 +95,10 @@ impl Client {
             is_allowed(request.uri(), self.is_local),
             "the registry refers to {origin}, but only servers on loopback may lack HTTPS"
         );
-        let proxy = match is_loopback(request.uri()) {
-            true => None,
-            false => proxy::for_url(request.uri(), |name| std::env::var(name).ok())?,
+        let proxy = if is_loopback(request.uri()) {
+            None
+        } else {
+            proxy::for_url(request.uri(), |name| std::env::var(name).ok())?
         };
         let request = self.agent.configure_request(request).proxy(proxy).build();
         let response = self.agent.run(request).map_err(|error| Unavailable::of(&origin, &error))?;
@@ -143,9 +144,10 @@ impl Reply {
         if let Some(message) = body["errors"][0]["message"].as_str() {
             reason += &format!(" ({})", sanitize::line(&message));
         }
-        match is_unavailable {
-            true => Unavailable { reason, cause: Cause::Busy(pause) }.into(),
-            false => anyhow!(reason),
+        if is_unavailable {
+            Unavailable { reason, cause: Cause::Busy(pause) }.into()
+        } else {
+            anyhow!(reason)
         }
     }
 }

@@ -85,9 +85,12 @@ fn store_of_blobs_gets_no_credentials_even_if_it_asks() {
     let user = User::new();
     let asks = Arc::new(AtomicBool::new(true));
     let asking = asks.clone();
-    let (store, _) = registry(&user, move |_, proper| match asking.load(Ordering::SeqCst) {
-        true => response(401, "WWW-Authenticate: Basic", b""),
-        false => proper,
+    let (store, _) = registry(&user, move |_, proper| {
+        if asking.load(Ordering::SeqCst) {
+            response(401, "WWW-Authenticate: Basic", b"")
+        } else {
+            proper
+        }
     });
     let host = store.host.clone();
     let (server, reference) = registry(&user, move |request, proper| {

@@ -148,9 +148,10 @@ impl LossyFilesystem {
             .open
             .get_mut(&handle.0)
             .is_some_and(|open| open.syncing_writers.remove(&thread));
-        let decision = match ends_write {
-            true => Decision::Proceed,
-            false => self.decide(inode, thread, |_| AccessKind::Sync),
+        let decision = if ends_write {
+            Decision::Proceed
+        } else {
+            self.decide(inode, thread, |_| AccessKind::Sync)
         };
         if let Decision::Lose(error) = decision {
             self.lose_writes(inode, handle, errno(error));

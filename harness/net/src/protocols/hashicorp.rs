@@ -141,9 +141,10 @@ impl Hashicorp {
                 let last = entries.last().map_or(before, |entry| entry.index);
                 let commit = number(&request, "LeaderCommitIndex");
                 // The library handles heartbeats apart from all other requests, even empty ones.
-                let kind = match entries.is_empty() && before == 0 && commit == 0 {
-                    true => MessageKind::HEARTBEAT,
-                    false => MessageKind::APPEND_ENTRIES,
+                let kind = if entries.is_empty() && before == 0 && commit == 0 {
+                    MessageKind::HEARTBEAT
+                } else {
+                    MessageKind::APPEND_ENTRIES
                 };
                 (kind, Asked::Append { term, last }, Content::Leads { entries, commit })
             }

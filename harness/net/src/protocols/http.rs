@@ -87,9 +87,10 @@ impl Messages {
 
     /// Returns the bytes to send for some data of the current body.
     pub(super) fn data_bytes(&self, data: &[u8]) -> Vec<u8> {
-        match self.is_chunked && !data.is_empty() {
-            true => [format!("{:x}\r\n", data.len()).as_bytes(), data, LINE_END].concat(),
-            false => data.to_vec(),
+        if self.is_chunked && !data.is_empty() {
+            [format!("{:x}\r\n", data.len()).as_bytes(), data, LINE_END].concat()
+        } else {
+            data.to_vec()
         }
     }
 
@@ -173,9 +174,10 @@ impl Messages {
         };
         let is_chunked = header("Transfer-Encoding").is_some_and(|it| it.contains("chunked"));
         let length_of_body = header("Content-Length").map_or(Ok(0), str::parse);
-        self.body = Some(match is_chunked {
-            true => Body::Chunk { is_first: true },
-            false => Body::Bytes(length_of_body.map_err(|_| Unreadable)?),
+        self.body = Some(if is_chunked {
+            Body::Chunk { is_first: true }
+        } else {
+            Body::Bytes(length_of_body.map_err(|_| Unreadable)?)
         });
         self.is_chunked = is_chunked;
         self.head = self.buffer.drain(..length).collect();

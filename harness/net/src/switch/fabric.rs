@@ -340,9 +340,10 @@ impl Fabric {
         // Nothing that travels a cut link may reach its destination or get a response.
         let breaks = self.has_breakers.load(Ordering::Relaxed)
             && !self.ignores_faults.load(Ordering::Relaxed);
-        let fate = match breaks && !guard.is_cut(self.now()) {
-            true => self.fate_of_connection(link, packets),
-            false => Fate::Pass,
+        let fate = if breaks && !guard.is_cut(self.now()) {
+            self.fate_of_connection(link, packets)
+        } else {
+            Fate::Pass
         };
         if let Fate::ResetSender | Fate::ResetBoth = fate
             && let Some(reset) = packets.refusal()

@@ -42,9 +42,10 @@ fn isolated(test: &str, body: fn()) {
         enter_network_namespace().unwrap();
         return body();
     }
-    let as_user: Vec<_> = match rustix::process::geteuid().is_root() {
-        true => [&NOBODY[..], &OWN_USER_NAMESPACE].concat(),
-        false => OWN_USER_NAMESPACE.to_vec(),
+    let as_user: Vec<_> = if rustix::process::geteuid().is_root() {
+        [&NOBODY[..], &OWN_USER_NAMESPACE].concat()
+    } else {
+        OWN_USER_NAMESPACE.to_vec()
     };
     let users =
         if rustix::process::geteuid().is_root() { vec![vec![], as_user] } else { vec![as_user] };

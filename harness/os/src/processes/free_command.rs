@@ -106,9 +106,10 @@ impl fmt::Display for Ran {
             Some(status) => write!(f, "{status} after {took:.2} s")?,
             None => write!(f, "killed after {took:.2} s, its limit")?,
         }
-        match self.succeeded() || self.output.is_empty() {
-            true => Ok(()),
-            false => write!(f, ": {}", self.output),
+        if self.succeeded() || self.output.is_empty() {
+            Ok(())
+        } else {
+            write!(f, ": {}", self.output)
         }
     }
 }

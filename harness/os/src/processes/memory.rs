@@ -86,9 +86,10 @@ impl Visitor {
             copy_mounts()?;
             enter(&memory.ipc)?;
             // An image sees nothing of the host.
-            match places.shared_memory == Path::new(SHARED_MEMORY) {
-                true => memory.of_host.cover(&places.shared_memory, &files)?,
-                false => attach(&files, &places.shared_memory)?,
+            if places.shared_memory == Path::new(SHARED_MEMORY) {
+                memory.of_host.cover(&places.shared_memory, &files)?
+            } else {
+                attach(&files, &places.shared_memory)?
             }
             memory.machine.enter(self, places)?;
             call()

@@ -243,12 +243,10 @@ fn row(operation: &OperationReport) -> String {
 }
 
 fn how_to_repeat(info: &RunInfo, repetition: &Repetition) -> String {
-    let (what, logs) = match info.is_simulated() {
-        true => ("simulates the cluster", ""),
-        false => (
-            "starts the cluster on one Linux machine",
-            ", and `recording/logs` has the nodes' logs",
-        ),
+    let (what, logs) = if info.is_simulated() {
+        ("simulates the cluster", "")
+    } else {
+        ("starts the cluster on one Linux machine", ", and `recording/logs` has the nodes' logs")
     };
     let programs =
         repetition.programs.iter().map(|program| format!(", {}", markdown_code(program)));

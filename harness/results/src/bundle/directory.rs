@@ -79,9 +79,10 @@ impl Directory {
         for path in paths.collect::<io::Result<BTreeSet<_>>>()? {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let to = format!("{to}/{name}");
-            match path.is_dir() {
-                true => self.copy_system(&path, &to)?,
-                false => self.copy_program(&path, &to)?,
+            if path.is_dir() {
+                self.copy_system(&path, &to)?
+            } else {
+                self.copy_program(&path, &to)?
             }
         }
         Ok(())
@@ -146,11 +147,10 @@ impl Directory {
         names.sort();
         for name in names {
             let name = name.strip_suffix(".gz").unwrap_or(&name);
-            match run.join(directory).join(name).is_dir() {
-                true => {
-                    self.copy_all(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?
-                }
-                false => self.copy(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?,
+            if run.join(directory).join(name).is_dir() {
+                self.copy_all(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?
+            } else {
+                self.copy(run, &format!("{directory}/{name}"), &format!("{to}/{name}"))?
             }
         }
         Ok(())

@@ -295,9 +295,10 @@ fn copy_tree(from: &Path, to: &Path) -> anyhow::Result<()> {
     for path in archive::files(from)? {
         let copy = to.join(path.strip_prefix(from)?);
         std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
-        match path.is_dir() {
-            true => std::fs::create_dir_all(copy)?,
-            false => drop(std::fs::copy(path, copy)?),
+        if path.is_dir() {
+            std::fs::create_dir_all(copy)?
+        } else {
+            drop(std::fs::copy(path, copy)?)
         }
     }
     Ok(())

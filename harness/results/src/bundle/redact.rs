@@ -271,9 +271,10 @@ fn moved(path: &str, elsewhere: &str) -> String {
     let mut parts = path.split('/').filter(|part| !part.is_empty());
     let is_home = matches!(parts.next(), Some("home" | "Users")) && parts.next().is_some();
     let last = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-    match parts.next().is_some() || !is_home && path.matches('/').count() > 1 {
-        true => format!("{elsewhere}{last}"),
-        false => "elsewhere".into(),
+    if parts.next().is_some() || !is_home && path.matches('/').count() > 1 {
+        format!("{elsewhere}{last}")
+    } else {
+        "elsewhere".into()
     }
 }
 

@@ -77,9 +77,10 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
 
 /// Writes JUnit for one run directory or bare history.
 pub fn write_junit(path: &Path, run_verdict: &RunVerdict, file: &Path) -> anyhow::Result<()> {
-    let text = match path.is_dir() {
-        true => junit::junit(&[recorded(path, run_verdict)?], 0)?,
-        false => junit::of_history(path, run_verdict)?,
+    let text = if path.is_dir() {
+        junit::junit(&[recorded(path, run_verdict)?], 0)?
+    } else {
+        junit::of_history(path, run_verdict)?
     };
     output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
@@ -245,10 +246,7 @@ fn had_no_faults(run_verdict: &RunVerdict) -> bool {
 fn reason(run_verdict: &RunVerdict) -> String {
     let Some(check) = decisive(run_verdict) else {
         let holds = qualified_pass(run_verdict).unwrap_or_else(|| "every check holds".into());
-        return match had_no_faults(run_verdict) {
-            true => format!("{holds}; {NO_FAULTS}"),
-            false => holds,
-        };
+        return if had_no_faults(run_verdict) { format!("{holds}; {NO_FAULTS}") } else { holds };
     };
     let as_bad = run_verdict.checks.iter().filter(|other| other.verdict == check.verdict).count();
     let others = match (as_bad - 1, check.verdict) {

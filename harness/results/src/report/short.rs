@@ -145,9 +145,10 @@ fn folded(row: String, remarks: &str, screen: &Screen) -> String {
 }
 
 fn cut(text: &str, chars_max: usize) -> String {
-    match text.chars().count() > chars_max {
-        true => text.chars().take(chars_max - 1).chain(['…']).collect(),
-        false => text.into(),
+    if text.chars().count() > chars_max {
+        text.chars().take(chars_max - 1).chain(['…']).collect()
+    } else {
+        text.into()
     }
 }
 

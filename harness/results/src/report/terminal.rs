@@ -78,9 +78,10 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
         });
         painted.unwrap_or_else(|| line.to_string())
     };
-    match screen.colours {
-        true => text.lines().map(paint).collect::<Vec<_>>().join("\n"),
-        false => text.to_string(),
+    if screen.colours {
+        text.lines().map(paint).collect::<Vec<_>>().join("\n")
+    } else {
+        text.to_string()
     }
 }
 
@@ -91,9 +92,10 @@ const WORDS: [(&str, &str); 5] =
 fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
     for fault in &run_verdict.faults {
-        let effect = match fault.effective {
-            true => fault.effect.clone(),
-            false => format!("WITHOUT EFFECT: {}", fault.effect),
+        let effect = if fault.effective {
+            fault.effect.clone()
+        } else {
+            format!("WITHOUT EFFECT: {}", fault.effect)
         };
         let when = span(fault.began, fault.ended);
         table.add_row([fault.id.clone(), fault.action.clone(), when, effect]);

@@ -68,9 +68,8 @@ impl ClientPool {
             client.routing = Routing::Leader;
             client.turn_to(leader);
             // With few queues, several clients drain each.
-            let is_own = |queue: &usize| match queues < clients {
-                true => index % queues == *queue,
-                false => queue % clients == index,
+            let is_own = |queue: &usize| {
+                if queues < clients { index % queues == *queue } else { queue % clients == index }
             };
             let own = (0..queues).filter(is_own).collect();
             let drain = drain.clone();

@@ -85,10 +85,8 @@ mod tests {
         let mut lease = Lease { step, owner, ttl };
         leases.fill_in(3, "k0", &mut lease);
         let operation = Operation::on("k0", Action::Lease(lease.clone()));
-        let outcome = match is_granted {
-            true => Outcome::ok(json!(1)),
-            false => Outcome::mismatch(&operation),
-        };
+        let outcome =
+            if is_granted { Outcome::ok(json!(1)) } else { Outcome::mismatch(&operation) };
         leases.note("k0", &lease, &outcome);
         format!("{} {}", operation.f(), lease.owner)
     }

@@ -177,9 +177,10 @@ impl ClientProcess {
             self.record(*process, operation, None);
         }
         let node = &self.nodes[target];
-        let outcomes = match self.lacks_leader {
-            true => operations.iter().map(unsent).collect(),
-            false => self.client.attempt_together(node, operations, self.timeout).await,
+        let outcomes = if self.lacks_leader {
+            operations.iter().map(unsent).collect()
+        } else {
+            self.client.attempt_together(node, operations, self.timeout).await
         };
         for (place, (operation, outcome)) in operations.iter().zip(&outcomes).enumerate() {
             let process = self.side_processes[place];

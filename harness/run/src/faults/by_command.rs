@@ -244,9 +244,8 @@ impl CommandFault {
     /// Whether a node shows the fault.
     fn shows(&self, affected: &AffectedNode) -> bool {
         let clients = affected.clients.filter(|_| !self.is_proved());
-        let is_silent = |clients: Service| match self.silences {
-            true => clients.unserved && !clients.served,
-            false => clients.unserved,
+        let is_silent = |clients: Service| {
+            if self.silences { clients.unserved && !clients.served } else { clients.unserved }
         };
         let Looks { count, showed, gone, .. } = affected.watch.looks();
         // A node that serves every client is not down, whatever its probe says.
@@ -319,9 +318,10 @@ impl Injected for CommandFault {
 
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let shown = self.affected.iter().filter(|affected| self.shows(affected)).count();
-        let effective = match self.silences {
-            true => shown == self.affected.len(),
-            false => shown > 0 || self.leaders > 0 && !self.is_proved(),
+        let effective = if self.silences {
+            shown == self.affected.len()
+        } else {
+            shown > 0 || self.leaders > 0 && !self.is_proved()
         };
         let mut words: Vec<_> = self.affected.iter().map(AffectedNode::describe).collect();
         if self.leaders > 0 {

@@ -39,9 +39,10 @@ impl FaultInjector {
         let runbook = outages.runbook.clone();
         let exited = Vec::from_iter(outages.exited.clone());
         let mut work = Intervention::new(self, runbook, stop);
-        match bootstraps {
-            true => work.bootstrap().await,
-            false => work.restart_exited(&exited).await,
+        if bootstraps {
+            work.bootstrap().await
+        } else {
+            work.restart_exited(&exited).await
         }
         bootstraps
     }
@@ -143,9 +144,10 @@ impl<'a> Intervention<'a> {
     }
 
     async fn bootstrap(&mut self) {
-        let done = match self.runbook.restarts() {
-            true => self.by_restart().await.map(Some),
-            false => self.by_request().await,
+        let done = if self.runbook.restarts() {
+            self.by_restart().await.map(Some)
+        } else {
+            self.by_request().await
         };
         match done {
             Ok(Some(best)) => {

@@ -124,9 +124,10 @@ impl Requests {
     pub(crate) async fn end(&self, id: String) -> Option<Result<Healed, String>> {
         let ending = |done| Ending { is_requested: true, healed: Some(done), ..Ending::now() };
         let effect = self.ask(|done| Command::End { id: id.clone(), ending: ending(done) }).await?;
-        Some(match effect.healed {
-            true => Ok(Healed { id, effective: effect.effective, effect: effect.effect }),
-            false => Err(format!("{id} did not heal: {}", effect.effect)),
+        Some(if effect.healed {
+            Ok(Healed { id, effective: effect.effective, effect: effect.effect })
+        } else {
+            Err(format!("{id} did not heal: {}", effect.effect))
         })
     }
 

@@ -79,9 +79,10 @@ fn http(request: &[u8]) -> Option<Request> {
     let target = masked(target);
     let target = target.split(['?', ';']).next()?;
     // A request to a proxy has a whole URL, perhaps with a password.
-    let path = match target.starts_with('/') {
-        true => target,
-        false => target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..]),
+    let path = if target.starts_with('/') {
+        target
+    } else {
+        target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..])
     };
     let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
     let paths = escape(&general).replace(&escape(MASK), "[^ ]*").replace(r"\*", "[^/ ?;]*");

@@ -131,9 +131,10 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
         },
         expect: Expectations {
             ok: required_successes(workload),
-            faults: match options.rules_must_take_effect {
-                true => rule_expectations(workload),
-                false => Vec::new(),
+            faults: if options.rules_must_take_effect {
+                rule_expectations(workload)
+            } else {
+                Vec::new()
             },
             recovers_within: must_recover.then(|| nanoseconds(recovery_limit(workload))),
             split_votes: workload.expect.split_votes,

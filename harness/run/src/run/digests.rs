@@ -28,9 +28,10 @@ impl TestBed {
     pub(super) async fn first_digest(&self, workload: &Workload) -> Option<StateDigest> {
         let file = SystemFile::of(&workload.system).filter(|file| file.has_digest_probe())?;
         let node = self.names.iter().find(|node| file.has_digest(node))?;
-        match workload.workload.kind.profile().keeps_writes {
-            true => self.system.monitor(node).digest(LIMIT).await.ok(),
-            false => None,
+        if workload.workload.kind.profile().keeps_writes {
+            self.system.monitor(node).digest(LIMIT).await.ok()
+        } else {
+            None
         }
     }
 

@@ -89,10 +89,7 @@ pub(super) fn catch_up_limit(workload: &Workload) -> Duration {
 /// Returns how long the final reads may take. Where changes spread in the background, a system has
 /// recovered when every node knows them.
 pub(super) fn final_reads_limit(workload: &Workload) -> Duration {
-    match workload.workload.is_eventual() {
-        true => catch_up_limit(workload),
-        false => FINAL_READS_LIMIT,
-    }
+    if workload.workload.is_eventual() { catch_up_limit(workload) } else { FINAL_READS_LIMIT }
 }
 
 /// Returns for how long after the heal a key may stay unreadable before the final reads' own time

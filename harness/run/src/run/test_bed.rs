@@ -345,9 +345,10 @@ fn readable_switch(
     recorder: &Arc<Recorder>,
 ) -> anyhow::Result<Switch> {
     let names = workload.system.node_names();
-    let journal = match workload.needs_messages() {
-        true => Journal::create(&directory.file("messages.jsonl"), recorder.clone())?,
-        false => Journal::without_file(recorder.clone()),
+    let journal = if workload.needs_messages() {
+        Journal::create(&directory.file("messages.jsonl"), recorder.clone())?
+    } else {
+        Journal::without_file(recorder.clone())
     };
     let messages = Arc::new(MessageLinks::new(&names, seed, journal));
     let relayed = workload.affects_messages().then(|| workload.system.protocol_port(protocol));

@@ -77,13 +77,12 @@ impl Simulation {
     /// Prepares the nodes and starts their clock, which follows that of the recorder.
     pub fn open(setup: &SimulationSetup<'_>) -> anyhow::Result<Self> {
         let names: Arc<[String]> = setup.workload.system.node_names().into();
-        let messages = match setup.workload.needs_messages() {
-            true => {
-                let path = setup.directory.file("messages.jsonl");
-                let journal = Journal::create(&path, setup.recorder.clone())?;
-                Some(Arc::new(MessageLinks::new(&names, setup.seed, journal)))
-            }
-            false => None,
+        let messages = if setup.workload.needs_messages() {
+            let path = setup.directory.file("messages.jsonl");
+            let journal = Journal::create(&path, setup.recorder.clone())?;
+            Some(Arc::new(MessageLinks::new(&names, setup.seed, journal)))
+        } else {
+            None
         };
         let world = Arc::new(SharedWorld::new(
             &names,

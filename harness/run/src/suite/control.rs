@@ -149,9 +149,10 @@ impl SuiteRunner {
         let journal = self.journal();
         let own = journal.executions.iter().filter(|it| it.command == command.name);
         let longest = Duration::from_nanos(own.map(|it| it.ended - it.began).max().unwrap_or(0));
-        match command.prefix.meets_faults() {
-            true => self.timeout(command.prefix).unwrap_or(longest + SLACK),
-            false => 2 * longest + SLACK,
+        if command.prefix.meets_faults() {
+            self.timeout(command.prefix).unwrap_or(longest + SLACK)
+        } else {
+            2 * longest + SLACK
         }
     }
 

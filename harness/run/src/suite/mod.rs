@@ -269,9 +269,10 @@ impl SuiteRunner {
         let journal = self.journal();
         let had_kills =
             journal.had_leftovers || journal.executions.iter().any(Execution::was_cut_short);
-        let mut commands = match had_kills {
-            true => self.suite.with(&[Prefix::Eventually]),
-            false => self.suite.with(&[Prefix::Eventually, Prefix::Finally]),
+        let mut commands = if had_kills {
+            self.suite.with(&[Prefix::Eventually])
+        } else {
+            self.suite.with(&[Prefix::Eventually, Prefix::Finally])
         };
         if self.suite.template.is_some() {
             commands.truncate(1);
@@ -315,9 +316,10 @@ impl SuiteRunner {
             let host = self.hosts.running(node).filter(is_ready)?;
             Some((Some(node.clone()), host))
         };
-        let (node, host) = match command.nodes.is_empty() {
-            true => (None, Host::default()),
-            false => command.nodes.iter().find_map(up)?,
+        let (node, host) = if command.nodes.is_empty() {
+            (None, Host::default())
+        } else {
+            command.nodes.iter().find_map(up)?
         };
         let runner = self.clone();
         let command = command.clone();

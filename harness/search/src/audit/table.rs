@@ -82,9 +82,10 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     };
     let runs = at(|effort| effort.runs as f64);
     let seconds = at(|effort| effort.seconds);
-    match runs.is_finite() {
-        true => format!("{} and {seconds:.0} s", counted(runs as u64, "run")),
-        false => "not reached".into(),
+    if runs.is_finite() {
+        format!("{} and {seconds:.0} s", counted(runs as u64, "run"))
+    } else {
+        "not reached".into()
     }
 }
 

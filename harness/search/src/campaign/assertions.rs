@@ -48,9 +48,10 @@ impl Assertions {
 
     /// Returns a paragraph for the terminal, or nothing.
     pub fn text(&self) -> String {
-        match self.is_empty() {
-            true => String::new(),
-            false => format!("{}\n  {}\n\n", Self::MEANING, self.lines().join("\n  ")),
+        if self.is_empty() {
+            String::new()
+        } else {
+            format!("{}\n  {}\n\n", Self::MEANING, self.lines().join("\n  "))
         }
     }
 }

@@ -101,11 +101,10 @@ fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) 
     for ((cases, first_seed, _, count), present) in campaigns {
         // The count is untrusted.
         let absent = (0..count.min(SHARDS_MAX)).filter(|index| !present.contains(index));
-        let which = match is_only_campaign {
-            true => String::new(),
-            false => {
-                format!(" of {} from seed {first_seed}", listed(cases.iter().map(Case::title)))
-            }
+        let which = if is_only_campaign {
+            String::new()
+        } else {
+            format!(" of {} from seed {first_seed}", listed(cases.iter().map(Case::title)))
         };
         let absent = shards(absent.map(|index| Shard { index, count }));
         shortfalls.extend(absent.map(|shards| format!("No results of shard {shards}{which}.")));

@@ -89,9 +89,10 @@ impl RunPlan {
         let sabotage = sabotage.map(|mutant| mutant.name());
         let changes = plant.iter().cloned().chain(sabotage).chain(program).chain(settings.clone());
         let changes: Vec<_> = changes.chain(simulated).collect();
-        match changes.is_empty() {
-            true => self.name(),
-            false => format!("{} ({})", self.name(), changes.join(", ")),
+        if changes.is_empty() {
+            self.name()
+        } else {
+            format!("{} ({})", self.name(), changes.join(", "))
         }
     }
 

@@ -294,9 +294,10 @@ impl Observed<'_> {
         };
         let mut operations = self.run_verdict.operations.iter();
         if operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0) {
-            let (name, detail) = match self.gave_up() {
-                true => (recovery::NAME, STALLED),
-                false => (check.name.as_str(), check.detail.as_str()),
+            let (name, detail) = if self.gave_up() {
+                (recovery::NAME, STALLED)
+            } else {
+                (check.name.as_str(), check.detail.as_str())
             };
             let why = format!("{name}: {detail}");
             return (Outcome::Unknown(why), Some(UnknownCause::Check(name.into())));

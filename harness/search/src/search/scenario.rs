@@ -214,9 +214,10 @@ impl<'a> Writer<'a> {
 
     /// Returns the targets that can be victims: the leader first, and a follower last.
     pub(super) fn victims(&self) -> Vec<String> {
-        match self.subject.has_leader() && self.voters() > 1 {
-            true => vec!["leader".into(), "follower".into()],
-            false => vec![self.any_voter()],
+        if self.subject.has_leader() && self.voters() > 1 {
+            vec!["leader".into(), "follower".into()]
+        } else {
+            vec![self.any_voter()]
         }
     }
 
@@ -270,9 +271,10 @@ impl<'a> Writer<'a> {
 
     /// Waits until the nodes that are left serve, which they cannot without the victim.
     pub(super) fn depend(&self) -> Vec<Value> {
-        match self.timing.fails_over("kill") {
-            true => [self.served(), self.wait(0.3)].concat(),
-            false => self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0),
+        if self.timing.fails_over("kill") {
+            [self.served(), self.wait(0.3)].concat()
+        } else {
+            self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0)
         }
     }
 

@@ -88,9 +88,10 @@ impl Timing {
     /// longest of five failovers, three starts, and 1.5 times the longest successful wait so far.
     /// The last is kept between 10 and 60 s, or between 5 and 10 s if waits are shortened.
     pub(super) fn wait_limit(&self) -> Duration {
-        let (factor, measured) = match self.shortens_waits {
-            true => (2.0, (1.5 * self.longest_wait).clamp(5.0, 10.0)),
-            false => (5.0, (1.5 * self.longest_wait).clamp(10.0, 60.0)),
+        let (factor, measured) = if self.shortens_waits {
+            (2.0, (1.5 * self.longest_wait).clamp(5.0, 10.0))
+        } else {
+            (5.0, (1.5 * self.longest_wait).clamp(10.0, 60.0))
         };
         self.t(factor).max(rounded(measured.max(3.0 * self.start)))
     }

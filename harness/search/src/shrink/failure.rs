@@ -50,9 +50,10 @@ pub fn wanted(
         .filter(|one| one.starts_with(begin))
         .map(|one| as_recorded(one, stored))
         .collect();
-    match wanted.is_empty() {
-        true => Err(format!("the run has no violation `{begin}`, but: {}", words(&known))),
-        false => Ok(wanted),
+    if wanted.is_empty() {
+        Err(format!("the run has no violation `{begin}`, but: {}", words(&known)))
+    } else {
+        Ok(wanted)
     }
 }
 

@@ -168,9 +168,12 @@ fn transaction(generator: &mut Generator) -> SessionAction {
     let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
     let certain_send = generator.random.below(length);
     let aborts = generator.random.chance(generator.work.aborts.map_or(ABORTS, |share| share.0));
-    let step = |place| match place == certain_send || generator.random.chance(0.5) {
-        true => StreamStep::Send { key: generator.key(), value: generator.value() },
-        false => StreamStep::Poll,
+    let step = |place| {
+        if place == certain_send || generator.random.chance(0.5) {
+            StreamStep::Send { key: generator.key(), value: generator.value() }
+        } else {
+            StreamStep::Poll
+        }
     };
     SessionAction::Transaction { steps: (0..length).map(step).collect(), aborts }
 }

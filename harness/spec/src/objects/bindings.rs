@@ -83,10 +83,7 @@ impl Bindings {
         read: impl FnOnce(Item) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
         let value = expression.value(&Item::from_dyn_object(self.0.clone())).and_then(read);
-        match self.0.is_tainted.swap(false, Ordering::Relaxed) {
-            true => Ok(None),
-            false => value.map(Some),
-        }
+        if self.0.is_tainted.swap(false, Ordering::Relaxed) { Ok(None) } else { value.map(Some) }
     }
 }
 

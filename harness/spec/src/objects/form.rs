@@ -142,10 +142,7 @@ impl ObjectForm {
                 "no operation has `result`, `accept` or `when`, so there is nothing to check";
             compiler.report(&["operations"], message.to_string());
         }
-        match compiler.problems.is_empty() {
-            true => Ok(rules),
-            false => Err(compiler.problems),
-        }
+        if compiler.problems.is_empty() { Ok(rules) } else { Err(compiler.problems) }
     }
 }
 

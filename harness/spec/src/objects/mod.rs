@@ -80,10 +80,7 @@ impl ObjectFile {
         let name = if has_name { form.name.clone() } else { stem };
         let wrong = |problems| Diagnostics::new(path, text, problems);
         let operations = form.rules(&map).map_err(wrong)?;
-        let (name, text) = match has_name {
-            true => (name, text.to_string()),
-            false => named(name, text),
-        };
+        let (name, text) = if has_name { (name, text.to_string()) } else { named(name, text) };
         let state = plain(form.state.clone());
         let consistency = form.consistency.into();
         let file = Self { name: lasting(&name), text, state, consistency, operations };
@@ -122,14 +119,13 @@ impl ObjectFile {
 
     /// Returns states that may follow an operation that was drawn.
     fn try_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let next =
-            self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| match self
-                .operations[call.f]
-                .lacks_argument()
-            {
-                true => format!("{message}; set `argument` to define what clients generate"),
-                false => message,
-            })?;
+        let next = self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| {
+            if self.operations[call.f].lacks_argument() {
+                format!("{message}; set `argument` to define what clients generate")
+            } else {
+                message
+            }
+        })?;
         // Without a result, the next state would have unknown parts.
         Ok(if self.is_open_ended(call.f) { Vec::new() } else { next })
     }

@@ -19,10 +19,8 @@ fn drawn(Amount { least, most }: Amount, random: &mut Random) -> Amount {
     let future = most.max(0);
     // A range around zero has two sides.
     let back = past > 0 && (future == 0 || random.chance(0.5));
-    let (from, to) = match back {
-        true => (most.min(0).abs().max(1), past),
-        false => (least.max(1), future.max(1)),
-    };
+    let (from, to) =
+        if back { (most.min(0).abs().max(1), past) } else { (least.max(1), future.max(1)) };
     let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
     let size = (from as f64 * ((to + 1) as f64 / from as f64).powf(share)) as i64;
     let amount = size.clamp(from, to) * if back { -1 } else { 1 };

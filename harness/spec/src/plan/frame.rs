@@ -15,9 +15,10 @@ pub fn preparations(workload: &Workload) -> Vec<Operation> {
 
 /// Returns the changes that one node gets before the final reads.
 pub fn last_changes(workload: &Workload) -> Vec<Operation> {
-    match workload.system.maelstrom.is_some() && !workload.has_first_generator() {
-        true => workload.workload.kind.definition().last_changes("k0"),
-        false => Vec::new(),
+    if workload.system.maelstrom.is_some() && !workload.has_first_generator() {
+        workload.workload.kind.definition().last_changes("k0")
+    } else {
+        Vec::new()
     }
 }
 

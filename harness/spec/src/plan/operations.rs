@@ -28,13 +28,15 @@ impl OperationStream {
         let interval = Duration::from_secs_f64(f64::from(clients) / workload.clients.rate);
         // Spread the clients over the interval, so that they do not all act at the same instant.
         let phase = Duration::from_nanos(random.below(interval.as_nanos().max(1) as u64));
-        let pace = match workload.has_first_generator() {
-            true => Pace::fixed(interval, phase),
-            false => Pace::staggered(interval, clients, stream(seed, &format!("pace {client}"))),
+        let pace = if workload.has_first_generator() {
+            Pace::fixed(interval, phase)
+        } else {
+            Pace::staggered(interval, clients, stream(seed, &format!("pace {client}")))
         };
-        let first = match workload.follows_writes() {
-            true => workload.workload.greatest_initial().max(MARKED.start),
-            false => workload.workload.greatest_initial(),
+        let first = if workload.follows_writes() {
+            workload.workload.greatest_initial().max(MARKED.start)
+        } else {
+            workload.workload.greatest_initial()
         };
         let expected = workload.duration.as_nanos() / interval.as_nanos().max(1);
         let generator = Generator {

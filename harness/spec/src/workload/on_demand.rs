@@ -6,9 +6,10 @@ impl Fault {
     /// Returns the kinds that commands can only request if `prepare_for` names them. Some change
     /// how nodes start or are checked, and an existing cluster needs its user's consent to any.
     pub fn kinds_to_prepare(is_existing_cluster: bool) -> &'static [&'static str] {
-        match is_existing_cluster {
-            true => &Self::KINDS,
-            false => &["disk", "power_loss", "messages", "members", "replace"],
+        if is_existing_cluster {
+            &Self::KINDS
+        } else {
+            &["disk", "power_loss", "messages", "members", "replace"]
         }
     }
 }

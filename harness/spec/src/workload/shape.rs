@@ -230,9 +230,10 @@ impl Workload {
     /// Returns which node a client sends its operations to.
     pub fn routing(&self) -> Routing {
         let serving = self.system.layout().serving().len();
-        self.clients.routing.unwrap_or(match (self.clients.count as usize) < serving {
-            true => Routing::Leader,
-            false => Routing::Pinned,
+        self.clients.routing.unwrap_or(if (self.clients.count as usize) < serving {
+            Routing::Leader
+        } else {
+            Routing::Pinned
         })
     }
 

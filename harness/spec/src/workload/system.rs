@@ -189,9 +189,10 @@ impl SystemSection {
     /// Returns all nodes with their roles.
     pub fn layout(&self) -> Layout {
         let roles = self.facts.as_ref().map_or_else(Vec::new, |file| file.roles(self.nodes));
-        let nodes = match roles.is_empty() {
-            true => self.names_without_roles(),
-            false => roles.iter().flat_map(|role| role.nodes.clone()).collect(),
+        let nodes = if roles.is_empty() {
+            self.names_without_roles()
+        } else {
+            roles.iter().flat_map(|role| role.nodes.clone()).collect()
         };
         Layout { nodes, roles }
     }

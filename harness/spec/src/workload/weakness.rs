@@ -11,9 +11,10 @@ impl Workload {
         let functions = self.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
         let functions: Vec<_> = functions.map(|(name, _)| name).collect();
         // Only the end shows what nodes know permanently, and the measurement looks at short parts.
-        let mut mutations = match self.workload.is_eventual() {
-            true => Vec::new(),
-            false => Mutation::of_operations(self.workload.model(), &functions),
+        let mut mutations = if self.workload.is_eventual() {
+            Vec::new()
+        } else {
+            Mutation::of_operations(self.workload.model(), &functions)
         };
         if self.system.is_reference() {
             mutations.extend(Anomaly::IN_TRACES.map(Mutation::from));

@@ -171,9 +171,10 @@ fn parse_and_edit<T: DeserializeOwned>(
     // Also if it is only in a comment, which the new text lacks.
     let has_secret =
         is_workload && (conceal("", &mut file, Secrets::Declared) || has_declared(text));
-    let text = match settings.is_empty() && drawn.is_empty() && !has_secret {
-        true => text.to_string(),
-        false => serde_yaml::to_string(&file).unwrap_or_default(),
+    let text = if settings.is_empty() && drawn.is_empty() && !has_secret {
+        text.to_string()
+    } else {
+        serde_yaml::to_string(&file).unwrap_or_default()
     };
     let secrets = if is_workload { secret_setting::reveal(&mut file) } else { Vec::new() };
     let value = deserialise(file, &map).map_err(failed)?;

@@ -193,9 +193,10 @@ pub(super) fn reveal(value: &mut Value) -> Vec<String> {
     if let Some(name) = name.map(String::from) {
         let text = variable(&name).unwrap_or_else(|| MASK.into());
         declare(&text); // An error in the workload may quote it.
-        *value = match value["number"] == true {
-            true => Value::Number(text.parse().unwrap_or_else(|_| Number::from(MASKED_NUMBER))),
-            false => text.into(),
+        *value = if value["number"] == true {
+            Value::Number(text.parse().unwrap_or_else(|_| Number::from(MASKED_NUMBER)))
+        } else {
+            text.into()
         };
         return vec![name];
     }

@@ -190,9 +190,12 @@ pub(crate) fn duration_or<'de, D: Deserializer<'de>>(
     deserializer: D,
     word: &'static str,
 ) -> Result<Option<Duration>, D::Error> {
-    let parse = |text: &str| match text == word {
-        true => Ok(None),
-        false => parse_duration(text).map(Some).map_err(|error| format!("{error}, or `{word}`")),
+    let parse = |text: &str| {
+        if text == word {
+            Ok(None)
+        } else {
+            parse_duration(text).map(Some).map_err(|error| format!("{error}, or `{word}`"))
+        }
     };
     text(deserializer, parse)
 }
@@ -202,12 +205,14 @@ pub(crate) fn number_or<'de, D: Deserializer<'de>>(
     deserializer: D,
     word: &'static str,
 ) -> Result<Option<u32>, D::Error> {
-    let parse = |text: &str| match text == word {
-        true => Ok(None),
-        false => text
-            .parse()
-            .map(Some)
-            .map_err(|_| format!("`{text}` is neither a whole number nor `{word}`")),
+    let parse = |text: &str| {
+        if text == word {
+            Ok(None)
+        } else {
+            text.parse()
+                .map(Some)
+                .map_err(|_| format!("`{text}` is neither a whole number nor `{word}`"))
+        }
     };
     text(deserializer, parse)
 }

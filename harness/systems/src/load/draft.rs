@@ -80,9 +80,10 @@ impl Draft {
                  workload:\n  kind: commands\n{drivers}duration: {duration}\n{faults}"
             );
         }
-        let object = match is_file(kind) {
-            true => format!("object: {kind}     # docs/objects.md"),
-            false => format!("kind: {kind}     # `faultline list objects`"),
+        let object = if is_file(kind) {
+            format!("object: {kind}     # docs/objects.md")
+        } else {
+            format!("kind: {kind}     # `faultline list objects`")
         };
         format!(
             "\

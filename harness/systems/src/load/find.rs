@@ -22,9 +22,10 @@ pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, Strin
             continue;
         }
         let wrong = |reason: &dyn std::fmt::Display| format!("{}: {reason}", path.display());
-        let mut files = match is_pattern {
-            true => matching(&pattern).map_err(|error| wrong(&error))?,
-            false => in_directory(path).map_err(|error| wrong(&error))?,
+        let mut files = if is_pattern {
+            matching(&pattern).map_err(|error| wrong(&error))?
+        } else {
+            in_directory(path).map_err(|error| wrong(&error))?
         };
         files.retain(|path| is_yaml(path) && is_any_of(path, kinds));
         // Whoever has workloads, and misspells them, must not pass by ours.
@@ -33,13 +34,10 @@ pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, Strin
             files = shipped::matching(&pattern).map_err(|error| wrong(&error))?;
         }
         if files.is_empty() {
-            return Err(wrong(&match is_pattern {
-                true => "no workload matches".to_string(),
-                false => {
-                    format!(
-                        "no workload in this directory; '{pattern}/**/*' includes subdirectories"
-                    )
-                }
+            return Err(wrong(&if is_pattern {
+                "no workload matches".to_string()
+            } else {
+                format!("no workload in this directory; '{pattern}/**/*' includes subdirectories")
             }));
         }
         files.sort();

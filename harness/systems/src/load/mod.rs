@@ -245,12 +245,10 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         let place = Some(parsed.map.at(&drawn.path).place);
         NEVER_DRAWN.contains(&key.as_str()).then_some(Diagnostic { place, message })
     }));
-    match problems.is_empty() {
-        true => Ok(workload),
-        false => Err(Diagnostics {
-            settings: settings.clone(),
-            ..Diagnostics::new(path, text, problems)
-        }),
+    if problems.is_empty() {
+        Ok(workload)
+    } else {
+        Err(Diagnostics { settings: settings.clone(), ..Diagnostics::new(path, text, problems) })
     }
 }
 

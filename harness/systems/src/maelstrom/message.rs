@@ -34,9 +34,12 @@ impl Message {
 
     /// Parses a line that a node wrote, or says what is wrong with it.
     pub(super) fn parse(line: &str) -> Result<Self, String> {
-        let mut fields = raw_fields(line).map_err(|error| match error.is_data() {
-            true => "it is no JSON object".to_string(),
-            false => format!("it is no JSON ({error})"),
+        let mut fields = raw_fields(line).map_err(|error| {
+            if error.is_data() {
+                "it is no JSON object".to_string()
+            } else {
+                format!("it is no JSON ({error})")
+            }
         })?;
         let mut take = |key: &str| {
             let raw = fields.remove(key).map(RawValue::get);

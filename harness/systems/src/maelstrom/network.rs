@@ -85,10 +85,7 @@ impl Network {
         message.sent = now;
         let has_client = is_client(&message.from) || is_client(&message.to);
         // Clients are beside the nodes: a slow response would hide what is wrong with it.
-        let travels = match has_client {
-            true => Duration::ZERO,
-            false => self.latency.draw(&mut self.random),
-        };
+        let travels = if has_client { Duration::ZERO } else { self.latency.draw(&mut self.random) };
         match (has_client, has_service(&message)) {
             (true, _) => self.counts.clients += 1,
             (false, true) => self.counts.services += 1,

@@ -330,10 +330,7 @@ impl SystemFile {
         file.directory = directory;
         file.text = text.to_string();
         let problems = file.problems(&map);
-        match problems.is_empty() {
-            true => Ok(file),
-            false => Err(Diagnostics::new(path, text, problems)),
-        }
+        if problems.is_empty() { Ok(file) } else { Err(Diagnostics::new(path, text, problems)) }
     }
 
     /// Returns the values of `with` for a version. They override those of the workload, and both

@@ -260,9 +260,10 @@ impl System for SystemFromFile {
     fn ready_hint(&self) -> String {
         let description = self.unready_response(None).unwrap_or_else(|| "none".into());
         let advice =
-            match description.contains("Connection refused") && !self.file.is_existing_cluster() {
-                true => ". Does the node listen on this port, and not only on 127.0.0.1?",
-                false => "",
+            if description.contains("Connection refused") && !self.file.is_existing_cluster() {
+                ". Does the node listen on this port, and not only on 127.0.0.1?"
+            } else {
+                ""
             };
         format!(
             "`ready` in the system file defines when a node is ready (docs/probes.md). The \

@@ -228,12 +228,11 @@ impl Nodes {
     /// Explains a failure that only a node from an image has.
     pub(super) fn image_hint(&self) -> &'static str {
         let is_root = |site: &Site| site.base.container.as_ref().is_some_and(|it| it.user.id == 0);
-        match self.launcher.sites().values().any(is_root) {
-            true => {
-                "\nAn image has only one user here, which is root. If its entrypoint fails in \
+        if self.launcher.sites().values().any(is_root) {
+            "\nAn image has only one user here, which is root. If its entrypoint fails in \
                  chown, gosu or su-exec, set `user` to the user that it switches to (docs/images.md)"
-            }
-            false => "",
+        } else {
+            ""
         }
     }
 

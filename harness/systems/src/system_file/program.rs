@@ -105,11 +105,12 @@ pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
     let is_program = |path: &PathBuf| {
         path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
     };
-    let found = match name.contains('/') {
-        true => Some(here.unwrap_or_else(|| Path::new("")).join(name)).filter(is_program),
-        false => std::env::split_paths(&std::env::var_os("PATH")?)
+    let found = if name.contains('/') {
+        Some(here.unwrap_or_else(|| Path::new("")).join(name)).filter(is_program)
+    } else {
+        std::env::split_paths(&std::env::var_os("PATH")?)
             .map(|directory| directory.join(name))
-            .find(is_program),
+            .find(is_program)
     };
     std::path::absolute(found?).ok()
 }

@@ -25,9 +25,10 @@ pub(super) fn is_unexpected_error(expression: &Expression, response: &Scope) -> 
 
 /// Evaluates an expression, unless it does not expect the error that the response is.
 pub(super) fn evaluate(expression: &Expression, response: &Scope) -> Result<Value, String> {
-    match applies(expression, response) {
-        true => expression.evaluate(response),
-        false => Err(format!("the response is an error: {}", response.response())),
+    if applies(expression, response) {
+        expression.evaluate(response)
+    } else {
+        Err(format!("the response is an error: {}", response.response()))
     }
 }
 

@@ -18,9 +18,10 @@ pub(super) fn scope(
     observer: &str,
 ) -> Scope {
     let layout = system.layout();
-    let all: Vec<_> = match file.is_existing_cluster() {
-        true => (1..).zip(&file.nodes).map(|(number, node)| node.described(number)).collect(),
-        false => nodes(&layout, |node| Some(links.address_seen_by(observer, node)?.to_string())),
+    let all: Vec<_> = if file.is_existing_cluster() {
+        (1..).zip(&file.nodes).map(|(number, node)| node.described(number)).collect()
+    } else {
+        nodes(&layout, |node| Some(links.address_seen_by(observer, node)?.to_string()))
     };
     let own = all.iter().position(|node| node["name"] == name);
     scope_among(&all, own.expect("the node belongs to the cluster"), &layout)

@@ -41,9 +41,10 @@ pub(crate) fn check_template(source: &str) -> Result<(), String> {
         check_expression(code)?;
         branches += tokens(code).filter(|token| token.text == "elif").count();
     }
-    match branches > BRANCHES_MAX {
-        true => Err(format!("it is too long: more than {BRANCHES_MAX} `elif`s. Use a mapping")),
-        false => Ok(()),
+    if branches > BRANCHES_MAX {
+        Err(format!("it is too long: more than {BRANCHES_MAX} `elif`s. Use a mapping"))
+    } else {
+        Ok(())
     }
 }
 

@@ -57,9 +57,10 @@ fn truncated_files_are_detected_at_every_length() {
         for cut in 0..content.len() {
             std::fs::write(path, &content[..cut]).unwrap();
             let what = format!("{} cut at {cut}", path.display());
-            let harmless = match is_segment(path) {
-                true => cut >= used,
-                false => path.ends_with(watermark::FILE_NAME) && cut >= 512,
+            let harmless = if is_segment(path) {
+                cut >= used
+            } else {
+                path.ends_with(watermark::FILE_NAME) && cut >= 512
             };
             assert_eq!(passes(dir.path(), &what), harmless, "{what}");
         }

@@ -106,9 +106,10 @@ pub(super) fn specification<S: SequentialSpecification>(
     let mut met = vec![(None, false); kinds.len()];
     for call in calls {
         let (last, is_possible) = &mut met[call.kind as usize];
-        match call.is_certain() {
-            true => *last = (*last).max(Some(call.completed)),
-            false => *is_possible = true,
+        if call.is_certain() {
+            *last = (*last).max(Some(call.completed))
+        } else {
+            *is_possible = true
         }
     }
     let ends = kinds.iter().zip(&met).filter_map(|(kind, (last, _))| Some((kind, (*last)?)));

@@ -101,9 +101,10 @@ impl<const W: usize> Frontier<W> {
     fn is_as_good(&self, place: usize, other: &Reached<W>, counts: &Counts) -> bool {
         let spent = self.kept[place].at.info_counts;
         let others = other.at.info_counts;
-        match self.only_cheapest {
-            true => counts.total(spent) <= counts.total(others),
-            false => counts.at_most(spent, others),
+        if self.only_cheapest {
+            counts.total(spent) <= counts.total(others)
+        } else {
+            counts.at_most(spent, others)
         }
     }
 

@@ -46,9 +46,8 @@ pub(super) fn shrink<S: SequentialSpecification>(
 /// not.
 fn cut<'a>(calls: impl Iterator<Item = &'a Call>, end: u32) -> Vec<Call> {
     let seen = calls.filter(|call| call.invoked <= end);
-    let at_end = |call: &Call| match call.completed <= end {
-        true => *call,
-        false => Call { completed: NEVER, ..*call },
+    let at_end = |call: &Call| {
+        if call.completed <= end { *call } else { Call { completed: NEVER, ..*call } }
     };
     seen.map(at_end).collect()
 }

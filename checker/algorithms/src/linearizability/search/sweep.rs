@@ -299,9 +299,10 @@ impl<'a, const W: usize> Search<'a, W> {
         let bit = self.moves.slot(event.call);
         loop {
             for reached in self.further.drain(..) {
-                match reached.at.used.intersects(bit) {
-                    true => drop(self.next.insert(&reached.without(bit), &self.moves.counts)),
-                    false => self.queue.push(reached),
+                if reached.at.used.intersects(bit) {
+                    drop(self.next.insert(&reached.without(bit), &self.moves.counts))
+                } else {
+                    self.queue.push(reached)
                 }
             }
             if self.queue.is_empty() {

@@ -104,9 +104,10 @@ impl<const W: usize> Window<W> {
         }
         let bit = Slots::one(slot);
         self.open |= bit;
-        match object.is_observer(kind) {
-            true => self.observers |= bit,
-            false => self.begin_change(object, kind, bit),
+        if object.is_observer(kind) {
+            self.observers |= bit
+        } else {
+            self.begin_change(object, kind, bit)
         }
         slot
     }

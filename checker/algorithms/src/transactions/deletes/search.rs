@@ -203,9 +203,10 @@ impl Solver<'_> {
         key: u32,
         consistency: Consistency,
     ) -> Result<Vec<Write>, Failure> {
-        let deletes: Vec<_> = match IN_REAL_TIME.contains(&consistency) {
-            true => self.sources.deletes_after(write, reader, key).collect(),
-            false => self.sources.deletes(reader, key).collect(),
+        let deletes: Vec<_> = if IN_REAL_TIME.contains(&consistency) {
+            self.sources.deletes_after(write, reader, key).collect()
+        } else {
+            self.sources.deletes(reader, key).collect()
         };
         self.spend(deletes.len())?;
         Ok(deletes)
@@ -213,9 +214,10 @@ impl Solver<'_> {
 
     /// Changes the guesses of a part until it has a model.
     fn solve(&self, members: &[u32], consistency: Consistency) -> Result<(), Failure> {
-        match self.fits(&mut self.part(members, consistency)?)? {
-            true => Ok(()),
-            false => Err(Failure::Impossible(members.to_vec())),
+        if self.fits(&mut self.part(members, consistency)?)? {
+            Ok(())
+        } else {
+            Err(Failure::Impossible(members.to_vec()))
         }
     }
 
@@ -320,9 +322,10 @@ impl Solver<'_> {
         let case = Case { transactions, consistency };
         let search = case.decide(&versions, self.assumptions, self.budget);
         let found = case.violated(&search).min_by_key(|found| found.cycle.is_empty()).cloned();
-        match found.is_none() && case.limit_reached(&search).is_some() {
-            true => Err(Failure::Limit),
-            false => Ok((search, found)),
+        if found.is_none() && case.limit_reached(&search).is_some() {
+            Err(Failure::Limit)
+        } else {
+            Ok((search, found))
         }
     }
 

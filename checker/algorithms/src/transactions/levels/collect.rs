@@ -29,9 +29,10 @@ pub(super) fn collect(
         Model::ListAppend => collector.read_lists(),
         _ => collector.read_registers(),
     }
-    match collector.anomalies.found.is_empty() {
-        true => Ok(collector.facts(sessions)),
-        false => Err(collector.anomalies),
+    if collector.anomalies.found.is_empty() {
+        Ok(collector.facts(sessions))
+    } else {
+        Err(collector.anomalies)
     }
 }
 
@@ -149,10 +150,7 @@ impl<'a> Collector<'a> {
             .iter()
             .zip(0..)
             .for_each(|(place, node)| self.last_writes(*place, node, &mut writes));
-        let previous = match sessions {
-            true => self.previous(&places),
-            false => vec![NONE; places.len()],
-        };
+        let previous = if sessions { self.previous(&places) } else { vec![NONE; places.len()] };
         let keys = (0..self.transactions.keys.len() as u32).collect();
         Facts::new(places, keys, &self.reads, &writes, previous)
     }

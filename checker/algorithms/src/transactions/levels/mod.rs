@@ -121,9 +121,10 @@ impl Contradiction {
         let anomaly =
             if is_fractured { Anomaly::FracturedRead } else { Anomaly::Contradiction(consistency) };
         // The proof needs the writers of the versions that were read, too.
-        let transactions = match is_fractured {
-            true => cycle.iter().map(|edge| edge.from).collect(),
-            false => self.transactions.clone(),
+        let transactions = if is_fractured {
+            cycle.iter().map(|edge| edge.from).collect()
+        } else {
+            self.transactions.clone()
         };
         let key = ValueId::NIL;
         let value = ValueId::NIL;

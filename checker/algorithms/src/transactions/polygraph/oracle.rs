@@ -213,10 +213,7 @@ impl Oracle<'_> {
             if self.transactions[at].outcome == Outcome::Fail || has(moment.committed) {
                 return false;
             }
-            let begun = match has(moment.begun) {
-                true => Some(moment),
-                false => self.begin(at, moment),
-            };
+            let begun = if has(moment.begun) { Some(moment) } else { self.begin(at, moment) };
             let committed = begun.and_then(|begun| self.commit(at, begun));
             let waits = begun.filter(|_| self.promise.snapshots && !has(moment.begun));
             committed.is_some_and(|next| self.explains(next))

@@ -129,9 +129,10 @@ impl<'a> Schedule<'a> {
                 return Ok(Some(cycle));
             }
         }
-        match self.topology.len() as u64 * EDGE_BYTES > self.memory_bytes {
-            true => Err(LimitReached),
-            false => Ok(None),
+        if self.topology.len() as u64 * EDGE_BYTES > self.memory_bytes {
+            Err(LimitReached)
+        } else {
+            Ok(None)
         }
     }
 

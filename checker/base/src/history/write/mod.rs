@@ -120,9 +120,10 @@ fn json(event: &Event, fields: Map<String, Value>, out: &mut dyn Write) -> io::R
         #[serde(flatten)]
         fields: Map<String, Value>,
     }
-    match fields.is_empty() {
-        true => serde_json::to_writer(&mut *out, event)?,
-        false => serde_json::to_writer(&mut *out, &Line { event, fields })?,
+    if fields.is_empty() {
+        serde_json::to_writer(&mut *out, event)?
+    } else {
+        serde_json::to_writer(&mut *out, &Line { event, fields })?
     }
     out.write_all(b"\n")
 }

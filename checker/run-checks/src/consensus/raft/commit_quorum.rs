@@ -55,9 +55,10 @@ fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
     }
     // An entry of another term is a violation all the same.
     let checked = if voters_unknown { 0 } else { checked };
-    let nothing = match voters_unknown {
-        true => "the traces do not name the voters",
-        false => "no leader committed an entry",
+    let nothing = if voters_unknown {
+        "the traces do not name the voters"
+    } else {
+        "no leader committed an entry"
     };
     let good = format!("{} by leaders, each with a majority", counted(checked, "commit"));
     conclude(NAME, checked, nothing, good, violations)

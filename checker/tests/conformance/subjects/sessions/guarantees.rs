@@ -145,10 +145,11 @@ impl Replicas {
         ops.iter().filter(|op| op.f == "read").any(|read| {
             let lacks = |element: &Value| !elements(read).contains(element);
             let earlier = ops.iter().filter(|op| op.process == read.process && op.precedes(read));
-            earlier.into_iter().any(|op| match op.f == "read" {
-                true => elements(op).iter().any(lacks),
-                false => self.model == Model::SessionGuarantees && lacks(&op.argument),
-            })
+            earlier.into_iter().any(|op| if op.f == "read" {
+elements(op).iter().any(lacks)
+} else {
+self.model == Model::SessionGuarantees && lacks(&op.argument)
+})
         })
     }
 }

@@ -224,13 +224,12 @@ let consumer = consumers.entry(request.op.process).or_default();
                 let mut positions = known.unwrap_or_else(|| (0..=self.last + 16).collect());
                 let sees_all =
                     self.kind.linearizable && request.op.is_ok() && !consumer.is_subscribed;
-                positions.retain(|position| match entries.is_empty() {
-                    true => {
-                        !sees_all
+                positions.retain(|position| if entries.is_empty() {
+!sees_all
                             || times[*key].range(position..).all(|it| *it.1 >= request.op.start)
-                    }
-                    false => self.returns(*key, *position, entries),
-                });
+} else {
+self.returns(*key, *position, entries)
+});
                 let is_possible = !positions.is_empty();
                 consumer.positions[*key] =
                     Some(entries.last().map_or(positions, |it| vec![it.0 + 1]));

@@ -19,10 +19,7 @@ pub(super) fn expected(run_verdict: &RunVerdict) -> u64 {
 
 /// Whether a write was on too few disks: 0 no, 1 perhaps, because some disks never show it, 2 yes.
 pub(super) fn shortage(write: &WriteCopies, expected: u64) -> u32 {
-    match write.durable as u64 >= expected {
-        true => 0,
-        false => 1 + u32::from(write.are_too_few(expected)),
-    }
+    if write.durable as u64 >= expected { 0 } else { 1 + u32::from(write.are_too_few(expected)) }
 }
 
 /// Draws a row for each number of disks, with a stroke for each write. Empty if no disk shows one.

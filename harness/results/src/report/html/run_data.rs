@@ -56,11 +56,10 @@ impl RunData {
         }
         let history = History::read_as(&path.join("history.jsonl"), options)?;
         let directory = path.join("trace");
-        let traces = match directory.is_dir() {
-            true => {
-                trace::read_dir_with(&directory, &options.limits).context("reading the traces")?
-            }
-            false => Vec::new(),
+        let traces = if directory.is_dir() {
+            trace::read_dir_with(&directory, &options.limits).context("reading the traces")?
+        } else {
+            Vec::new()
         };
         let messages = super::messages::read(&path.join("messages.jsonl"));
         Ok(Self { messages, ..Self::of(history, traces) })

@@ -197,9 +197,10 @@ pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
 
 /// Collapses a long table.
 fn collapsed(rows: usize, noun: &str, table: String) -> String {
-    match rows > ROWS_MAX {
-        true => format!("<details><summary>{rows} {noun}</summary>{table}</details>\n"),
-        false => table,
+    if rows > ROWS_MAX {
+        format!("<details><summary>{rows} {noun}</summary>{table}</details>\n")
+    } else {
+        table
     }
 }
 

@@ -26,9 +26,10 @@ pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String>
         ..RunVerdict::of_checks(Vec::new())
     });
     let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
-    let (word, state, script) = match run.is_running() {
-        true => ("RUNNING", running(&run_data), format!("<script>{SCRIPT}</script>")),
-        false => ("ERROR", failed(run), String::new()),
+    let (word, state, script) = if run.is_running() {
+        ("RUNNING", running(&run_data), format!("<script>{SCRIPT}</script>"))
+    } else {
+        ("ERROR", failed(run), String::new())
     };
     let name = escape(&run.info.workload);
     let banner = format!(

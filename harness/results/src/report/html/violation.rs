@@ -193,9 +193,10 @@ fn cycle(violation: &Violation) -> String {
     for (number, edge) in (1..).zip(&violation.cycle) {
         let Some(operation) = violation.operations.get(edge.from) else { return String::new() };
         let label = escape(&edge.label);
-        let next = match number == count {
-            false => format!("<p>↓ <code>{label}</code></p>"),
-            true => format!("<p class=\"back\"><code>{label}</code> back to T1 ↑</p>"),
+        let next = if number == count {
+            format!("<p class=\"back\"><code>{label}</code> back to T1 ↑</p>")
+        } else {
+            format!("<p>↓ <code>{label}</code></p>")
         };
         let _ = write!(
             html,

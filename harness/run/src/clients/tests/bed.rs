@@ -90,9 +90,10 @@ async fn run_phases(pool: &ClientPool, workload: &Workload, seed: u64) {
         stop.cancel();
     });
     phase("final-reads");
-    match workload.workload.is_eventual() {
-        true => pool.read_every_node(workload, &pool.names, LIMIT, &never).await,
-        false => drop(pool.finish(workload, None, LIMIT, &never).await),
+    if workload.workload.is_eventual() {
+        pool.read_every_node(workload, &pool.names, LIMIT, &never).await
+    } else {
+        drop(pool.finish(workload, None, LIMIT, &never).await)
     }
     phase("end");
 }

@@ -46,9 +46,10 @@ impl Inject for ClockChange {
         for name in &names {
             let own = clock_change(self, name, seed);
             let action = words(&own, &roles.describe(name));
-            let began = match is_reset {
-                true => cluster.reset_clocks(name).await,
-                false => cluster.change_clocks(name, own, recorder.clone()).await,
+            let began = if is_reset {
+                cluster.reset_clocks(name).await
+            } else {
+                cluster.change_clocks(name, own, recorder.clone()).await
             };
             match began {
                 Ok(began) => {

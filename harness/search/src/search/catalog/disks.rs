@@ -24,9 +24,8 @@ pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
 fn power_losses(writer: &Writer<'_>) -> Vec<(String, Vec<Vec<Value>>)> {
     let mut all = Vec::new();
     for (words, is_torn) in [("", false), (", and tear a write", true)] {
-        let cut = |node| match is_torn {
-            false => inject("power_loss", node),
-            true => inject_fault(torn_power_loss(node)),
+        let cut = |node| {
+            if is_torn { inject_fault(torn_power_loss(node)) } else { inject("power_loss", node) }
         };
         let blackout = vec![writer.wait(0.5), cut("all"), heal("all")];
         all.push((format!("cut the power of all nodes{words}"), blackout));

@@ -39,9 +39,10 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
             let is_commit = kind.purpose == RequestPurpose::Commit
                 || (commits_each_write && kind.purpose == RequestPurpose::Write);
             // Built-in clients never retry, so only the server has anything to get wrong.
-            let family = match is_commit && (is_program || !kind.of_clients) {
-                true => Family::Commit,
-                false => Family::Response,
+            let family = if is_commit && (is_program || !kind.of_clients) {
+                Family::Commit
+            } else {
+                Family::Response
             };
             // A node may know what a 500 of its peer means, but not one of an object store.
             let gets_status = kind.is_http && if kind.of_clients { is_program } else { is_commit };

@@ -21,12 +21,11 @@ impl<'a> Wait<'a> {
     fn of(event: &'a Event) -> Option<Self> {
         let line = FaultLine::of(event);
         let is_after_rule = !Note::Waited.is(event);
-        let is_for_cluster = match is_after_rule {
+        let is_for_cluster = if is_after_rule {
             // The cluster served in a wait for its baseline or its digests.
-            true => {
-                (Note::RuleStarted.is(event) || Note::NoRecovery.is(event)) && line.what().is_none()
-            }
-            false => ["served", "ready"].iter().any(|key| !line.event()[key].is_null()),
+            (Note::RuleStarted.is(event) || Note::NoRecovery.is(event)) && line.what().is_none()
+        } else {
+            ["served", "ready"].iter().any(|key| !line.event()[key].is_null())
         };
         let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
         let rule = rule_of(event).checked_sub(is_after_rule.into())?;

@@ -12,9 +12,10 @@ impl Workload {
     pub fn writes_zero(&self) -> bool {
         let kind = self.workload.kind.profile();
         let system = &self.system;
-        let by_default = match system.maelstrom.is_some() && kind.maelstrom_omits_zero {
-            true => false,
-            false => system.file.is_none() || !kind.has_optional_value,
+        let by_default = if system.maelstrom.is_some() && kind.maelstrom_omits_zero {
+            false
+        } else {
+            system.file.is_none() || !kind.has_optional_value
         };
         self.may_write_zero() && self.workload.zero.unwrap_or(by_default)
     }

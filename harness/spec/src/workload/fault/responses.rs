@@ -99,9 +99,10 @@ impl Responses {
             None if is_certain(&self.share) => "responses".into(),
             None => format!("{} of responses", share_words(self.share)),
         };
-        let late = match self.delay.is_zero() {
-            true => String::new(),
-            false => format!(", {} late,", duration_words(self.delay)),
+        let late = if self.delay.is_zero() {
+            String::new()
+        } else {
+            format!(", {} late,", duration_words(self.delay))
         };
         format!("{}{late} instead of {which}", self.instead)
     }

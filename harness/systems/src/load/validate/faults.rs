@@ -19,9 +19,10 @@ const NOT_ONE: &str = "the target must be a single node";
 /// Returns the path of a step of a rule.
 pub(crate) fn step_path(number: usize, rule: &FaultRule, place: usize) -> Vec<Segment> {
     let path = path!["faults", number];
-    match rule.in_sequence {
-        true => extended(&path, ["sequence".into(), place.into()]),
-        false => path.to_vec(),
+    if rule.in_sequence {
+        extended(&path, ["sequence".into(), place.into()])
+    } else {
+        path.to_vec()
     }
 }
 

@@ -321,9 +321,10 @@ pub(super) fn unreadable(file: &SystemFile) -> String {
 
 fn no_leader(file: &SystemFile) -> String {
     let name = &file.name;
-    match file.has_no_leaders() {
-        true => format!("{name} has no leader (`leader: none` in its system file)"),
-        false => format!("the leader is unknown: add `leader` to the system file of {name}"),
+    if file.has_no_leaders() {
+        format!("{name} has no leader (`leader: none` in its system file)")
+    } else {
+        format!("the leader is unknown: add `leader` to the system file of {name}")
     }
 }
 

@@ -80,9 +80,10 @@ impl AdapterClient {
 
     /// Returns the node whose adapter gets the requests for a node.
     fn target(&mut self, node: &str) -> String {
-        match self.spec.all_nodes {
-            true => self.first_node.get_or_insert_with(|| node.into()).clone(),
-            false => node.into(),
+        if self.spec.all_nodes {
+            self.first_node.get_or_insert_with(|| node.into()).clone()
+        } else {
+            node.into()
         }
     }
 
@@ -317,9 +318,10 @@ impl Adapter {
         let _ = (&mut self.log).await;
         let status = status.map_or_else(String::new, |status| format!(" ({status})"));
         let last_words = self.last_words.lock().expect("no thread panics with it");
-        match last_words.is_empty() {
-            true => format!("the adapter ended{status}"),
-            false => format!("the adapter ended{status}: {}", quoted(&last_words)),
+        if last_words.is_empty() {
+            format!("the adapter ended{status}")
+        } else {
+            format!("the adapter ended{status}: {}", quoted(&last_words))
         }
     }
 }

@@ -54,9 +54,10 @@ impl Rules {
             ));
         }
         // The file of a custom object says which of its operations have results.
-        match !kind.is_custom() && returns_value(kind, operation) && !self.reports_value() {
-            true => Err(format!("`{operation}` needs `value`, its result")),
-            false => Ok(()),
+        if !kind.is_custom() && returns_value(kind, operation) && !self.reports_value() {
+            Err(format!("`{operation}` needs `value`, its result"))
+        } else {
+            Ok(())
         }
     }
 
@@ -102,9 +103,10 @@ impl Rules {
 
     /// Whether the rules reach the body of this response. Its status may decide alone.
     fn reads_body(&self, scope: &Scope) -> bool {
-        let rules = match self.ok.holds(scope) {
-            true => [&self.value, &self.revision],
-            false => [&self.mismatch, &self.fail],
+        let rules = if self.ok.holds(scope) {
+            [&self.value, &self.revision]
+        } else {
+            [&self.mismatch, &self.fail]
         };
         let head = unframed::without_body(scope);
         rules.into_iter().flatten().chain([&self.ok]).any(|rule| rule.evaluate(&head).is_err())

@@ -260,9 +260,10 @@ impl<'a, D: Dialect> Transaction<'a, D> {
             return Ok(Returned(Value::Null));
         };
         let delete = format!("delete from faultline_queues where place = {}", integer(place)?);
-        match self.connection.changes(&delete).await? {
-            true => Ok(Returned(json!(integer(element)?))),
-            false => Ok(Forbidden("another client took the element")),
+        if self.connection.changes(&delete).await? {
+            Ok(Returned(json!(integer(element)?)))
+        } else {
+            Ok(Forbidden("another client took the element"))
         }
     }
 
@@ -298,9 +299,10 @@ impl<'a, D: Dialect> Transaction<'a, D> {
 
     async fn ack(&mut self, delivery: i64) -> Result<Done, Failure> {
         let delete = format!("delete from faultline_messages where delivery = {delivery}");
-        match self.connection.changes(&delete).await? {
-            true => Ok(Returned(Value::Null)),
-            false => Ok(Forbidden("another client acknowledged the message")),
+        if self.connection.changes(&delete).await? {
+            Ok(Returned(Value::Null))
+        } else {
+            Ok(Forbidden("another client acknowledged the message"))
         }
     }
 

@@ -125,9 +125,10 @@ pub(super) fn scope(file: &SystemFile) -> Scope {
 fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let layout = layout(file);
     let described = |(number, node): (usize, &ExistingNode)| node.described(number);
-    let nodes: Vec<_> = match file.is_existing_cluster() {
-        true => (1..).zip(&file.nodes).map(described).collect(),
-        false => topology::nodes(&layout, |_| Some("10.0.0.1".into())),
+    let nodes: Vec<_> = if file.is_existing_cluster() {
+        (1..).zip(&file.nodes).map(described).collect()
+    } else {
+        topology::nodes(&layout, |_| Some("10.0.0.1".into()))
     };
     let role = role.and_then(|role| layout.role(role));
     let role = role.or_else(|| layout.roles.iter().find(|role| role.serves));
@@ -155,9 +156,10 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
 /// Returns the nodes of a workload with `nodes: 3`.
 fn layout(file: &SystemFile) -> Layout {
     let roles = file.roles.with_nodes(3);
-    let nodes = match roles.is_empty() {
-        true => ["n1", "n2", "n3"].map(String::from).into(),
-        false => roles.iter().flat_map(|role| role.nodes.clone()).collect(),
+    let nodes = if roles.is_empty() {
+        ["n1", "n2", "n3"].map(String::from).into()
+    } else {
+        roles.iter().flat_map(|role| role.nodes.clone()).collect()
     };
     Layout { nodes, roles }
 }

@@ -24,11 +24,12 @@ impl SystemFile {
             ["node.data", "node.files"].iter().any(|path| file.source().contains(path))
         };
         let specs = self.node_specs();
-        match specs.iter().flat_map(|(_, node)| node.initial_files.values()).any(has_path) {
-            true => Err("a prepared cluster is copied to other directories, so `initial_files` \
+        if specs.iter().flat_map(|(_, node)| node.initial_files.values()).any(has_path) {
+            Err("a prepared cluster is copied to other directories, so `initial_files` \
                  cannot use `node.data` or `node.files`: pass them as arguments"
-                .into()),
-            false => Ok(()),
+                .into())
+        } else {
+            Ok(())
         }
     }
 }

@@ -65,9 +65,10 @@ impl Tracker {
         let with_peer = |peer: &Value| {
             (peer["name"].as_str().map(String::from), response.scope.clone().with("peer", peer))
         };
-        let cases = match self.uses_peer {
-            true => response.peers.iter().map(with_peer).collect(),
-            false => vec![(None, response.scope.clone())],
+        let cases = if self.uses_peer {
+            response.peers.iter().map(with_peer).collect()
+        } else {
+            vec![(None, response.scope.clone())]
         };
         let evaluate = |(peer, scope)| {
             self.evaluate(response, peer, &scope).unwrap_or_else(|error| {

@@ -146,9 +146,10 @@ impl Receiver for Collector {
         let writers = &mut collected.source(file).writers;
         let mut parser = writers.remove(&writer).unwrap_or_default();
         let mut records = parser.push(bytes);
-        match parser.is_empty() || writers.len() >= WRITERS_MAX {
-            true => records.extend(parser.finish()),
-            false => drop(writers.insert(writer, parser)),
+        if parser.is_empty() || writers.len() >= WRITERS_MAX {
+            records.extend(parser.finish())
+        } else {
+            drop(writers.insert(writer, parser))
         }
         records.into_iter().for_each(|record| self.note(&mut collected, file, record));
     }

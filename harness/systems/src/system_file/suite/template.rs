@@ -71,9 +71,10 @@ impl Files {
                 |name: &String| Prefix::of(name).is_some() && !self.is_dir(&path.join(name));
             self.names(path).iter().any(is_command)
         };
-        let candidates = match is_template(&directory.into()) {
-            true => vec![directory.into()],
-            false => Vec::from_iter(self.names(directory).iter().map(|name| directory.join(name))),
+        let candidates = if is_template(&directory.into()) {
+            vec![directory.into()]
+        } else {
+            Vec::from_iter(self.names(directory).iter().map(|name| directory.join(name)))
         };
         let found = candidates.into_iter().filter(is_template);
         found.map(|path| Ok((path.clone(), self.commands(&path)?))).collect()

@@ -378,9 +378,10 @@ impl Sim {
         self.counters.repeated += copies - 1;
         for _ in 0..copies {
             // Most delays are short, but a few messages arrive very late.
-            let delay = match self.faulty && self.chance(5) {
-                true => self.random.between(1, 40),
-                false => self.random.between(1, 4),
+            let delay = if self.faulty && self.chance(5) {
+                self.random.between(1, 40)
+            } else {
+                self.random.between(1, 4)
             };
             self.sent += 1;
             self.network.insert((self.now + u64::from(delay), self.sent), sent.clone());

@@ -301,9 +301,10 @@ impl<'a, const W: usize> Pass<'a, W> {
         let mut window = Window::new(self.register, false);
         let mut linearizations = Linearizations::new(false);
         for event in &self.events[..checkpoint.next] {
-            match event.completes {
-                false => window.begin(event.call, &mut [], &mut linearizations),
-                true => window.release(event.call),
+            if event.completes {
+                window.release(event.call)
+            } else {
+                window.begin(event.call, &mut [], &mut linearizations)
             }
         }
         let frontier = checkpoint.frontier.clone();
@@ -413,15 +414,13 @@ impl<'a, const W: usize> Pass<'a, W> {
                 if reached.at.used.intersects(bit) {
                     next.add(reached.without(bit)); // An observer was satisfied on the way.
                 } else if seen.insert(&reached) {
-                    state.window.open_steps(
-                        &reached,
-                        event.call,
-                        linearizations,
-                        |step| match step.is_goal {
-                            true => next.add(step.to.without(bit)),
-                            false => further.push(step.to),
-                        },
-                    );
+                    state.window.open_steps(&reached, event.call, linearizations, |step| {
+                        if step.is_goal {
+                            next.add(step.to.without(bit))
+                        } else {
+                            further.push(step.to)
+                        }
+                    });
                 }
             }
             std::mem::swap(&mut self.scratch.queue, &mut self.scratch.further);

@@ -290,9 +290,8 @@ fn core<S: Specification + ?Sized>(
     let budget = budget.with_steps(STEPS_PER_PROBE);
     let impossible = |witnesses: Vec<u32>| {
         probes.set(probes.get().checked_sub(1)?);
-        let cut = part(&witnesses).into_iter().map(|call| match call.completed <= end {
-            true => call,
-            false => Call { completed: NEVER, ..call },
+        let cut = part(&witnesses).into_iter().map(|call| {
+            if call.completed <= end { call } else { Call { completed: NEVER, ..call } }
         });
         let found = search(&whole.only(cut.collect()), &budget, false);
         let is_stuck = matches!(found, Ok(SearchResult::NotLinearizable { .. }));

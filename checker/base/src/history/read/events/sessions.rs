@@ -79,10 +79,7 @@ impl Operations {
     /// Ranks the operations that begin at one time by the event with which each begins: a client
     /// did the shortest first. Equal ranks stand for the order of the lines.
     pub(super) fn rank(&self, begin: u32) -> u64 {
-        match self.are_in_order {
-            true => 0,
-            false => self.all[self.of_events[begin as usize] as usize].end,
-        }
+        if self.are_in_order { 0 } else { self.all[self.of_events[begin as usize] as usize].end }
     }
 
     /// Assigns each operation to a session.

@@ -208,13 +208,14 @@ fn take(
         return Err(events.no_event(place, &reason));
     }
     let values = row.iter().map(value);
-    let pushed = match head.fields.are_an_operation() {
-        true => entries.push_operation(
+    let pushed = if head.fields.are_an_operation() {
+        entries.push_operation(
             Record { fields: head.fields.clone(), values: values.collect() },
             place,
             events,
-        ),
-        false => entries.push(head.names.iter().cloned().zip(values).collect(), place, events),
+        )
+    } else {
+        entries.push(head.names.iter().cloned().zip(values).collect(), place, events)
     };
     pushed.map_err(|reason| events.no_event(place, &reason))
 }

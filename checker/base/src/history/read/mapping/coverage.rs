@@ -106,10 +106,13 @@ fn remove_successes(history: &History, statuses: &mut Statuses, only: OnlyStatus
     for own in statuses.values_mut() {
         let states_success = own.keys().any(|it| successes.contains(it) && !is_empty(values, *it));
         let is_only_candidate = trusts_only_status && own.len() == 1;
-        let is_success = |value: &ValueId| match is_empty(values, *value) {
-            // An absent `error` is a success, but an absent `swapped` beside `true` is none.
-            true => !states_success,
-            false => successes.contains(value) || is_only_candidate,
+        let is_success = |value: &ValueId| {
+            if is_empty(values, *value) {
+                // An absent `error` is a success, but an absent `swapped` beside `true` is none.
+                !states_success
+            } else {
+                successes.contains(value) || is_only_candidate
+            }
         };
         own.retain(|value, _| !is_success(value));
     }

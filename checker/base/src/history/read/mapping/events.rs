@@ -410,9 +410,10 @@ fn unlisted_success(record: Record<'_>) -> Option<&str> {
 
 fn no_start(record: Record<'_>) -> String {
     let others = Vec::from_iter(record.others.iter().map(|(field, _)| name(field)));
-    match others.is_empty() {
-        true => "`start` has no value".into(),
-        false => format!("`start` has no value; unused fields are {}", others.join(", ")),
+    if others.is_empty() {
+        "`start` has no value".into()
+    } else {
+        format!("`start` has no value; unused fields are {}", others.join(", "))
     }
 }
 

@@ -72,9 +72,10 @@ impl<'m> Notes<'m> {
             // The `op` of the top level has chosen the section.
             let mut terms = terms.chain(mapping.rules.get(Key::Op));
             let name = tables.values.text(&path.join("."));
-            match terms.any(|term| term.has_field(&overlaps)) {
-                true => notes.statuses.extend(Status::of(rules, slot, name)),
-                false => notes.used_elsewhere.push((slot, name)),
+            if terms.any(|term| term.has_field(&overlaps)) {
+                notes.statuses.extend(Status::of(rules, slot, name))
+            } else {
+                notes.used_elsewhere.push((slot, name))
             }
         }
         notes

@@ -36,13 +36,11 @@ impl Operations {
         let (begin, end) = self.times.read(&record.fields, times)?;
         let client = self.clients.number(record.take(Role::Client))?;
         let invocation = record.invocation(begin, client)?;
-        let output = match record.fields.has(Role::Output) {
-            true => record.take(Role::Output),
+        let output = if record.fields.has(Role::Output) {
+            record.take(Role::Output)
+        } else {
             // The only value of a transaction has the results of its reads.
-            false => Some(&invocation.value)
-                .filter(|value| has_steps(value))
-                .cloned()
-                .unwrap_or_default(),
+            Some(&invocation.value).filter(|value| has_steps(value)).cloned().unwrap_or_default()
         };
         let is_declared = record.fields.is_declared(Role::Output);
         let has_timed_out = !is_declared

@@ -177,10 +177,8 @@ impl<'a> Cursor<'a> {
             Some(_) => return self.wrong("a map follows its namespace"),
             None => return self.ended("a map"),
         }
-        let qualified = |key: String| match key.contains('/') {
-            true => key,
-            false => format!("{namespace}{key}"),
-        };
+        let qualified =
+            |key: String| if key.contains('/') { key } else { format!("{namespace}{key}") };
         Ok(self.map(depth)?.into_iter().map(|(key, value)| (qualified(key), value)).collect())
     }
 

@@ -25,9 +25,10 @@ fn nats(mut responses: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
                     *line.split_whitespace().collect::<Vec<_>>()
                 {
                     lines.read_exact(&mut vec![0; length.parse::<usize>().unwrap() + 2]).unwrap();
-                    let responses = match subject.contains("MSG.GET") {
-                        true => responses(),
-                        false => vec![r#"{"config":{}}"#.to_string()],
+                    let responses = if subject.contains("MSG.GET") {
+                        responses()
+                    } else {
+                        vec![r#"{"config":{}}"#.to_string()]
                     };
                     for response in responses {
                         write!(stream, "MSG {reply} 1 {}\r\n{response}\r\n", response.len())

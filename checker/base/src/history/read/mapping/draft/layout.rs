@@ -98,9 +98,10 @@ impl Draft {
         let mut pairs = Vec::new();
         for record in records.iter().copied() {
             let id = [id.as_ref(), client].map(|field| field.map(|it| it.of(record)));
-            match marker.of(record) == call {
-                true => _ = open.insert(id, record),
-                false => pairs.extend(open.remove(&id).map(|request| (request, record))),
+            if marker.of(record) == call {
+                _ = open.insert(id, record)
+            } else {
+                pairs.extend(open.remove(&id).map(|request| (request, record)))
             }
         }
         pairs
@@ -158,9 +159,10 @@ impl Draft {
                 describe_tie(&best)
             ));
         }
-        match requests.iter().any(|record| op.of(record).is_object()) {
-            true => self.rules.push(("op", format!("{op} if {op} is string else {op} | first"))),
-            false => self.add_field("op", Some(op)),
+        if requests.iter().any(|record| op.of(record).is_object()) {
+            self.rules.push(("op", format!("{op} if {op} is string else {op} | first")))
+        } else {
+            self.add_field("op", Some(op))
         }
         let mut groups = BTreeMap::<_, Group<'_>>::new();
         for (request, response) in pairs {

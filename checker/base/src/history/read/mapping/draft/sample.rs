@@ -46,9 +46,10 @@ impl Sample {
         let wrapper = wrapper(&file);
         file.select(wrapper.as_ref().map_or(&[], |list| &list.0))?;
         let records: Vec<_> = parsed(&file).take(RECORDS_MAX).collect();
-        match records.is_empty() {
-            true => Err(no_event(path, Place::row(1), "the file has no record")),
-            false => Ok(Self { wrapper, records }),
+        if records.is_empty() {
+            Err(no_event(path, Place::row(1), "the file has no record"))
+        } else {
+            Ok(Self { wrapper, records })
         }
     }
 }

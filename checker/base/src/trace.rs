@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 pub use self::event::{Event, Hash, Line, Position};
 pub use self::line::TraceLine;
-use crate::history::{lines, read_unpacked};
+use crate::history::{lines, read_decompressed};
 use crate::input::InputLimits;
 use crate::sort::SharedSort;
 
@@ -71,10 +71,10 @@ pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
     for entry in std::fs::read_dir(dir).map_err(io)? {
         let path = entry.map_err(io)?.path();
         // Packed traces are read by their plain names, so that none is read twice.
-        let is_packed = path.extension().is_some_and(|extension| extension == "gz");
-        let plain = if is_packed { path.with_extension("") } else { path };
+        let is_compressed = path.extension().is_some_and(|extension| extension == "gz");
+        let plain = if is_compressed { path.with_extension("") } else { path };
         let is_trace = plain.extension().is_some_and(|extension| extension == "jsonl");
-        if is_trace && !(is_packed && plain.exists()) {
+        if is_trace && !(is_compressed && plain.exists()) {
             traces.push(read(&plain, limits)?);
         }
     }
@@ -84,7 +84,7 @@ pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
 
 fn read(path: &Path, limits: &InputLimits) -> Result<Trace, Error> {
     let (node, incarnation) = name(path).ok_or_else(|| Error::Name { path: path.to_path_buf() })?;
-    let bytes = read_unpacked(path, limits)
+    let bytes = read_decompressed(path, limits)
         .map_err(|source| Error::Io { path: path.to_path_buf(), source })?;
     let mut trace = Trace { node, incarnation, lines: Vec::new() };
     for (line, text, complete) in lines(&bytes) {

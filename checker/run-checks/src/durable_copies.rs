@@ -124,7 +124,7 @@ pub fn check(history: &History, expected: u64) -> Report {
         ("writes_by_copies".to_string(), json!(by_copies)),
         ("writes_not_found".to_string(), json!(hidden)),
     ]);
-    let scope = told(&by_copies, writes.len(), disks.nodes.len());
+    let scope = describe_copies(&by_copies, writes.len(), disks.nodes.len());
     findings.report(NAME, scope, &doubts, figures)
 }
 
@@ -242,7 +242,7 @@ impl<'a> Disks<'a> {
 }
 
 /// Says how many copies the writes had.
-fn told(by_copies: &BTreeMap<usize, usize>, writes: usize, nodes: usize) -> String {
+fn describe_copies(by_copies: &BTreeMap<usize, usize>, writes: usize, nodes: usize) -> String {
     let writes = counted(writes, "acknowledged write");
     let each = by_copies.iter().map(|(copies, writes)| format!("{writes} on {copies}"));
     match each.collect::<Vec<_>>().join(", ") {
@@ -302,9 +302,9 @@ mod tests {
     #[test]
     fn write_counts_as_durable_where_it_was_before_its_acknowledgement() {
         let late = run(&[[Some(-1), Some(-2), Some(3)], [Some(-1), Some(4), None]]);
-        let told = check(&late, 0);
-        assert_eq!(told.verdict, Verdict::Valid);
-        assert_eq!(told.figures["writes_by_copies"], json!({ "1": 1, "2": 1 }));
+        let report = check(&late, 0);
+        assert_eq!(report.verdict, Verdict::Valid);
+        assert_eq!(report.figures["writes_by_copies"], json!({ "1": 1, "2": 1 }));
         let checked = check(&late, 2);
         assert_eq!((checked.verdict, checked.violations.len()), (Verdict::Invalid, 1));
         let [.., n1, n2, n3] = &checked.violations[0].explanation[..] else { panic!() };

@@ -99,9 +99,9 @@ mod tests {
             [None, Some(11.0), Some(10.9)].map(verdict),
             [Verdict::Valid, Verdict::Valid, Verdict::Invalid]
         );
-        let told = check(&history, None).unwrap();
+        let report = check(&history, None).unwrap();
         let words = "13.00 messages for each of 2 operations: 2.00 with clients, 11.00 between";
-        assert!(told.detail.starts_with(words), "{}", told.detail);
+        assert!(report.detail.starts_with(words), "{}", report.detail);
         assert_eq!(check(&History::default(), None), None);
         assert_eq!(check(&History::default(), Some(1.0)).unwrap().verdict, Verdict::Unknown);
     }

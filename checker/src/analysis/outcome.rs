@@ -54,7 +54,7 @@ pub struct Judged {
 #[non_exhaustive]
 pub struct Analysis {
     /// The verdict, with its evidence.
-    pub checked: Judged,
+    pub judged: Judged,
     /// What the input had that no check used, and what was assumed about it.
     pub warnings: Vec<String>,
     /// How one line of each shape was read, unless the file is in a native format.
@@ -66,8 +66,8 @@ impl Analysis {
     pub(super) fn new(checked: Checked, warnings: Vec<String>, readings: Vec<String>) -> Self {
         let Checked { model, verdict, certificate, drawings, coverage, initial } = checked;
         let judgement = verdict.clone().into();
-        let evaluated = Judged { model, judgement, certificate, drawings, coverage, initial };
-        Self { evaluated, warnings, readings, run_verdict: verdict }
+        let judged = Judged { model, judgement, certificate, drawings, coverage, initial };
+        Self { judged, warnings, readings, run_verdict: verdict }
     }
 
     /// Returns the results in the form that can grow.
@@ -78,16 +78,16 @@ impl Analysis {
 
     /// Returns the verdict of all checks together.
     pub fn verdict(&self) -> Verdict {
-        self.checked.judgement.verdict
+        self.judged.judgement.verdict
     }
 
     /// Returns the report of each check, with its violations.
     pub fn checks(&self) -> &[CheckReport] {
-        &self.checked.judgement.checks
+        &self.judged.judgement.checks
     }
 
     /// Returns the certificate, if the settings asked for one.
     pub fn certificate(&self) -> Option<&Certificate> {
-        self.checked.certificate.as_ref()
+        self.judged.certificate.as_ref()
     }
 }

@@ -102,7 +102,7 @@ fn no_mutant_is_tried_beyond_the_time_limit() {
     let tasks = of_history(Model::Register, Consistency::default());
     let is_measured = |time| {
         let mut settings = Settings::default();
-        settings.measure_power = true;
+        settings.base.measure_power = true;
         settings.limits.time = time;
         let reports = reports(&tasks, &written_and_read(1), &settings);
         reports.iter().any(|report| report.name == mutation::NAME)

@@ -400,7 +400,7 @@ impl State {
                     if is_read(f) {
                         responses.push(Response::Value(read(registers, key)))
                     } else {
-                        drop(registers.insert(key, value))
+                        registers.insert(key, value);
                     }
                 }
                 Response::Reads(responses)

@@ -378,7 +378,7 @@ fn anomalies_in_traces_are_noticed_by_the_rules_of_raft() {
 }
 
 /// Reads the lines of a history, one event each.
-fn history(lines: &[String]) -> History {
+fn of_lines(lines: &[String]) -> History {
     let events = lines.iter().enumerate().map(|(time, line)| (time as u64, line.as_str()));
     history(&events.collect::<Vec<_>>())
 }
@@ -394,10 +394,10 @@ fn history_of_empty_reads_is_replayed_in_part() {
             "1 ok read []".to_string(),
         ]
     });
-    let history = history(&lines.collect::<Vec<_>>());
-    let (told, _) = replay_serially(&history, Model::Set).unwrap();
-    let told = told.operations().len();
-    assert!((10..1_000).contains(&told), "{told}");
+    let history = of_lines(&lines.collect::<Vec<_>>());
+    let (replayed, _) = replay_serially(&history, Model::Set).unwrap();
+    let replayed = replayed.operations().len();
+    assert!((10..1_000).contains(&replayed), "{replayed}");
 }
 
 #[test]
@@ -409,5 +409,5 @@ fn transfer_of_the_least_number_is_none() {
         format!("0 invoke transfer {transfer}"),
         format!("0 ok transfer {transfer}"),
     ];
-    assert!(replay_serially(&history(&lines), Model::Bank).is_some());
+    assert!(replay_serially(&of_lines(&lines), Model::Bank).is_some());
 }

@@ -38,8 +38,8 @@ fn every_history_is_read_and_has_the_operations_that_its_index_counts() {
         let mut ok = 0;
         let mut fail = 0;
         for count in history.counts().values() {
-            ok = ok + count.ok;
-            fail = fail + count.fail;
+            ok += count.ok;
+            fail += count.fail;
         }
         assert_eq!(history.operations().len() as u64, row["ops"].as_u64().unwrap(), "{name}");
         if let Some(types) = row.get("types") {

@@ -79,7 +79,11 @@ impl CustomCall {
         let Self { context, f, argument, result, is_forbidden } = self;
         let call = Call { f, argument, result: result.as_ref(), is_refused: *is_forbidden };
         let next = context.approximation.step(&*context.object.specification, state, &call)?;
-        Ok(if is_forbidden { Vec::from_iter(next.is_empty().then(|| state.clone())) } else { next })
+        Ok(if *is_forbidden {
+            Vec::from_iter(next.is_empty().then(|| state.clone()))
+        } else {
+            next
+        })
     }
 
     fn give_up(&self, reason: GaveUp) -> Vec<Value> {

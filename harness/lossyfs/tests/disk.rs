@@ -183,7 +183,7 @@ fn memory_maps_reach_the_disk_when_they_are_synced() {
 
 #[test]
 fn a_disk_that_is_kept_is_the_directory_that_programs_made_of_it() {
-    isolated("a_disk_that_is_kept_is_the_folder_that_programs_made_of_it", || {
+    isolated("a_disk_that_is_kept_is_the_directory_that_programs_made_of_it", || {
         let place = directory();
         let model = directory();
         let script = "set -e; cd \"$0\"; umask 027\n\

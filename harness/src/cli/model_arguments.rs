@@ -80,7 +80,7 @@ impl ModelArguments {
     }
 
     /// Says which of these arguments had no effect, or are missing.
-    pub(super) fn advise(&self, Analysis { checked, warnings, .. }: &Analysis) {
+    pub(super) fn advise(&self, Analysis { judged: checked, warnings, .. }: &Analysis) {
         for warning in warnings {
             err!("faultline: warning: {warning}");
         }

@@ -306,7 +306,7 @@ fn store(finished: Finished, options: &Options) -> anyhow::Result<Finished> {
         report::write(directory.path(), info, run_verdict)?;
     }
     if options.compresses && run_verdict.verdict == Verdict::Valid {
-        old_runs::pack(directory.path()).context("cannot compress the history")?;
+        old_runs::compress(directory.path()).context("cannot compress the history")?;
     }
     Ok(finished)
 }

@@ -97,9 +97,9 @@ pub(crate) fn next_stop(of: Option<Pid>, blocks: bool) -> io::Result<Option<(Pid
     }
     // This hands the end on to the parent. If that is this process, another thread reaps it.
     if is_own_child(thread) {
-        std::thread::sleep(std::time::Duration::from_millis(1))
+        std::thread::sleep(std::time::Duration::from_millis(1));
     } else {
-        drop(take(WaitIdOptions::EXITED))
+        let _ = take(WaitIdOptions::EXITED);
     }
     Ok(Some((thread, Stop::Ended)))
 }

@@ -70,7 +70,7 @@ pub(super) fn undominated<G: Ord, const W: usize>(
             let mut place = first;
             while place < kept.len() {
                 if dominates(&candidate.at, &kept[place].at) {
-                    drop(kept.swap_remove(place))
+                    kept.swap_remove(place);
                 } else {
                     place += 1
                 }

@@ -48,7 +48,7 @@ use self::graph::Graph;
 use self::levels::{Contradiction, Decision};
 pub use self::micro::InvalidTransaction;
 pub(crate) use self::micro::Transactions;
-use self::polygraph::{Isolation, Solution};
+use self::polygraph::{Isolation, OrderResult};
 pub use self::registers::Assumptions;
 pub use self::scans::{has_scans, with_point_reads};
 use self::states::ListStates;
@@ -332,17 +332,17 @@ impl Case<'_> {
             return;
         }
         match polygraph::decide(&self.transactions, versions, &search.live, isolation, budget) {
-            Solution::Order(order) => {
+            OrderResult::Order(order) => {
                 search.order = Some(order);
                 search.unsearched.clear();
             }
-            Solution::Impossible(found, contradiction) => {
+            OrderResult::Impossible(found, contradiction) => {
                 search.anomalies.push(found);
                 search.level = Some(LevelResult::Violated(contradiction));
             }
             // Without open orders of versions, the search for cycles was complete.
-            Solution::Undecided if search.exact && !is_list => {}
-            Solution::Undecided => search.level = Some(LevelResult::Undecided),
+            OrderResult::Undecided if search.exact && !is_list => {}
+            OrderResult::Undecided => search.level = Some(LevelResult::Undecided),
         }
     }
 

@@ -84,7 +84,7 @@ impl Copies<'_> {
         let mut ack = None;
         for delivery in deliveries {
             if end(ack) < self.traffic.receive(delivery).invoked {
-                copy = copy + 1;
+                copy += 1;
                 previous_ack = ack.take();
             }
             if !self.may_be(copy, delivery) {

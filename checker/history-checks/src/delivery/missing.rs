@@ -35,7 +35,7 @@ pub(super) fn check(
     for copy in &unsettled {
         let (doubt, watched) = Doubt::about(copy, replies, drain);
         let (count, longest) = doubts.entry((copy.copies.message.queue, doubt)).or_insert((0, 0));
-        *count = *count + 1;
+        *count += 1;
         *longest = watched.max(*longest);
     }
     let describe = |((queue, doubt), (count, longest)): ((u32, Doubt), _)| {

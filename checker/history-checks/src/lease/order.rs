@@ -78,7 +78,7 @@ fn weaken_nested(calls: &mut [Call]) -> bool {
             Effect::Acquired if *token == request.token && request.invoked < *until => *depth += 1,
             Effect::Acquired => (*depth, *token) = (1, request.token),
             Effect::Released if *depth > 1 => {
-                *depth = *depth - 1;
+                *depth -= 1;
                 request.effect = Effect::Abandoned;
                 is_weakened = true;
             }

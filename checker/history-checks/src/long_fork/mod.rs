@@ -158,18 +158,20 @@ impl<'a> Forks<'a> {
             let of = seen.iter().filter(move |word| **word % 2 == there);
             of.map(|word| word / 2)
         };
-        let mut told = None;
+        let mut reported = None;
         for there in keys(1) {
             for lacking in keys(0) {
                 self.ahead.entry((there, lacking)).or_insert(place);
                 let other = self.ahead.get(&(lacking, there)).copied();
-                if let Some(other) = other.filter(|other| *other != place && told != Some(*other)) {
-                    told = Some(other);
+                if let Some(other) =
+                    other.filter(|other| *other != place && reported != Some(*other))
+                {
+                    reported = Some(other);
                     let fork = Fork { there, lacking, place, other };
                     let history = self.history;
                     let keys = &self.keys;
                     let writers = &self.writers;
-                    self.findings.add("forks", || fork.told(history, keys, writers));
+                    self.findings.add("forks", || fork.describe(history, keys, writers));
                 }
             }
         }
@@ -244,7 +246,7 @@ struct Fork {
 }
 
 impl Fork {
-    fn told(
+    fn describe(
         &self,
         history: &History,
         keys: &Elements<'_>,

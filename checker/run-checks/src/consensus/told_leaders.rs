@@ -70,16 +70,16 @@ mod tests {
 
     use super::*;
 
-    fn told(node: &str, value: &str) -> Event {
+    fn reported(node: &str, value: &str) -> Event {
         Event { node: Some(node.into()), ..nemesis("leader", value) }
     }
 
     #[test]
     fn one_leader_a_term_is_valid_however_often_it_was_reported() {
         let history = of_nemesis(vec![
-            told("n1", r#"{"term":1}"#),
-            told("n1", r#"{"term":1,"source":"log"}"#),
-            told("n2", r#"{"term":2}"#),
+            reported("n1", r#"{"term":1}"#),
+            reported("n1", r#"{"term":1,"source":"log"}"#),
+            reported("n2", r#"{"term":2}"#),
         ]);
         let report = check(&history);
         assert_eq!(report.verdict, Verdict::Valid);
@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn two_leaders_of_a_term_are_a_violation() {
-        let leaders = vec![told("n1", r#"{"term":7,"source":"log"}"#), told("n3", r#"{"term":7}"#)];
+        let leaders =
+            vec![reported("n1", r#"{"term":7,"source":"log"}"#), reported("n3", r#"{"term":7}"#)];
         let report = check(&of_nemesis(leaders));
         assert_eq!(report.verdict, Verdict::Invalid);
         assert_eq!(report.violations[0].summary, "n1 and n3 led term 7");
@@ -97,6 +98,6 @@ mod tests {
 
     #[test]
     fn leaders_without_a_term_prove_nothing() {
-        assert_eq!(check(&of_nemesis(vec![told("n1", "{}")])).verdict, Verdict::Unknown);
+        assert_eq!(check(&of_nemesis(vec![reported("n1", "{}")])).verdict, Verdict::Unknown);
     }
 }

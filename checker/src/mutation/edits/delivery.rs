@@ -69,7 +69,7 @@ fn from_empty_queue(history: &History, count: usize, change: fn(Value) -> Value)
         if response == ValueId::NIL || values.list(response).is_some_and(<[_]>::is_empty) {
             places.extend(last.get(&key).map(|last| (place, *last)))
         } else {
-            drop(last.insert(key, response))
+            last.insert(key, response);
         }
     }
     at_places(&places, count, move |(place, last)| responds(place, change(values.json(last))))

@@ -30,7 +30,7 @@ fn certificate_is_valid_only_for_its_history() {
         [(valid, Verdict::Valid), ("0 invoke read null\n0 ok read 7", Verdict::Invalid)]
     {
         write(text);
-        let Judged { model, result, certificate, .. } = certified(&path);
+        let Judged { model, judgement: result, certificate, .. } = certified(&path);
         assert_eq!((model, result.verdict), (Model::Register, verdict));
         let certificate = certificate.unwrap();
         certificate.write(&file).unwrap();
@@ -153,7 +153,7 @@ fn malformed_certificate_is_refused() {
     let file = directory.path().join("certificate");
     let line = serde_json::to_string(&events("0 invoke read null\n0 ok read null")[0]).unwrap();
     std::fs::write(&path, line + "\n").unwrap();
-    let Judged { result, certificate, .. } = certified(&path);
+    let Judged { judgement: result, certificate, .. } = certified(&path);
     assert_eq!(result.verdict, Verdict::Unknown);
     let text = serde_json::to_string(&certificate.unwrap()).unwrap();
     let check = |from: &str, to: &str, words: &str| {

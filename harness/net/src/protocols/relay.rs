@@ -264,7 +264,7 @@ impl<'a> Lane<'a> {
         let Some((message, in_turn)) = message else { return self.to.write_all(&bytes).await };
         let frame = [&self.number.to_be_bytes(), bytes.as_slice()].concat();
         let link = lock(self.conversation).link(self.end).clone();
-        match self.relay.messages.evaluate(&link, &message, &frame) {
+        match self.relay.messages.decide(&link, &message, &frame) {
             Ok(()) => self.to.write_all(&bytes).await,
             Err(_) if !in_turn => Ok(()),
             Err(Gone::Lost) => Err(io::ErrorKind::ConnectionReset.into()),

@@ -119,11 +119,11 @@ pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
 }
 
 fn checked_bytes(observed: Vec<Sent>) -> Vec<CheckReport> {
-    checked(Protocol::EtcdRaft, observed)
+    checked_as(Protocol::EtcdRaft, observed)
 }
 
 /// Lets nodes send bytes. Returns the checks that decide something.
-fn checked(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
+fn checked_as(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
     let place = tempfile::tempdir().unwrap();
     let (reading, messages) = reading(place.path());
     let directory = reading.directory.clone();
@@ -232,7 +232,7 @@ fn rules_are_checked_among_the_messages_of_a_real_cluster() {
         assert!(invalid(&reports).contains(&check), "{check}: {reports:#?}");
     }
     // On the stream of appends from n1 to n2, after those of term 2.
-    let of_stream = |sent: &&Sent| sent.answers && (sent.dialer, sent.listener) == (2, 1);
+    let of_stream = |sent: &&Sent| sent.responses && (sent.dialer, sent.listener) == (2, 1);
     let stream = recorded().iter().find(of_stream).cloned().unwrap();
     let back = Sent { data: chunk(&append(1)), ..stream };
     let reports = checked_bytes([recorded(), vec![back]].concat());
@@ -295,7 +295,7 @@ fn relay_says_the_same_as_the_members() {
         let of_connection = recorded.iter().filter(|sent| sent.connection == connection);
         let end = |responses| if responses { End::Listener } else { End::Dialer };
         let observed: Vec<_> =
-            of_connection.map(|sent| (end(sent.answers), sent.data.clone())).collect();
+            of_connection.map(|sent| (end(sent.responses), sent.data.clone())).collect();
         let (messages, sent) = relayed(&observed);
         let (again, twice) = relayed(&sent);
         assert_eq!(again, messages);

@@ -298,7 +298,7 @@ fn copy_tree(from: &Path, to: &Path) -> anyhow::Result<()> {
         if path.is_dir() {
             std::fs::create_dir_all(copy)?
         } else {
-            drop(std::fs::copy(path, copy)?)
+            std::fs::copy(path, copy)?;
         }
     }
     Ok(())

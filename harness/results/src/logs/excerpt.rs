@@ -77,7 +77,7 @@ impl MergedLog {
         let later = &self.lines[self.lines.partition_point(|line| line.time < *from)..];
         let during = later.iter().take_while(|line| line.time <= *to);
         let lines = during.filter(|line| nodes.is_empty() || line.is_event() || line.is_of(nodes));
-        let rows = if is_unfolded {
+        let rows = if *is_unfolded {
             lines.map(Row::single).collect()
         } else {
             Vec::from_iter(lines).split_inclusive(|line| line.ends_folds()).flat_map(fold).collect()

@@ -51,8 +51,8 @@ pub async fn run(listener: TcpListener, directory: PathBuf, access: Access) -> s
         .route("/runs/{run}/", get(page))
         .route("/runs/{run}/{directory}/{file}", get(file))
         .route("/campaigns/{campaign}/", get(campaign))
-        .route("/campaigns/{campaign}/trials/{run}/{run}/report.html", get(run))
-        .route("/campaigns/{campaign}/trials/{run}/{run}/{directory}/{file}", get(run_file))
+        .route("/campaigns/{campaign}/trials/{id}/{run}/report.html", get(campaign_run))
+        .route("/campaigns/{campaign}/trials/{id}/{run}/{directory}/{file}", get(campaign_run_file))
         .layer(middleware::from_fn_with_state(server.clone(), guard))
         .with_state(server);
     serve(listener, router).await
@@ -131,7 +131,7 @@ async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>)
 
 /// Shows a recorded run. The address is that of the file in the directory, so that the links of
 /// the campaign's page lead here too, but the page is built here.
-async fn run(
+async fn campaign_run(
     State(server): State<Arc<Server>>,
     Parts((campaign, entry, run)): Parts<(String, String, String)>,
 ) -> Response {
@@ -143,7 +143,7 @@ async fn run(
 }
 
 /// Shows a log or a trace of a run as text.
-async fn run_file(
+async fn campaign_run_file(
     State(server): State<Arc<Server>>,
     Parts((campaign, entry, run, part, file)): Parts<(String, String, String, String, String)>,
 ) -> Response {

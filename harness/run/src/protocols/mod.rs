@@ -19,7 +19,7 @@ fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
         // The length of nil is -1.
         let length = str::from_utf8(line).ok().and_then(|it| it.parse::<u32>().ok());
         bytes = &bytes[end + 2..];
-        left = left - 1;
+        left -= 1;
         match (kind, length) {
             (b'$' | b'=', Some(length)) => bytes = bytes.get(length as usize + 2..)?,
             (b'*' | b'~' | b'>', Some(length)) => left += u64::from(length),

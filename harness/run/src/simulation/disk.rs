@@ -232,7 +232,7 @@ impl DataFile for OpenFile {
             let (now, later) = bytes.split_at(if is_short { bytes.len() / 2 } else { bytes.len() });
             state.files.write(self.number, offset, now)?;
             bytes = later;
-            offset = offset + now.len() as u64;
+            offset += now.len() as u64;
         }
         Ok(())
     }

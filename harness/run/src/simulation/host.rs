@@ -158,7 +158,7 @@ impl Host {
                 let process = self.process.take().expect("it has just worked");
                 if let Ok(last) = process.node.shut_down() {
                     sent.messages.extend(last.messages);
-                    sent.answers.extend(last.responses);
+                    sent.answers.extend(last.answers);
                 }
                 process.status.send_replace(Some(ProcessEnd::Exited(0)));
                 sent

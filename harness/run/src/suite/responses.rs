@@ -101,7 +101,7 @@ impl Kind {
             self.recent.pop_front();
         }
         self.recent.push_back(code);
-        self.early_responses = self.early_responses + 1;
+        self.early_responses += 1;
         self.last_seen = number;
     }
 

@@ -138,7 +138,7 @@ mod tests {
             plan: plan(seed),
             exit_code,
             took,
-            dir,
+            directory: dir,
             result,
             error: None,
             was_interrupted: false,

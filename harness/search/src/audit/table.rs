@@ -108,7 +108,7 @@ mod tests {
 
     fn tally(records: u64, found: u64, runs: u64) -> Tally {
         let first = (found > 0).then_some(Effort { runs, seconds: 10.0 * runs as f64 });
-        Tally { records, found, unknown: 0, first }
+        Tally { runs: records, found, unknown: 0, first }
     }
 
     #[test]

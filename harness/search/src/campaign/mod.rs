@@ -2,7 +2,7 @@
 //!
 //! A [`Campaign`] keeps a [`Record`] of each run in an [`Archive`], which survives a kill at any
 //! moment. [`Results`] of several machines merge into one. [`Summary`] says what was found, and the
-//! [`Origin`] of each shard what was tested. Stored files call a run a *run*.
+//! [`Origin`] of each shard what was tested. Stored files call a run a *trial*.
 
 mod archive;
 mod assertions;

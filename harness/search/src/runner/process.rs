@@ -162,7 +162,7 @@ impl Run {
 
     /// Returns why the verdict is unknown, if it is.
     pub(crate) fn unknown(&self) -> Option<Unknown<'_>> {
-        Unknown::of(&self.result.as_ref()?.judgement)
+        Unknown::of(&self.result.as_ref()?.run_verdict)
     }
 
     /// Returns the name of the check that made the verdict unknown, if one did.

@@ -63,7 +63,7 @@ impl Planner for Descending<'_> {
             let is_new_smallest = self.descent.record(candidate, outcome == Outcome::Hit);
             if is_new_smallest {
                 let case = self.descent.case(candidate);
-                self.runs.journal.tell(&format!("reproduced: {case}"));
+                self.runs.journal.print(&format!("reproduced: {case}"));
                 self.runs.journal.begin(case);
             }
         }

@@ -77,12 +77,12 @@ impl<'a> Shrinker<'a> {
         // What a simulation finds counts only if real processes show it too.
         let simulated = self.descend_in_simulation(&cases)?;
         if let Some((last, before)) = simulated.split_last() {
-            self.journal.tell("now with real processes");
+            self.journal.print("now with real processes");
             let found = self.measure(last, file)?;
             if is_frequent(&found) || self.runner.stop.is_cancelled() {
                 return Ok(Some(found));
             }
-            self.journal.tell(&format!("{} only: going back to a larger one", found.rate));
+            self.journal.print(&format!("{} only: going back to a larger one", found.rate));
             discard(found)?;
             if let Some(larger) = self.larger_and_frequent(before)? {
                 cases.insert(0, larger);
@@ -108,7 +108,7 @@ impl<'a> Shrinker<'a> {
             if best.as_ref().is_some_and(is_frequent) || self.runner.stop.is_cancelled() {
                 break;
             }
-            self.journal.tell(&format!("running {case}"));
+            self.journal.print(&format!("running {case}"));
             let found = self.measure(case, &file(&number.to_string()))?;
             if best.as_ref().is_none_or(|best| found.rate.share() > best.rate.share()) {
                 best = Some(found);
@@ -139,7 +139,7 @@ impl<'a> Shrinker<'a> {
         }
 
         // Few runs decide each step, so chance can mislead the descent.
-        self.journal.tell(&format!("{} only: looking for a larger one", found.rate));
+        self.journal.print(&format!("{} only: looking for a larger one", found.rate));
         let Some(larger) = self.larger_and_frequent(before)? else { return Ok(Some(found)) };
         discard(found)?;
         self.measure(larger, file).map(Some)
@@ -150,7 +150,7 @@ impl<'a> Shrinker<'a> {
         if !self.failure.can_simulate || self.failure.variant.simulated {
             return Ok(Vec::new());
         }
-        self.journal.tell("looking for a smaller workload in simulation");
+        self.journal.print("looking for a smaller workload in simulation");
         let variant = Variant { simulated: true, ..self.failure.variant.clone() };
         Ok(self.descend(cases, &variant)?.steps)
     }
@@ -170,7 +170,7 @@ impl<'a> Shrinker<'a> {
 
             original = descent.original_rate();
             self.journal.add(descent.attempts());
-            self.journal.tell(&format!("{original} reproduce the original: {case}"));
+            self.journal.print(&format!("{original} reproduce the original: {case}"));
 
             let steps = descent.steps();
             if !steps.is_empty() {

@@ -25,7 +25,7 @@ use crate::yaml::units;
 #[serde(deny_unknown_fields)]
 pub struct Work {
     /// The kind of object; needed unless `object` is given.
-    #[serde(default = "undecided")]
+    #[serde(default = "unknown")]
     pub kind: ObjectKind,
     /// The object file that defines a custom object, relative to the workload.
     #[serde(default)]

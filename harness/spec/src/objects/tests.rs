@@ -291,7 +291,7 @@ fn recorded(object: &ObjectFile, random: &mut Random) -> History {
             _ if may_be_lost => {
                 recorder.info(open.begun);
                 *process = processes;
-                processes = processes + 1;
+                processes += 1;
             }
             Some(None) if is_cas => recorder.refuse(open.begun),
             Some(None) => recorder.fail(open.begun),

@@ -275,7 +275,7 @@ impl State {
         let link = (message.from.clone(), message.to.clone());
         if self.network.is_between_nodes(message) {
             let line = message.line().as_bytes();
-            return messages.check_sent(sent, &link, &described, line).is_ok();
+            return messages.decide_sent(sent, &link, &described, line).is_ok();
         }
         messages.note(sent, &link, &described, None);
         true

@@ -71,7 +71,7 @@ impl Maelstrom {
         links: MaelstromLinks,
     ) -> anyhow::Result<Self> {
         let path = program_path(program).with_context(|| {
-            let MaelstromProgram { program, dir, .. } = &**program;
+            let MaelstromProgram { program, directory: dir, .. } = &**program;
             match program.contains('/') {
                 true if dir.join(program).exists() => {
                     format!("`{program}` is not executable: run `chmod +x` on it")

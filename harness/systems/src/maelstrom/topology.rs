@@ -22,7 +22,7 @@ fn are_near(topology: Topology, nodes: usize, one: usize, other: usize) -> bool 
             Topology::Line => high - low == 1,
             Topology::Grid => {
                 let side = (1..).find(|side| side * side >= nodes).expect("there is a square");
-                high - low == side || high - low == 1 && high % side > 0
+                high - low == side || high - low == 1 && !high.is_multiple_of(side)
             }
             Topology::Tree => is_child(2),
             Topology::Tree3 => is_child(3),

@@ -34,7 +34,7 @@ impl Blueprint<'_> {
         let Image { digest, root: image, config, .. } = self.image;
         let hostname = render_or(self.spec.hostname.as_ref(), self.node("name"), self.scope)?;
         let root = Root {
-            dir: dir.join("container"),
+            directory: dir.join("container"),
             image: image.clone(),
             digest: digest.clone(),
             hostname: hostname.clone(),

@@ -300,7 +300,7 @@ impl<'a, const W: usize> Search<'a, W> {
         loop {
             for reached in self.further.drain(..) {
                 if reached.at.used.intersects(bit) {
-                    drop(self.next.insert(&reached.without(bit), &self.moves.counts))
+                    self.next.insert(&reached.without(bit), &self.moves.counts);
                 } else {
                     self.queue.push(reached)
                 }

@@ -113,7 +113,7 @@ impl Isolation {
 }
 
 /// The result of the search for an order.
-pub(super) enum Solution {
+pub(super) enum OrderResult {
     /// An order that explains all transactions that took effect. One that occurs twice read at the
     /// first place and wrote at the second.
     Order(Vec<u32>),
@@ -212,24 +212,24 @@ pub(super) fn decide(
     live: &[bool],
     isolation: Isolation,
     limits: Budget,
-) -> Solution {
+) -> OrderResult {
     let accesses = Accesses::of(transactions, versions, live);
     let limits = limits.within(&accesses);
     let place = |transaction: &u32| accesses.places[*transaction as usize];
     let mut steps = 0;
     let half = limits.for_shortcut();
     if let Some(order) = isolation.shortcuts().find_map(|it| order_of(&accesses, it, half)) {
-        return Solution::Order(order);
+        return OrderResult::Order(order);
     }
     let solver = Solver::new(&accesses, isolation, limits);
     match solver.solve(&mut steps) {
-        Ok(Solution::Order(order)) => Solution::Order(order.iter().map(place).collect()),
+        Ok(Solution::Order(order)) => OrderResult::Order(order.iter().map(place).collect()),
         Ok(Solution::Impossible(involved)) => {
             let involved = accesses.only(&involved);
             let (isolation, contradiction) =
                 contradiction::reduce(transactions, involved, isolation, steps, limits);
-            Solution::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
+            OrderResult::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
         }
-        Err(LimitReached) => Solution::Undecided,
+        Err(LimitReached) => OrderResult::Undecided,
     }
 }

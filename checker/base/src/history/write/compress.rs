@@ -34,9 +34,9 @@ impl FromStr for Compression {
 }
 
 /// A writer that compresses. [`Compressor::finish`] must be called to write the end.
-pub struct Compressor<W: Write>(Compressor<W>);
+pub struct Compressor<W: Write>(Codec<W>);
 
-enum Compressor<W: Write> {
+enum Codec<W: Write> {
     None(W),
     Gzip(GzEncoder<W>),
     /// With the bytes that do not fill a frame yet.
@@ -50,20 +50,18 @@ impl<W: Write> Compressor<W> {
     /// Creates a compressor in front of an output.
     pub fn new(out: W, compression: Compression) -> Self {
         Self(match compression {
-            Compression::None => Compressor::None(out),
-            Compression::Gzip => {
-                Compressor::Gzip(GzEncoder::new(out, flate2::Compression::default()))
-            }
-            Compression::Zstd => Compressor::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
+            Compression::None => Codec::None(out),
+            Compression::Gzip => Codec::Gzip(GzEncoder::new(out, flate2::Compression::default())),
+            Compression::Zstd => Codec::Zstd(out, Vec::with_capacity(FRAME_BYTES)),
         })
     }
 
     /// Writes the end, flushes, and returns the output.
     pub fn finish(self) -> io::Result<W> {
         let mut out = match self.0 {
-            Compressor::None(out) => out,
-            Compressor::Gzip(encoder) => encoder.finish()?,
-            Compressor::Zstd(mut out, mut rest) => {
+            Codec::None(out) => out,
+            Codec::Gzip(encoder) => encoder.finish()?,
+            Codec::Zstd(mut out, mut rest) => {
                 frame(&mut out, &mut rest)?;
                 out
             }
@@ -83,9 +81,9 @@ fn frame(out: &mut impl Write, rest: &mut Vec<u8>) -> io::Result<()> {
 impl<W: Write> Write for Compressor<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.0 {
-            Compressor::None(out) => out.write(bytes),
-            Compressor::Gzip(encoder) => encoder.write(bytes),
-            Compressor::Zstd(out, rest) => {
+            Codec::None(out) => out.write(bytes),
+            Codec::Gzip(encoder) => encoder.write(bytes),
+            Codec::Zstd(out, rest) => {
                 let taken = bytes.len().min(FRAME_BYTES - rest.len());
                 rest.extend_from_slice(&bytes[..taken]);
                 if rest.len() == FRAME_BYTES {
@@ -99,8 +97,8 @@ impl<W: Write> Write for Compressor<W> {
     /// Flushes complete frames. The rest follows with the next frame or the end.
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.0 {
-            Compressor::None(out) | Compressor::Zstd(out, _) => out.flush(),
-            Compressor::Gzip(encoder) => encoder.flush(),
+            Codec::None(out) | Codec::Zstd(out, _) => out.flush(),
+            Codec::Gzip(encoder) => encoder.flush(),
         }
     }
 }

@@ -163,8 +163,8 @@ impl<'a> Leadership<'a> {
         let have = voters.iter().filter(|voter| self.has(index, place, voter, acks)).count();
         let others = voters.iter().filter(|voter| *voter != node);
         let until = if acks.are_in_order { " until then" } else { "" };
-        let told = others.map(|voter| match self.ack(place, voter, acks) {
-            Some((upto, told)) => told.cite(format_args!(
+        let by_voter = others.map(|voter| match self.ack(place, voter, acks) {
+            Some((upto, ack)) => ack.cite(format_args!(
                 "acknowledged the log up to index {upto} to {node} in term {term}{until}"
             )),
             None => format!("{voter} acknowledged nothing to {node} in term {term}{until}."),
@@ -179,7 +179,7 @@ impl<'a> Leadership<'a> {
                 voters.len()
             ),
             place.line().time,
-            std::iter::once(committed).chain(told).collect(),
+            std::iter::once(committed).chain(by_voter).collect(),
         )
     }
 }

@@ -88,7 +88,7 @@ fn elected_by_a_minority<'a>(
 ) -> Violation {
     let node = &leader.trace.node;
     let term = leader.line().term;
-    let told = voters.iter().map(|voter| match votes.of(leader, voter) {
+    let by_voter = voters.iter().map(|voter| match votes.of(leader, voter) {
         Some(vote) => vote.cite(format_args!("voted for {node} in term {term}")),
         None => format!("{voter} did not vote for {node} in term {term}."),
     });
@@ -98,7 +98,7 @@ fn elected_by_a_minority<'a>(
         format!("{node} became leader of term {term} with {have} of {} votes", voters.len()),
         leader.line().time,
         std::iter::once(leader.cite(format_args!("became leader of term {term}")))
-            .chain(told)
+            .chain(by_voter)
             .collect(),
     )
 }

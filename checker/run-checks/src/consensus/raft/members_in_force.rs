@@ -175,13 +175,13 @@ impl<'a> Configurations<'a> {
 fn not_active(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Violation {
     let list = |ids: &BTreeSet<&str>| ids.iter().copied().collect::<Vec<_>>().join(", ");
     let [voters, outgoing, learners] = members.each_ref().map(list);
-    let mut told = voters;
+    let mut description = voters;
     for (what, ids) in [("from", outgoing), ("with learners", learners)] {
-        told += &(if ids.is_empty() { String::new() } else { format!(" {what} {ids}") });
+        description += &(if ids.is_empty() { String::new() } else { format!(" {what} {ids}") });
     }
     violation(
-        fingerprint!("{} does not use the members {told}, though it {why}", place.who()),
-        format!("{} does not use the members {told}, though it {why}", place.who()),
+        fingerprint!("{} does not use the members {description}, though it {why}", place.who()),
+        format!("{} does not use the members {description}, though it {why}", place.who()),
         place.line().time,
         vec![
             place.cite(why),

@@ -5,7 +5,7 @@ use checker::verdict::CheckReport;
 use rmpv::Value;
 use rmpv::encode::write_value;
 
-use super::{Protocol, Sent, checked, invalid, valid};
+use super::{Protocol, Sent, checked_as, invalid, valid};
 
 const APPEND: u8 = 0;
 const VOTE: u8 = 1;
@@ -79,7 +79,7 @@ impl Wire {
     }
 
     fn reports(&self) -> Vec<CheckReport> {
-        checked(Protocol::HashicorpRaft, self.sent.clone())
+        checked_as(Protocol::HashicorpRaft, self.sent.clone())
     }
 
     #[track_caller]

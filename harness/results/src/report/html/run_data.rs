@@ -82,7 +82,7 @@ impl RunData {
         let ends = operations.iter().map(|operation| operation.ended.unwrap_or(operation.invoked));
         let end = ends.chain(nemesis.iter().map(|event| event.time)).max().unwrap_or(0);
         let lanes = match traces.as_slice() {
-            [] => roles::description(&history, end),
+            [] => roles::reported(&history, end),
             traces => roles::traced(traces, &history, end),
         };
         let copies = CopiesOverTime::of(&history);

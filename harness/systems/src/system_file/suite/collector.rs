@@ -149,7 +149,7 @@ impl Receiver for Collector {
         if parser.is_empty() || writers.len() >= WRITERS_MAX {
             records.extend(parser.finish())
         } else {
-            drop(writers.insert(writer, parser))
+            writers.insert(writer, parser);
         }
         records.into_iter().for_each(|record| self.note(&mut collected, file, record));
     }

@@ -72,8 +72,8 @@ impl Coverage {
                 self.added[right] += change;
                 self.least[right] += change;
             }
-            left = left / 2;
-            right = right / 2;
+            left /= 2;
+            right /= 2;
         }
         self.lift(first);
         self.lift(last);

@@ -65,7 +65,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
                 recorder.info(begun);
                 late.push((time + 1 + random.below(3 * operations), f, amount));
                 *client = process;
-                process = process + 1;
+                process += 1;
             }
             None => *open = Some((begun, f, amount, Some(carry_out(f, amount)))),
             Some(None) => recorder.refuse(begun),

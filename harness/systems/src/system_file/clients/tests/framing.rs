@@ -116,6 +116,6 @@ fn violation_that_needs_a_marked_outcome_is_unknown() {
         let path = directory.path().join("history.jsonl");
         std::fs::write(&path, String::from_iter(lines.iter().map(|it| format!("{it}\n")))).unwrap();
         let checked = faultline_spec::objects::evaluate(&path, &<_>::default()).unwrap();
-        assert_eq!(checked.run_verdict.checks[0].verdict, verdict, "{operations:?}");
+        assert_eq!(checked.judgement.checks[0].verdict, verdict, "{operations:?}");
     }
 }

@@ -62,16 +62,19 @@ impl<'a> Differences<'a> {
     }
 }
 
-/// Whether the run shows that this system changes its hash at one index: several replicas did so.
+/// Whether the run shows that this system changes its hash at one index: the replicas agreed, and
+/// then several changed to the same new hash. A repair differs in that they did not agree before.
 pub(super) fn show_compaction(digests: &[Digest<'_>]) -> bool {
-    let mut first_hashes = BTreeMap::new();
-    let mut changed: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+    let mut hashes: BTreeMap<_, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
     for Digest { node, applied, digest, .. } in digests {
-        if *first_hashes.entry((applied, node)).or_insert(digest) != digest {
-            changed.entry(applied).or_default().insert(node);
-        }
+        hashes.entry(applied).or_default().entry(node).or_default().push(digest);
     }
-    changed.values().any(|nodes| nodes.len() > 1)
+    hashes.values().any(|by_node| {
+        let first = BTreeSet::from_iter(by_node.values().map(|own| own[0]));
+        let changes = by_node.values().filter_map(|own| own.iter().find(|hash| **hash != own[0]));
+        let second = Vec::from_iter(changes);
+        first.len() == 1 && second.len() > 1 && second.iter().all(|hash| *hash == second[0])
+    })
 }
 
 /// Pairs the digests of two replicas by index. Each is used once, so that it cannot confirm itself.

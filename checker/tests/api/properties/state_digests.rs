@@ -111,6 +111,8 @@ fn single_difference_passes_only_if_the_run_shows_a_compaction() {
     };
     let difference = round(2, ["c", "d"]) + &digest("n1", "7", "e") + &digest("n2", "7", "e");
     check_unknown(Model::StateDigests, &difference, "seen only once");
+    let repair = round(2, ["f", "f"]);
+    check_unknown(Model::StateDigests, &(difference.clone() + &repair), "seen only once");
     let compaction = round(1, ["a", "a"]) + &round(1, ["b", "b"]);
     check_valid(Model::StateDigests, &(compaction + &difference));
 }

@@ -9,7 +9,7 @@ use super::formats::{node_frames, rust_frames};
 use super::signature::{Frames, MASK, message, pattern, source};
 use super::{FinalLog, REPORT_LINES_MAX, first_lines};
 
-const CHARS_MAX: usize = 200;
+const CHARS_MAX: usize = 400;
 
 /// Returns the position of a Rust panic without frames, as in `src/log/mod.rs:12:43`. Nothing else
 /// distinguishes two `unwrap`s. Frames are better, because they survive an edit of the file.
@@ -73,8 +73,8 @@ fn node_error(log: &str) -> Option<String> {
     Some(node_frames(report).unwrap_or_default().signature(&what))
 }
 
-/// Returns the last line of standard error, or else of the log. Standard error comes first, because
-/// C and Python hold back their other output until they exit.
+/// Returns the last line of standard error, and that of the log if it is another. Either may be the
+/// reason, because C and Python hold back their standard output until they exit.
 fn last_line(log: &FinalLog<'_>) -> Option<String> {
     // Some loggers of Go add their frames to a fatal message, and `go run` adds the status.
     let messages = pattern!(r"^\S+\n\t.*:\d+$|^exit status \d+$").replace_all(log.last_moment, "");
@@ -85,7 +85,10 @@ fn last_line(log: &FinalLog<'_>) -> Option<String> {
     // A line that the process has survived before, as of a request, does not say why it ended.
     let recent = Vec::from_iter(log.whole.lines().rev().take(REPORT_LINES_MAX).map(masked));
     let is_new = |line: &String| recent.iter().filter(|other| *other == line).count() <= 1;
-    of_errors.filter(has_words).into_iter().chain(of_log).find(is_new)
+    let mut lines =
+        Vec::from_iter(of_errors.filter(has_words).into_iter().chain(of_log).filter(is_new));
+    lines.dedup();
+    if lines.is_empty() { None } else { Some(lines.join(" / ")) }
 }
 
 /// Masks numbers, dates and directories. Quoted text stays, because structured logs quote their

@@ -139,9 +139,9 @@ fn failed_assertion_is_a_bug_and_an_ordinary_exception_is_none() {
 }
 
 #[test]
-fn last_line_is_neither_buffered_output_nor_routine_nor_a_frame() {
+fn last_line_of_each_output_counts_unless_it_is_routine_or_a_frame() {
     let detail = |log, error| Crash::find(log, error, &EXIT, &|_| Duration::ZERO).detail;
-    assert_eq!(detail("no vote\nlistening\n", "no vote").unwrap(), "no vote");
+    assert_eq!(detail("no vote\nlistening\n", "no vote").unwrap(), "no vote / listening");
     assert_eq!(detail("GET /1\nGET /2\nno vote\n", "GET /2").unwrap(), "no vote");
     assert_eq!(detail("GET /1\nGET /2\n", "GET /2"), None);
     let zap =

@@ -104,5 +104,5 @@ pub struct AnalysisOptions {
 }
 
 /// The name of [`AnalysisOptions`] in commit aaf388e.
-#[deprecated(note = "renamed to `JudgeOptions`")]
+#[deprecated(note = "renamed to `AnalysisOptions`")]
 pub type Question = AnalysisOptions;

@@ -204,7 +204,7 @@ fn row(case: &Case, ours: &Measured, peer: Option<&Measured>) -> String {
     )
 }
 
-/// Formats how many times longer another check took. Returns an empty text if there is no time.
+/// Formats how many times longer another checker took. Returns an empty text if there is no time.
 fn ratio(other: f64, ours: f64) -> String {
     match other / ours.max(1e-6) {
         0.0 => String::new(),

@@ -255,7 +255,7 @@ impl<'a> Queue<'a> {
         }
     }
 
-    /// Says why this queue is unknown.
+    /// Says why the verdict on this queue is unknown.
     fn doubt(&self, lost: usize, unseen: usize) -> Option<String> {
         let missing = counted(lost, "acknowledged element");
         if self.dequeued == 0 && lost == 0 {

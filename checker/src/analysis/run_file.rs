@@ -69,7 +69,7 @@ struct Run {
     #[serde(default)]
     nodes: Vec<String>,
     #[serde(rename = "judge")]
-    evaluate: CheckPlan,
+    check_plan: CheckPlan,
     demands: Option<Demands>,
     #[serde(default)]
     skipped: Skipped,
@@ -104,6 +104,6 @@ fn read_file(path: &Path) -> Result<RunFile, String> {
     // Every other run has a program or a system file.
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.directory.is_null();
-    let plan = CheckPlan { nodes: run.nodes, ..run.evaluate };
+    let plan = CheckPlan { nodes: run.nodes, ..run.check_plan };
     Ok(RunFile { plan, demands: run.demands, skipped: run.skipped, is_simulated })
 }

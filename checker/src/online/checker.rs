@@ -97,9 +97,9 @@ impl Checker {
         let (models, consistency) = plan.models(base_options)?;
         let base = Settings::from(AnalysisOptions { consistency, ..base_options.clone() });
         let options = demands.options(&plan.options);
-        let evaluate = Self::with_settings(&models, &Settings { options, ..base });
+        let checker = Self::with_settings(&models, &Settings { options, ..base });
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());
-        Ok(Self { undetermined: None, traces: Some(traces), ..evaluate })
+        Ok(Self { undetermined: None, traces: Some(traces), ..checker })
     }
 
     /// Processes the next event. Returns a report if the events so far contain a violation and

@@ -263,10 +263,10 @@ struct Tally {
 
 /// Checks a history online until a violation, and compares each prefix with the oracle.
 fn check(events: &[Event], remembered: usize, tally: &mut Tally) {
-    let mut evaluate = Registers::remembering(remembered);
+    let mut checker = Registers::remembering(remembered);
     for (place, event) in events.iter().enumerate() {
-        let violation = evaluate.push(event).unwrap();
-        if !evaluate.followed().left.is_empty() {
+        let violation = checker.push(event).unwrap();
+        if !checker.followed().left.is_empty() {
             assert_eq!(violation, None);
             tally.left += 1;
             return;

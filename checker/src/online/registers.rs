@@ -332,32 +332,32 @@ mod tests {
     use super::*;
 
     /// Checks lines of `process type f value`.
-    fn follow(evaluate: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
+    fn follow(checker: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
         let lines = lines.lines().map(str::trim).filter(|line| !line.is_empty());
-        lines.filter_map(|line| evaluate.push(&event(evaluate, line)).unwrap()).collect()
+        lines.filter_map(|line| checker.push(&event(checker, line)).unwrap()).collect()
     }
 
     /// Builds the next event from `process type f value`.
-    fn event(evaluate: &Registers, line: &str) -> Event {
+    fn event(checker: &Registers, line: &str) -> Event {
         let words: Vec<_> = line.splitn(4, ' ').collect();
         let value = words.get(3).map_or("null", |value| *value);
         let process: u64 = words[0].parse().unwrap();
         let value: Value = serde_json::from_str(value).unwrap();
-        let index = evaluate.events;
-        let time = evaluate.events * 1_000_000;
+        let index = checker.events;
+        let time = checker.events * 1_000_000;
         let event = json!({
             "index": index, "time": time, "process": process, "type": words[1], "f": words[2], "key": "k", "value": value, "node": "n1",
         });
         serde_json::from_value(event).unwrap()
     }
 
-    fn left(evaluate: &Registers) -> String {
-        evaluate.followed().left.iter().map(|(key, reason)| format!("{key}: {reason}")).collect()
+    fn left(checker: &Registers) -> String {
+        checker.followed().left.iter().map(|(key, reason)| format!("{key}: {reason}")).collect()
     }
 
     #[test]
     fn memory_is_bounded_by_open_operations() {
-        let mut evaluate = Registers::remembering(0);
+        let mut checker = Registers::remembering(0);
         for number in 0..3_000_u64 {
             // Writes and cas alternate, with an unobserved info write from time to time.
             let a = 3 * number + 1;
@@ -366,23 +366,23 @@ mod tests {
                 "0 invoke write \"{a}\"\n1 invoke read\n0 ok write \"{a}\"\n0 invoke cas [\"{a}\",{b}]\n1 ok read \"{a}\"\n\
                  0 ok cas [\"{a}\",{b}]\n0 invoke write \"x{a}\"\n0 fail write \"x{a}\""
             );
-            assert_eq!(follow(&mut evaluate, &text), []);
-            assert!(evaluate.live() <= 4, "{}", evaluate.live());
+            assert_eq!(follow(&mut checker, &text), []);
+            assert!(checker.live() <= 4, "{}", checker.live());
         }
-        let State::Followed(register) = &evaluate.objects[0].state else { panic!("followed") };
+        let State::Followed(register) = &checker.objects[0].state else { panic!("followed") };
         assert!(register.held() < 20, "{}", register.held());
-        assert!(evaluate.names.held() < 4_200, "{}", evaluate.names.held());
+        assert!(checker.names.held() < 4_200, "{}", checker.names.held());
     }
 
     #[test]
     fn value_may_repeat_when_it_can_no_longer_be_read() {
-        let mut evaluate = Registers::new();
+        let mut checker = Registers::new();
         let again = "0 invoke write 1\n0 fail write 1\n0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2
             0 invoke write 1\n0 ok write 1\n0 invoke read\n0 ok read 1";
-        assert_eq!(follow(&mut evaluate, again), []);
-        assert_eq!(left(&evaluate), "");
-        follow(&mut evaluate, "0 invoke write 1");
-        assert_eq!(left(&evaluate), "key k: a value is written twice (1)");
+        assert_eq!(follow(&mut checker, again), []);
+        assert_eq!(left(&checker), "");
+        follow(&mut checker, "0 invoke write 1");
+        assert_eq!(left(&checker), "key k: a value is written twice (1)");
     }
 
     #[test]
@@ -393,32 +393,32 @@ mod tests {
             ("0 invoke read\n0 ok write 3", "a different operation"),
             ("0 invoke write 1\n0 info write 1\n0 invoke read", "used again"),
         ] {
-            let mut evaluate = Registers::new();
+            let mut checker = Registers::new();
             let (before, last) = lines.rsplit_once('\n').unwrap_or(("", lines));
-            assert_eq!(follow(&mut evaluate, before), []);
-            let malformed = evaluate.push(&event(&evaluate, last)).unwrap_err();
+            assert_eq!(follow(&mut checker, before), []);
+            let malformed = checker.push(&event(&checker, last)).unwrap_err();
             assert!(malformed.reason.contains(reason), "{malformed:?}");
         }
-        let mut evaluate = Registers::new();
-        follow(&mut evaluate, "0 invoke read\n0 ok read");
-        let early = Event { time: 0, ..event(&evaluate, "0 invoke read") };
-        let malformed = evaluate.push(&early).unwrap_err();
+        let mut checker = Registers::new();
+        follow(&mut checker, "0 invoke read\n0 ok read");
+        let early = Event { time: 0, ..event(&checker, "0 invoke read") };
+        let malformed = checker.push(&early).unwrap_err();
         assert!(malformed.reason.contains("time runs backwards"), "{malformed:?}");
     }
 
     #[test]
     fn other_objects_are_left_to_the_offline_check() {
-        let mut evaluate = Registers::new();
+        let mut checker = Registers::new();
         let violations = follow(
-            &mut evaluate,
+            &mut checker,
             "0 invoke read\n1 invoke add 1\n0 ok read 7\n2 invoke read\n2 ok read 8",
         );
         assert_eq!(violations, []);
-        assert_eq!(left(&evaluate), "key k: registers have no operation `add`");
-        let mut evaluate = Registers::new();
-        follow(&mut evaluate, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
+        assert_eq!(left(&checker), "key k: registers have no operation `add`");
+        let mut checker = Registers::new();
+        follow(&mut checker, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
         assert_eq!(
-            left(&evaluate),
+            left(&checker),
             "key k: a write completed with a different value than it was invoked with"
         );
     }

@@ -27,12 +27,12 @@ fn events(lines: &str) -> Vec<Event> {
 
 /// Returns the first violation and the index of its event.
 fn follow(events: &[Event]) -> Option<(usize, Violation)> {
-    let mut evaluate = Registers::new();
+    let mut checker = Registers::new();
     let found = events.iter().enumerate().find_map(|(place, event)| {
-        let violation = evaluate.push(event).unwrap()?;
+        let violation = checker.push(event).unwrap()?;
         Some((place, violation))
     });
-    assert_eq!(evaluate.followed().left, []);
+    assert_eq!(checker.followed().left, []);
     found
 }
 
@@ -44,7 +44,7 @@ fn whole(events: &[Event]) -> Option<Violation> {
     report.violations.into_iter().next()
 }
 
-/// Expects a violation at the last line, which both checks explain alike.
+/// Expects a violation at the last line, which both checkers explain alike.
 fn check(lines: &str, summary: &str) {
     let events = events(lines);
     let (place, online) = follow(&events).expect("a violation");
@@ -62,7 +62,7 @@ fn check(lines: &str, summary: &str) {
 }
 
 #[test]
-fn both_checks_explain_a_stale_read_alike() {
+fn both_checkers_explain_a_stale_read_alike() {
     check(
         "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n1 invoke read\n1 ok read 2\n2 invoke read\n2 ok read 1",
         "key k1: stale read at 0.070 s: process 2 on n3 got ok for read -> 1",
@@ -140,7 +140,7 @@ fn each_key_is_reported_once() {
         events.iter_mut().for_each(|event| event.key = Some(key.into()));
         events
     };
-    let mut evaluate = Registers::new();
+    let mut checker = Registers::new();
     let mut all = of_key("a", "0 invoke write 1\n0 ok write 1");
     all.extend(of_key("b", "1 invoke read\n1 ok read 1\n1 invoke read\n1 ok read 2"));
     all.extend(of_key("a", "2 invoke read\n2 ok read 1"));
@@ -148,7 +148,7 @@ fn each_key_is_reported_once() {
         event.time = place as u64;
     }
     let violations: Vec<_> =
-        all.iter().filter_map(|event| evaluate.push(event).unwrap()).map(|v| v.key).collect();
+        all.iter().filter_map(|event| checker.push(event).unwrap()).map(|v| v.key).collect();
     assert_eq!(violations, [Some("b".to_string())]);
 }
 

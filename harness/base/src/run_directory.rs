@@ -61,7 +61,7 @@ pub struct RunInfo {
     pub planted: Option<String>,
     /// The plan for the checker.
     #[serde(rename = "judge")]
-    pub evaluate: Value,
+    pub check_plan: Value,
     /// What the workload asks of the checks beyond that plan. Older runs do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub demands: Option<Demands>,
@@ -87,7 +87,7 @@ impl RunInfo {
 
     /// Whether each rule of the workload had to take effect. Commit aaf388e did not ask for that.
     pub fn checks_rules(&self) -> bool {
-        !self.evaluate["expect"]["faults"].is_null()
+        !self.check_plan["expect"]["faults"].is_null()
     }
 
     /// Whether the nodes were simulated. Only then the run had no program.
@@ -117,7 +117,7 @@ impl RunInfo {
             images: BTreeMap::new(),
             directory: None,
             planted: None,
-            evaluate: serde_json::json!({}),
+            check_plan: serde_json::json!({}),
             demands: None,
             blind_checks: vec![],
             skipped: Skipped::default(),

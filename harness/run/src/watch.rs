@@ -41,9 +41,9 @@ struct Ended {
 
 impl Watch {
     /// Starts the checker. It reports the first violation at once, and cancels `stop`.
-    pub(crate) fn start(evaluate: Checker, stop: CancellationToken) -> (Self, Feed) {
+    pub(crate) fn start(checker: Checker, stop: CancellationToken) -> (Self, Feed) {
         let (feed, events) = Feed::new(QUEUE_MAX);
-        let thread = std::thread::spawn(move || watch(evaluate, &events, &stop));
+        let thread = std::thread::spawn(move || watch(checker, &events, &stop));
         (Self { thread }, feed)
     }
 
@@ -68,8 +68,8 @@ impl Watch {
     }
 }
 
-fn watch(mut evaluate: Checker, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
-    let (report, failed) = match first_violation(&mut evaluate, events) {
+fn watch(mut checker: Checker, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
+    let (report, failed) = match first_violation(&mut checker, events) {
         Ok(report) => (report, None),
         Err(reason) => (None, Some(reason)),
     };
@@ -82,19 +82,19 @@ fn watch(mut evaluate: Checker, events: &Receiver<Event>, stop: &CancellationTok
         );
         stop.cancel();
     }
-    Ended { report, followed: evaluate.followed(), failed }
+    Ended { report, followed: checker.followed(), failed }
 }
 
 /// Checks events until the first violation or the last event.
 fn first_violation(
-    evaluate: &mut Checker,
+    checker: &mut Checker,
     events: &Receiver<Event>,
 ) -> Result<Option<CheckReport>, String> {
     let mut looked = Instant::now();
     loop {
         let is_last = match events.recv_timeout(LOOK.saturating_sub(looked.elapsed())) {
             Ok(event) => {
-                let report = evaluate.push(&event).map_err(|malformed| malformed.reason)?;
+                let report = checker.push(&event).map_err(|malformed| malformed.reason)?;
                 if report.is_some() {
                     return Ok(report);
                 }
@@ -104,7 +104,7 @@ fn first_violation(
             Err(RecvTimeoutError::Disconnected) => true,
         };
         if is_last || looked.elapsed() >= LOOK {
-            let report = evaluate.look().map_err(|error| error.to_string())?;
+            let report = checker.look().map_err(|error| error.to_string())?;
             if report.is_some() || is_last {
                 return Ok(report);
             }

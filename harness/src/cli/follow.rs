@@ -83,7 +83,7 @@ struct Follower {
     /// Whether events are checked as they come.
     is_checking: bool,
     lines: Lines,
-    evaluate: Checker,
+    checker: Checker,
     /// The keys for which the user was notified that they are not followed.
     reported: BTreeSet<String>,
     /// The time of the last event, in nanoseconds.
@@ -96,23 +96,23 @@ struct Follower {
 
 impl Follower {
     fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
-        let (evaluate, history) = if path.is_dir() {
+        let (checker, history) = if path.is_dir() {
             let plan = CheckPlan::read(path)?;
             let options = objects::with_object(path, options)?;
-            let evaluate = Checker::with_demands(
+            let checker = Checker::with_demands(
                 &plan,
                 &analysis::read_demands(path)?,
                 &path.join("trace"),
                 &options,
             );
-            (evaluate.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
+            (checker.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
         } else {
             (Checker::with_settings(options.model.as_slice(), options), path.to_path_buf())
         };
         Ok(Self {
             is_checking: true,
             lines: Lines::open(history, options.input_limits.line_bytes)?,
-            evaluate,
+            checker,
             reported: BTreeSet::new(),
             time: 0,
             counts: BTreeMap::new(),
@@ -127,7 +127,7 @@ impl Follower {
             let is_end = event.f == "phase" && event.value["phase"] == "end";
             self.time = event.time;
             self.count(&event);
-            let taken = if self.is_checking { self.evaluate.push(&event) } else { Ok(None) };
+            let taken = if self.is_checking { self.checker.push(&event) } else { Ok(None) };
             if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))? {
                 return Ok(Some(self.convict(report)));
             }
@@ -136,7 +136,7 @@ impl Follower {
                 return Ok(Some(FollowOutcome::CheckAll));
             }
         }
-        let report = if self.is_checking { self.evaluate.look()? } else { None };
+        let report = if self.is_checking { self.checker.look()? } else { None };
         Ok(report.map(|report| self.convict(report)))
     }
 
@@ -160,7 +160,7 @@ impl Follower {
             return;
         }
         self.shown = Instant::now();
-        let followed = self.evaluate.followed();
+        let followed = self.checker.followed();
         for (key, reason) in &followed.left {
             if self.reported.insert(key.clone()) {
                 let message =
@@ -172,7 +172,7 @@ impl Follower {
             format!("followed to {:.1} s: {} lines", self.time as f64 / 1e9, self.lines.count);
         if followed.keys > 0 {
             let keys = followed.keys;
-            let live = self.evaluate.live();
+            let live = self.checker.live();
             line += &format!(", {keys} keys, {live} values still possible");
         }
         line += "; no violation so far";

@@ -136,7 +136,7 @@ pub(super) struct Request<'a> {
     pub(super) programs: Programs,
     pub(super) plant: Option<PlantedBug>,
     pub(super) sabotage: Option<Sabotage>,
-    /// The limits of the verdict.
+    /// The limits of the check.
     pub(super) limits: Limits,
     /// Whether clusters that Faultline did not start may be broken without a question.
     pub(super) trust: bool,

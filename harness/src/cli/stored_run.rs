@@ -179,7 +179,7 @@ fn workload(
     };
     let loaded = load::load_recorded(&file, directory, system.as_deref(), info);
     let mut workload = loaded.map_err(first_problem)?;
-    // A run directory that hides its directory names programs all the same.
+    // A run that hides the directory of its workload names programs all the same.
     if !workload.system.is_reference() && trust == Trust::Nothing {
         return Err(wrong("workload.yaml", refusal));
     }

@@ -43,7 +43,7 @@ fn tutorial_finds_three_bugs() {
 }
 
 #[test]
-fn own_system_is_put_on_run() {
+fn own_system_is_tested() {
     if !installed("bash") || !installed("python3") || !has_namespaces() {
         return;
     }

@@ -72,9 +72,9 @@ fn history_is_checked_by_a_file_and_the_verdict_has_a_proof() {
     let place = Place::new();
     place.file("history.jsonl", OVERDRAWN);
     let account = repository("workloads/objects/account.yaml");
-    let evaluate = ["check", "history.jsonl", "--model", &account];
+    let arguments = ["check", "history.jsonl", "--model", &account];
     let words = ["FAIL  linearizable", "balance: 10", "`state.balance >= argument`"];
-    check(&place, &[&evaluate[..], &["--certificate", "proof.json"]].concat(), 1, &words);
+    check(&place, &[&arguments[..], &["--certificate", "proof.json"]].concat(), 1, &words);
     let words = ["proved: invalid", "assuming the object definition in the certificate"];
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &words);
     let refused = OVERDRAWN.replace(
@@ -82,10 +82,10 @@ fn history_is_checked_by_a_file_and_the_verdict_has_a_proof() {
         r#""process":1,"type":"fail","f":"withdraw","error":"mismatch""#,
     );
     place.file("history.jsonl", &refused);
-    check(&place, &[&evaluate[..], &["--certificate", "proof.json"]].concat(), 0, &[]);
+    check(&place, &[&arguments[..], &["--certificate", "proof.json"]].concat(), 0, &[]);
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &["proved: valid"]);
     place.file("history.jsonl", &OVERDRAWN.replace("withdraw", "steal"));
-    check(&place, &evaluate, 2, &["line 3: the object file defines no operation `steal`"]);
+    check(&place, &arguments, 2, &["line 3: the object file defines no operation `steal`"]);
 }
 
 #[test]

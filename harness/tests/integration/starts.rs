@@ -68,7 +68,7 @@ fn nodes_can_agree_on_what_only_ready_knows() {
     let ready = "ready: { tcp: { port: 8000 }, agree: node.incarnation }";
     let Some(place) = changed("ready: { tcp: { port: 8000 } }", ready) else { return };
     place.file("toy.yaml", &(WORKLOAD.to_string() + "duration: 1s\nfaults: none\n"));
-    // Whatever the verdict, the nodes were put on run.
+    // Whatever the verdict, the nodes were tested.
     let output = text(&place.output(&["run", "toy.yaml", "--seed", "1"]));
     assert!(place.history().contains("\"drive\""), "{output}");
 }

@@ -92,7 +92,7 @@ async fn a_client_of_the_run_is_served() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn leader_with_a_lease_responses_without_confirmation() {
+async fn leader_with_a_lease_responds_without_confirmation() {
     let dir = tempfile::tempdir().unwrap();
     let address = start_with(dir.path(), Reads::Lease);
     let client = Client::open(&dir.path().join("certs"), "client").unwrap();

@@ -48,7 +48,7 @@ impl<'a> Checker<'a> {
     /// test cannot decide.
     pub(super) fn all_are_valid(&self) -> Option<usize> {
         match &self.algorithm {
-            Algorithm::Register(evaluate) => evaluate.all_are_valid(),
+            Algorithm::Register(checker) => checker.all_are_valid(),
             Algorithm::Object(_) => None,
         }
     }
@@ -71,10 +71,10 @@ impl<'a> Checker<'a> {
 
     /// Adds the stale reads of all registers that were found invalid to their report.
     pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
-        if let Algorithm::Register(evaluate) = &self.algorithm
+        if let Algorithm::Register(checker) = &self.algorithm
             && report.verdict == Verdict::Invalid
         {
-            evaluate.count_stale_reads(report, budget);
+            checker.count_stale_reads(report, budget);
         }
     }
 
@@ -83,7 +83,7 @@ impl<'a> Checker<'a> {
     pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         let Self { history, model, .. } = *self;
         let search = match &self.algorithm {
-            Algorithm::Register(evaluate) => return evaluate.test(object, budget),
+            Algorithm::Register(checker) => return checker.test(object, budget),
             Algorithm::Object(search) => search,
         };
         if let Some(is_violated) = collections::is_violated(history, model, object) {

@@ -70,10 +70,10 @@ pub fn check_with_proofs(
 /// Whether an object of a history is certainly not linearizable, as far as a search of so many
 /// steps can determine. Quicker than [`check`], because it explains nothing.
 pub fn is_violated(history: &History, model: Model, steps: u64) -> bool {
-    let evaluate = Checker::new(history, model);
+    let checker = Checker::new(history, model);
     let budget = Budget::new(&Limits::default()).with_steps(steps);
     let objects = Objects::of(history);
-    (0..objects.len()).any(|number| evaluate.test(&objects.get(number), &budget) == Some(false))
+    (0..objects.len()).any(|number| checker.test(&objects.get(number), &budget) == Some(false))
 }
 
 /// Checks every object of a history. Valid objects get a proof only `with_order`.

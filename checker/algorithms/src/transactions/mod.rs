@@ -178,7 +178,7 @@ struct Search {
     unsearched: Vec<Anomaly>,
     /// Whether any transaction depends on another.
     any_dependency: bool,
-    /// The response about a level that `levels/` or `polygraph/` decided.
+    /// The result for a level that `levels/` or `polygraph/` decided.
     level: Option<LevelResult>,
     /// The anomalies that are cycles through a key which a scan did not find.
     phantoms: Vec<Anomaly>,
@@ -199,7 +199,7 @@ impl Search {
     }
 }
 
-/// The response about a level, if no anomaly proved a violation before.
+/// The result for a level, if no anomaly proved a violation before.
 enum LevelResult {
     Holds,
     Violated(Contradiction),

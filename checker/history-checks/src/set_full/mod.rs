@@ -436,7 +436,7 @@ impl<'a> Set<'a> {
         totals.doubts.extend(self.doubt(checked).map(|doubt| at_key(&self.key) + &doubt));
     }
 
-    /// Says why this set is unknown.
+    /// Says why the verdict on this set is unknown.
     fn doubt(&self, checked: usize) -> Option<String> {
         if let Some(place) = self.odd_read {
             let read = self.history.view(place as usize);

@@ -120,7 +120,7 @@ fn lost_updates_are_verified() {
 }
 
 #[test]
-fn unknown_anomaly_is_unknown() {
+fn unrecognised_anomaly_leaves_the_verdict_unknown() {
     let history = sequential(r#"txn [["r",1,5]]"#);
     let unknown = Proof::Anomaly { name: "cyclic-versions".into(), transactions: vec![0] };
     let verified = verify_all(&history, RwRegister, "serializable", &whole(unknown));

@@ -72,7 +72,7 @@ impl Text {
         self.line(&line);
     }
 
-    /// Writes what the user must do, and lines that become a response without their `# `.
+    /// Writes what the user must do, and lines that do it without their `# `.
     pub(super) fn todo(&mut self, sentence: &str, example: &str) {
         self.todos += 1;
         self.comment(&format!("TODO: {sentence}."));

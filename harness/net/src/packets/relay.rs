@@ -193,7 +193,7 @@ impl Flow {
         }
     }
 
-    /// Checks the received datagrams and sends those that pass at once. One lock covers the
+    /// Decides about received datagrams and sends those that pass at once. One lock covers the
     /// decision and the sending, so that no datagram passes a link after it was cut. `buffer` is
     /// scratch space for outgoing datagrams.
     fn admit(&self, inbox: &Inbox, buffer: &mut Vec<u8>) {

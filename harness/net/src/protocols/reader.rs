@@ -91,7 +91,7 @@ impl Connections {
         let to = segment.to;
         let Reading { protocol, nodes, .. } = &self.transcript.reading;
         let Some(names) = nodes.get(from.ip()).zip(nodes.get(to.ip())) else { return };
-        if segment.opens && !segment.responses {
+        if segment.opens && !segment.acknowledges {
             let link = (names.0.clone(), names.1.clone());
             self.open.insert((from, to), Connection::new(Conversation::new(*protocol, link)));
         }

@@ -16,7 +16,7 @@ pub(crate) struct Segment {
     /// Whether it is the first from its end of the connection.
     pub(crate) opens: bool,
     /// Whether it acknowledges something, as all segments do but the first of a connection.
-    pub responses: bool,
+    pub acknowledges: bool,
     pub number: u32,
     pub data: Vec<u8>,
 }
@@ -84,7 +84,7 @@ mod tests {
     fn segment(number: u32, data: &str) -> Segment {
         let end = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 1);
         let data = data.as_bytes().to_vec();
-        Segment { from: end, to: end, opens: false, responses: true, number, data }
+        Segment { from: end, to: end, opens: false, acknowledges: true, number, data }
     }
 
     #[test]

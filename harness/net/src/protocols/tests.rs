@@ -135,8 +135,8 @@ fn checked_as(protocol: Protocol, observed: Vec<Sent>) -> Vec<CheckReport> {
         let listener = SocketAddrV4::new(address(listener), 2380);
         let (from, to) = if responses { (listener, dialer) } else { (dialer, listener) };
         let say = |number, opens: bool, data| {
-            let responses = responses || !opens;
-            segments.send(Some(Segment { from, to, opens, responses, number, data })).unwrap();
+            let acknowledges = responses || !opens;
+            segments.send(Some(Segment { from, to, opens, acknowledges, number, data })).unwrap();
         };
         let next = sent.entry((connection, responses)).or_insert_with(|| {
             say(0, true, vec![]);

@@ -328,7 +328,7 @@ impl Fabric {
         }
     }
 
-    /// Checks the connection of the packets first, and then each of them.
+    /// Decides about the connection of the packets first, and then about each of them.
     fn decide(
         &self,
         link: (usize, usize),
@@ -382,7 +382,7 @@ impl Fabric {
         self.relayed.map_or(Some(link), |relayed| relayed.link_of_dialer(link, segment))
     }
 
-    /// Checks each packet of a frame, and sends those that pass at once.
+    /// Decides about each packet of a frame, and sends those that pass at once.
     fn decide_packets(
         &self,
         guard: &mut Link<Vec<u8>>,

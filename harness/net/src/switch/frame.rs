@@ -248,10 +248,10 @@ impl<'a> Packets<'a> {
         let flags = self.tcp_flags();
         let data = self.bytes[self.data..].to_vec();
         let opens = flags & SYN != 0;
-        let responses = flags & ACK != 0;
+        let acknowledges = flags & ACK != 0;
         (opens || !data.is_empty()).then(|| {
             let number = self.tcp_number(4);
-            protocols::Segment { from, to, opens, responses, number, data }
+            protocols::Segment { from, to, opens, acknowledges, number, data }
         })
     }
 

@@ -337,7 +337,7 @@ mod tests {
         Report::new(name, verdict, detail)
     }
 
-    /// A verdict with this verdict, by a check that is called `linearizable`.
+    /// The result of a run with this verdict, from a check that is called `linearizable`.
     pub(super) fn run_verdict(verdict: Verdict) -> RunVerdict {
         let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
         if verdict == Verdict::Invalid {

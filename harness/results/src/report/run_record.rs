@@ -31,7 +31,7 @@ pub struct RunRecord {
     pub command: String,
     /// Start of the run, UTC.
     pub started: String,
-    /// How long the run and its verdict took.
+    /// How long the run and its check took.
     pub took: Duration,
     pub outcome: Outcome,
     /// The attempts before this one, which lacked evidence (`--retries`).

@@ -18,7 +18,7 @@ pub(super) fn find(directory: &Path, name: &str) -> io::Result<Option<PathBuf>> 
     Ok(all(directory)?.into_iter().find(|(own, _)| own == name).map(|(_, path)| path))
 }
 
-/// Finds the directory of a run, which has its run directory.
+/// Finds the directory in a campaign that contains a run directory.
 pub(super) fn run(directory: &Path, campaign: &str, run: &str) -> io::Result<Option<PathBuf>> {
     let Some(campaign) = find(directory, campaign)? else { return Ok(None) };
     let runs = subfolders(&campaign)?.into_iter().find(|(name, _)| name == RUNS);

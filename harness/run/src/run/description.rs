@@ -59,7 +59,7 @@ pub(super) fn describe(
         images: image_digests(&workload.system)?,
         directory: directory(workload, options),
         planted: options.plant.clone(),
-        evaluate: serde_json::to_value(check_plan(workload, options))?,
+        check_plan: serde_json::to_value(check_plan(workload, options))?,
         demands: Some(demands(workload)),
         blind_checks: names(&workload.blind_checks()),
         skipped: skipped(workload),

@@ -144,9 +144,9 @@ fn watch(
         AnalysisOptions { limits: options.limits, object, ..AnalysisOptions::default() };
     let plan = check_plan(workload, options);
     let demands = demands(workload);
-    let evaluate = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);
+    let checker = Checker::with_demands(&plan, &demands, &directory.traces(), &check_options);
 
-    let (watch, feed) = Watch::start(evaluate.map_err(anyhow::Error::msg)?, stop.clone());
+    let (watch, feed) = Watch::start(checker.map_err(anyhow::Error::msg)?, stop.clone());
     recorder.feed(feed);
     Ok(Some(watch))
 }

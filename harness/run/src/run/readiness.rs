@@ -81,7 +81,7 @@ impl TestBed {
     }
 
     /// Waits for a node until a deadline within a limit, and says why it is not ready, if so.
-    /// Returns None if a process died or restarted meanwhile, which may change the response.
+    /// Returns None if a process died or restarted meanwhile, which may change the result.
     async fn wait_for(
         &mut self,
         node: &str,

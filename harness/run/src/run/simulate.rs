@@ -16,7 +16,7 @@ pub struct Simulated {
     pub finished: Finished,
     /// The time that passed in the simulation.
     pub virtual_time: Duration,
-    /// The CPU time that history the run took.
+    /// The CPU time that recording the run took.
     pub recording: Duration,
 }
 

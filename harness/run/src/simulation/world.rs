@@ -34,7 +34,7 @@ pub(super) struct World {
     network: SimulatedNetwork,
     /// By the number of the node, from 0.
     pub(super) hosts: Vec<Host>,
-    /// Checks single messages, if the run needs that.
+    /// Applies faults to single messages, if the run needs that.
     messages: Option<Arc<MessageLinks>>,
     /// The clients that wait, by the number of their call.
     calls: BTreeMap<u64, oneshot::Sender<Heard>>,

@@ -168,7 +168,7 @@ impl Archive {
     }
 }
 
-/// Whether a directory is the directory of a campaign.
+/// Whether a directory is that of a campaign.
 pub fn is_campaign(directory: &Path) -> bool {
     Owner::Campaign.log(directory).symlink_metadata().is_ok_and(|log| log.is_file())
 }

@@ -123,7 +123,7 @@ impl RunPlan {
                 Some(format!("{status}: {}", without_directory(&message, &directory)))
             }
         };
-        // A verdict without a verdict is none.
+        // A pass or violation without a result counts as a failed run.
         let exit_code = match (exit_code(status), &result) {
             (ExitCode::Valid | ExitCode::Violation, None) => ExitCode::RunFailed,
             (code, _) => code,

@@ -14,7 +14,7 @@ use crate::runner::{self, Contents, DATA, Owner, RUNS, Run, Variant, copy_runs};
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;
 
-/// Whether a directory is the directory of a search.
+/// Whether a directory is that of a search.
 pub fn is_search(directory: &Path) -> bool {
     Owner::Search.log(directory).is_file()
 }

@@ -7,7 +7,8 @@ const MUCH_RARER: f64 = 0.25;
 /// The rates that can be distinguished from others with few runs.
 const RATE_MIN: f64 = 0.1;
 const RATE_MAX: f64 = 0.9;
-/// How much more likely one response must be than the other: each is wrong in about 10 % of cases.
+/// How much more likely one hypothesis must be than the other: each is wrong in about 10 % of
+/// cases.
 const ODDS: f64 = 9.0;
 
 /// Says whether a case with these `runs` shows the violation about as often as `before`, once that

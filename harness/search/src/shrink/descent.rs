@@ -226,7 +226,7 @@ impl Descent {
         open.min_by_key(|it| self.candidates[*it].started)
     }
 
-    /// Returns the unknown candidates that would be smaller than the smallest.
+    /// Returns the undecided candidates that would be smaller than the smallest.
     fn open(&self, smallest: CandidateId, phase: Phase) -> impl Iterator<Item = CandidateId> {
         let family = [smallest, self.candidates[smallest].parent];
         (1..self.candidates.len()).filter(move |it| {

@@ -10,7 +10,7 @@ pub type LastingName = &'static str;
 
 static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
-/// Returns the same name permanently. For names in files, which are few.
+/// Returns a copy of the name that is never freed. For names in files, which are few.
 pub fn lasting(name: &str) -> LastingName {
     let mut names = NAMES.lock().expect("no thread panics while it holds the names");
     if let Some(known) = names.get(name) {

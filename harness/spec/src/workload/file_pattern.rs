@@ -9,7 +9,7 @@ const OPTIONS: MatchOptions = MatchOptions {
     require_literal_leading_dot: false,
 };
 
-/// The directory of the data directory of a custom system. Paths began beside it once.
+/// The parent of the data directory of a custom system. Paths began beside it once.
 const OUTER_DIRECTORY: &str = "data/";
 
 /// Chooses files by their path within the data directory.

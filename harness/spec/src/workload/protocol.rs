@@ -68,7 +68,7 @@ impl Protocol {
     }
 
     /// Whether every message is a request, or the response to one. A copy of a request would have
-    /// an answer, too, for which no node waits.
+    /// a response, too, for which no node waits.
     pub fn has_only_requests(self) -> bool {
         self == Self::HashicorpRaft
     }

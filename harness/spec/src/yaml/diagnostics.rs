@@ -79,7 +79,7 @@ impl fmt::Display for Diagnostics {
 }
 
 /// Names a character that looks like a blank and is none, on a line or on the one above it. Web
-/// pages and word CPUs write them.
+/// pages and word processors write them.
 fn lookalike(text: &str, line: usize) -> Option<String> {
     let is_lookalike = |character: char| {
         !character.is_ascii() && character.is_whitespace()

@@ -7,8 +7,8 @@ use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Node};
 
 use super::validate::step_path;
 
-/// Collects the problems with single faults, with their positions, and to the workload as a whole.
-/// Returns None if there are none.
+/// Collects the problems with single faults, with their positions, and with the workload as a
+/// whole. Returns None if there are none.
 pub fn object(
     path: &Path,
     workload: &Workload,

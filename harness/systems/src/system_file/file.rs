@@ -41,7 +41,7 @@ use super::request::{Asked, Request};
 use super::runbook::RecoverRules;
 use super::steps::Step;
 
-/// The directory in the directory of a run that has copies of the files beside the system file.
+/// The subdirectory of a run that has copies of the files beside the system file.
 pub const COPIES: &str = "system";
 /// How long a command before the first start may take.
 pub(super) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);

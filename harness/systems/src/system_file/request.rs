@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn request_and_rules_proxy_one_mapping() {
+    fn request_and_rules_share_one_mapping() {
         let yaml = "{ http: { url: 'http://{{ node.address }}:80/' }, when: 'status == 200' }";
         let asked: Asked<Rules> = serde_yaml::from_str(yaml).unwrap();
         assert!(matches!(asked.request, Request::Http(_)));

@@ -55,7 +55,7 @@ fn deleted_key_can_hold_another_kind_of_object() {
 }
 
 #[test]
-fn a_counter_responses_its_sum_and_never_wraps() {
+fn a_counter_returns_its_sum_and_never_wraps() {
     let add = |amount| Command::Add { key: key(), amount };
     let store = check(&[
         (add(3), Ok(Answer::Integer(3))),

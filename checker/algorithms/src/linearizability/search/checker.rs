@@ -75,21 +75,21 @@ impl<'a> ObjectChecker<'a> {
 }
 
 fn test<S: SequentialSpecification>(
-    evaluate: &ObjectChecker<'_>,
+    checker: &ObjectChecker<'_>,
     object: &Object<'_>,
     budget: &Budget,
 ) -> Option<bool> {
-    let calls = Calls::<S>::read(evaluate.history, object).ok()?;
+    let calls = Calls::<S>::read(checker.history, object).ok()?;
     Some(matches!(search(&calls, budget, false).ok()?, SearchResult::Linearizable(_)))
 }
 
 fn decide<S: SequentialSpecification>(
-    evaluate: &ObjectChecker<'_>,
+    checker: &ObjectChecker<'_>,
     object: &Object<'_>,
     budget: &Budget,
     with_order: bool,
 ) -> Result<Decision<Contradiction>, Exhausted> {
-    let whole = match Calls::<S>::read(evaluate.history, object) {
+    let whole = match Calls::<S>::read(checker.history, object) {
         Ok(whole) => whole,
         Err(reason) => return Ok(Decision::Undecided(reason)),
     };
@@ -101,7 +101,7 @@ fn decide<S: SequentialSpecification>(
         SearchResult::NotLinearizable { at, possible } => {
             let core = shrink::shrink(&whole, at, budget);
             Decision::Invalid(Box::new(convict(
-                evaluate, object, &whole, at, &possible, core, budget,
+                checker, object, &whole, at, &possible, core, budget,
             )))
         }
     })
@@ -110,7 +110,7 @@ fn decide<S: SequentialSpecification>(
 /// Builds the contradiction from a core. If the core ends at the same operation as the whole
 /// object, it reports the possible states of the whole, which are fewer.
 fn convict<S: SequentialSpecification>(
-    evaluate: &ObjectChecker<'_>,
+    checker: &ObjectChecker<'_>,
     object: &Object<'_>,
     whole: &Calls<S>,
     at: u32,
@@ -120,14 +120,14 @@ fn convict<S: SequentialSpecification>(
 ) -> Contradiction {
     let stuck = whole.calls[at as usize].operation;
     let places = core.calls.iter().map(|call| call.operation).collect();
-    let found = minimal(evaluate.history, evaluate.model, object, places, stuck);
+    let found = minimal(checker.history, checker.model, object, places, stuck);
     let Minimal { core: places, culprit } = found;
-    if matches!(evaluate.model, Model::Lock | Model::Mutex) {
-        let argument = explain_lock(evaluate.history, &places, culprit);
+    if matches!(checker.model, Model::Lock | Model::Mutex) {
+        let argument = explain_lock(checker.history, &places, culprit);
         return Contradiction { core: places, argument };
     }
     let states = if culprit == stuck {
-        describe_states(evaluate, whole, possible)
+        describe_states(checker, whole, possible)
     } else {
         let kept = core.calls.iter().filter(|d| places.contains(&d.operation)).copied();
         let core = core.only(kept.collect());
@@ -135,28 +135,28 @@ fn convict<S: SequentialSpecification>(
             Ok(SearchResult::NotLinearizable { at, possible })
                 if core.calls[at as usize].operation == culprit =>
             {
-                describe_states(evaluate, &core, &possible)
+                describe_states(checker, &core, &possible)
             }
             _ => Vec::new(),
         }
     };
     let open = |place: &u32| {
-        let operation = &evaluate.history.operations()[*place as usize];
-        let end = evaluate.history.operations()[culprit as usize].completed;
+        let operation = &checker.history.operations()[*place as usize];
+        let end = checker.history.operations()[culprit as usize].completed;
         operation.completed > end || operation.completed == NEVER
     };
     let open = places.iter().copied().filter(open).collect();
-    let evidence = Evidence { model: evaluate.model, culprit, states, core: &places, open };
-    let argument = explain(evaluate.history, &evidence);
+    let evidence = Evidence { model: checker.model, culprit, states, core: &places, open };
+    let argument = explain(checker.history, &evidence);
     Contradiction { core: places, argument }
 }
 
 fn describe_states<S: SequentialSpecification>(
-    evaluate: &ObjectChecker<'_>,
+    checker: &ObjectChecker<'_>,
     of: &Calls<S>,
     states: &[S::State],
 ) -> Vec<String> {
-    let values = evaluate.history.values();
+    let values = checker.history.values();
     states.iter().map(|state| of.specification.describe(state, values)).collect()
 }
 

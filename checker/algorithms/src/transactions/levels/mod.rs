@@ -87,7 +87,7 @@ pub(super) fn is_decided(consistency: Consistency) -> bool {
     Level::of(consistency).is_some()
 }
 
-/// The response about one level.
+/// The decision about one level.
 pub(super) enum Decision {
     /// Some order of the versions fits.
     Holds,

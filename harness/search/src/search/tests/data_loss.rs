@@ -22,7 +22,7 @@ fn loss(operations: &[(&str, &str, &str, i64)], has_fault: bool) -> Option<Strin
 }
 
 #[test]
-fn write_is_lost_if_a_node_that_takes_writes_lacks_it_after_a_fault_permanently() {
+fn write_is_lost_if_a_node_that_takes_writes_permanently_lacks_it_after_a_fault() {
     let writes = [("n1", "write", "x", 1), ("n1", "write", "x", 2), ("n2", "write", "y", 3)];
     let with = |reads: &[_], has_fault| loss(&[&writes, reads].concat(), has_fault);
     let stale = ("n2", "read", "x", 1);

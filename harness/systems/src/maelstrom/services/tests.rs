@@ -22,7 +22,7 @@ fn write(services: &mut Services, service: &str, client: &str, value: i64) {
 }
 
 #[test]
-fn stores_response_as_maelstrom_documents() {
+fn stores_respond_as_maelstrom_documents() {
     for service in ["lin-kv", "seq-kv"] {
         let mut services = Services::new(1);
         let mut check = |body: Value, expected: Value| {

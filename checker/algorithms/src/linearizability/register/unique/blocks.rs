@@ -8,7 +8,7 @@ use super::super::calls::{Call, Dense, INITIAL, Register, Step, UNOBSERVED};
 /// No operation.
 const NONE: u32 = u32::MAX;
 
-/// The response of a specialised algorithm. It never guesses.
+/// The result of a specialised algorithm. It never guesses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) enum Solution {
     /// Linearizable, with the indices of the operations in order.

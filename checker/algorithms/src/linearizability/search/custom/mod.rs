@@ -213,7 +213,7 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
         tested.find_map(|(index, is_fault)| is_fault.then_some(calls[index].operation))
     }
 
-    /// Names the first operation whose unknown result leaves the object unknown.
+    /// Names the first operation whose unknown result leaves the object without a verdict.
     fn no_guess_fits(&self, whole: &Calls<StateSets<'_, S>>) -> String {
         let unknown = whole.calls.iter().filter(|call| !call.is_certain());
         let mut views = unknown.map(|call| self.history.view(call.operation as usize));

@@ -88,7 +88,7 @@ fn decompressed(
 ) -> io::Result<(Option<Form>, Input)> {
     let compressed_bytes = Arc::new(AtomicU64::new(0));
     let compressed = Counted { inner: compressed, count: compressed_bytes.clone() };
-    // A compressed file may go on for ever without unpacking to anything.
+    // A compressed file may go on for ever without decompressing to anything.
     let compressed = BufReader::with_capacity(BUFFER_BYTES, Limited::new(compressed, limits.bytes));
     let expansion_max = limits.expansion;
     let stream: Stream = match compression {

@@ -15,7 +15,8 @@ pub struct Status {
     pub leader: KnownLeader,
     /// Since when it leads, on the clock of the run, if it reports that.
     pub leads_since: Option<Duration>,
-    /// How the node was seen to lead: `http`, `command`, `tcp` or `log`. None for the reference node.
+    /// How the node was seen to lead: `http`, `command`, `tcp` or `log`. None for the reference
+    /// node.
     pub source: Option<&'static str>,
     /// The last index of its log, and its commit index.
     pub log: Option<LogEnds>,

@@ -8,7 +8,7 @@ void append(int index) { CHECK_EQ(index, 0) << "entry follows a gap"; }
 
 void vote(int *leader) { CHECK(leader != nullptr); }
 
-int read_entry(int *entry) { return *entry; }
+int read_term(int *entry) { return *entry; }
 
 int main(int, char **arguments) {
   FLAGS_logtostderr = true;
@@ -17,5 +17,5 @@ int main(int, char **arguments) {
   std::string bug = arguments[1];
   if (bug == "append") append(getpid());
   if (bug == "vote") vote(nullptr);
-  return read_entry(nullptr);
+  return read_term(nullptr);
 }

@@ -48,7 +48,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
             "run/src/on_demand/access.rs",
             "run/src/run/inputs.rs",
             "src/cli/new.rs",
-            "src/cli/recording.rs",
+            "src/cli/stored_run.rs",
             "systems/src/system_file/companions.rs",
         ],
     ),
@@ -69,7 +69,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
         &[
             "bench/",
             "net/src/messages/journal.rs",
-            "net/src/protocols/said.rs",
+            "net/src/protocols/wire_trace.rs",
             "run/src/run/prepared.rs",
             "run/src/simulation/cluster.rs",
             "systems/src/system_file/secrets/sealed.rs",

@@ -30,7 +30,7 @@ use checker::online;
 use clap::{Parser, Subcommand};
 
 use self::cases::{Case, Target};
-use self::measure::{Judge, check_here, measure};
+use self::measure::{Checker, check_here, measure};
 use self::measured::Measured;
 use self::plot::Series;
 
@@ -132,8 +132,8 @@ fn main() -> Result<()> {
         }
         Command::Judge { name, path, peer } => {
             let case = Case::named(&name).ok_or("no case of this name")?;
-            let run_checker = if peer { Judge::Peer } else { Judge::Ours };
-            serde_json::to_writer(io::stdout(), &check_here(run_checker, case, &path)?)?;
+            let checker = if peer { Checker::Peer } else { Checker::Ours };
+            serde_json::to_writer(io::stdout(), &check_here(checker, case, &path)?)?;
             Ok(())
         }
     }
@@ -153,8 +153,8 @@ fn table(names: &[String], runs: usize, with_peer: bool) -> Result<()> {
     for case in Case::chosen(names) {
         let path = directory.path().join(case.name);
         generate(case, case.load.operations, &path)?;
-        let ours = measure(Judge::Ours, case, &path, runs);
-        let peer = (with_peer && case.has_peer()).then(|| measure(Judge::Peer, case, &path, 1));
+        let ours = measure(Checker::Ours, case, &path, runs);
+        let peer = (with_peer && case.has_peer()).then(|| measure(Checker::Peer, case, &path, 1));
         println!("{}", row(case, &ours, peer.as_ref()));
         std::fs::remove_file(&path)?;
     }
@@ -224,14 +224,14 @@ fn stream() -> Result<()> {
         let mut best = f64::MAX;
         let mut live = 0;
         for _ in 0..3 {
-            let mut run_checker = online::Registers::new();
+            let mut checker = online::Registers::new();
             let began = Instant::now();
             for (number, event) in events.iter().enumerate() {
-                if run_checker.push(event)?.is_some() {
+                if checker.push(event)?.is_some() {
                     return Err("a valid history was convicted".into());
                 }
                 if number % 1024 == 0 {
-                    live = live.max(run_checker.live());
+                    live = live.max(checker.live());
                 }
             }
             best = best.min(began.elapsed().as_secs_f64());
@@ -254,7 +254,7 @@ fn scale(output: &Path) -> Result<()> {
             let operations = millions * 1_000_000;
             let path = directory.path().join(case.name);
             generate(case, operations, &path)?;
-            let measured = measure(Judge::Ours, case, &path, 3);
+            let measured = measure(Checker::Ours, case, &path, 3);
             println!(
                 "{} {millions} M: check {:.3} s, {}",
                 case.name, measured.check, measured.verdict

@@ -26,16 +26,16 @@ const PEER_MEMORY_BYTES: u64 = 8 << 30;
 
 /// Checks a file in child processes. Returns the best of all runs, separately for each number,
 /// because other work on the machine disturbs them at different times.
-pub fn measure(run_checker: Checker, case: &Case, path: &Path, runs: usize) -> Measured {
-    let results = (0..runs).map(|_| in_child(run_checker, case, path));
+pub fn measure(checker: Checker, case: &Case, path: &Path, runs: usize) -> Measured {
+    let results = (0..runs).map(|_| in_child(checker, case, path));
     results.reduce(Measured::best_of).expect("there is at least one run")
 }
 
-fn in_child(run_checker: Checker, case: &Case, path: &Path) -> Measured {
+fn in_child(checker: Checker, case: &Case, path: &Path) -> Measured {
     let own = std::env::current_exe().expect("the name of this program is known");
     let mut child = Command::new(own);
     child.args(["judge", case.name]).arg(path);
-    if run_checker == Checker::Peer {
+    if checker == Checker::Peer {
         child.arg("--peer");
     }
     match child.output() {
@@ -53,11 +53,11 @@ fn in_child(run_checker: Checker, case: &Case, path: &Path) -> Measured {
 
 /// Checks a file in this process.
 pub fn check_here(
-    run_checker: Checker,
+    checker: Checker,
     case: &Case,
     path: &Path,
 ) -> Result<Measured, Box<dyn std::error::Error>> {
-    match run_checker {
+    match checker {
         Checker::Ours => ours(case, path),
         Checker::Peer => {
             let limit = Some(PEER_MEMORY_BYTES);

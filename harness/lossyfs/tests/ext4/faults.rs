@@ -21,12 +21,6 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     // Another fsync succeeds, and writes nothing.
     ("append b 4096; fail_fsync b; fsync b; copy b c", "[0, 5, 0, 0]", "b: 0x4096, c: 1x4096,"),
-    // Writing the data again saves it.
-    (
-        "append b 4096; fail_fsync b; write b 0 4096; fsync b; copy b c",
-        "[0, 5, 0, 0, 0]",
-        "b: 3x4096, c: 3x4096,",
-    ),
     (
         "statvfs; fill; statvfs; mkdir e; create b; write a 90000 9; fallocate d/a 99000",
         "[0, 0, 28, 28, 28, 28, 28]",
@@ -78,12 +72,30 @@ fn failed_fsync_and_full_disk_have_the_same_effect_on_ext4_and_in_the_model() {
     }
 }
 
+/// Kernels differ. On Linux 6.18.44, the blocks of the failed write stay marked as unwritten, so
+/// ext4 loses the second write too.
 #[test]
-fn write_to_the_page_of_a_failed_fsync_saves_it_only_on_ext4() {
+fn write_to_the_page_of_a_failed_fsync_saves_at_least_itself_in_the_model() {
     let Some(ext4) = Ext4::new().filter(|_| installed("fstrim")) else { return };
-    let operations = operations("append b 5000; fail_fsync b; append b 9; fsync b");
-    let real = || describe(&ext4.run_with_faults(&operations).kept);
-    assert!((0..ATTEMPTS).any(|_| real().contains("b: 0x4096 1x904 3x9,")), "{}", real());
-    let model = describe(&run_model(DirectoryEntries::Ext4, &operations).0.kept);
-    assert!(model.contains("b: 0x5000 3x9,"), "{model}");
+    for (sequence, in_model, on_ext4) in [
+        (
+            "append b 4096; fail_fsync b; write b 0 4096; fsync b; copy b c",
+            "b: 3x4096, c: 3x4096,",
+            ["b: 3x4096, c: 3x4096,", "b: 0x4096, c: 3x4096,"],
+        ),
+        (
+            "append b 5000; fail_fsync b; append b 9; fsync b",
+            "b: 0x5000 3x9,",
+            ["b: 0x4096 1x904 3x9,", "b: 0x5009,"],
+        ),
+    ] {
+        let operations = operations(sequence);
+        let has = |outcome: Outcome, expected: &[&str]| {
+            let kept = describe(&outcome.kept);
+            println!("{sequence}: {} {kept}", outcome.errors);
+            outcome.errors.starts_with("[0, 5, 0, 0") && expected.iter().any(|it| kept.contains(it))
+        };
+        assert!((0..ATTEMPTS).any(|_| has(ext4.run_with_faults(&operations), &on_ext4)));
+        assert!(has(run_model(DirectoryEntries::Ext4, &operations).0, &[in_model]));
+    }
 }

@@ -106,9 +106,13 @@ pub fn write_error(text: &str) {
     };
 }
 
-/// Writes all further messages of [`err`] to a new file.
+/// Writes all further messages of [`err`] to a new file. That stays locked until the process
+/// exits, so a reader can wait for the last message.
 pub fn log_errors_to(path: &Path) -> std::io::Result<()> {
-    let _ = ERROR_LOG.set(File::create(path)?);
+    let log = File::create(path)?;
+    // Not every file system has locks.
+    let _ = log.try_lock();
+    let _ = ERROR_LOG.set(log);
     Ok(())
 }
 

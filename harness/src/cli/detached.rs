@@ -4,6 +4,7 @@
 //! and `up` responds with a byte if it can pass that on. Without the byte, no caller knows of the
 //! cluster, so it ends.
 
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
 use std::os::fd::{AsFd, OwnedFd};
@@ -16,6 +17,7 @@ use std::time::Duration;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::console::{err, log_errors_to};
+use faultline_base::lock::Lock;
 use faultline_os::ledger::ProcessIdentity;
 use faultline_os::processes::open_files;
 use faultline_os::session::{Stream, Streams};
@@ -101,6 +103,12 @@ pub(super) fn serve(owner: ProcessIdentity, run: Receiver<PathBuf>) -> io::Resul
 /// Whether `faultline up` has started this run.
 pub(super) fn is_detached(run: &Path) -> bool {
     run.join(LOG).exists()
+}
+
+/// Waits until the harness in the background has exited, if the run has one. It writes the error
+/// that ended the run only after it has released the run directory.
+pub(super) fn await_exit(run: &Path) {
+    drop(File::open(run.join(LOG)).map(Lock::wait));
 }
 
 /// Prints what the harness of a run has written in the background.

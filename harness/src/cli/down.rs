@@ -12,7 +12,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_results::report::{Outcome, RunRecord};
 use faultline_results::stored::read_verdict;
 
-use super::detached::show_messages;
+use super::detached::{await_exit, show_messages};
 use super::live::{default_run, end_cluster};
 use super::output::{ReportOutput, WarningArguments};
 use super::{Exit, run_failed};
@@ -38,6 +38,7 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     end_cluster(&run)?;
     // A cluster that has ended by itself may still be checked.
     drop(File::open(&run).map(Lock::wait));
+    await_exit(&run);
     show_messages(&run);
     let mut record = stored(&run).map_err(run_failed)?;
     warnings.apply(&mut record).map_err(run_failed)?;

@@ -20,6 +20,7 @@ pub mod availability;
 pub mod commands;
 pub mod consensus;
 pub mod convergence;
+pub mod degradation;
 pub mod durable_copies;
 pub mod evidence;
 pub mod faults_effective;
@@ -35,7 +36,6 @@ pub mod run_complete;
 pub mod skipped_checks;
 pub mod slow_host;
 pub mod state_digests;
-pub mod throughput;
 pub mod writes;
 
 pub mod excuses;

@@ -36,6 +36,9 @@ pub const NAME: &str = "state-digests";
 /// The name of the lines with a digest from during the run.
 pub const SAMPLE: &str = "digest-sample";
 
+/// The name of the lines with only the index of a node.
+pub const APPLIED_INDEX: &str = "applied-index";
+
 /// A digest of the state of a node.
 struct Digest<'a> {
     node: &'a str,
@@ -184,7 +187,7 @@ fn why_absent(event: &Event) -> String {
 }
 
 /// Reads an index, which recorders also write as `"41"` or `41.0`.
-fn whole_number(index: &Value) -> Option<u64> {
+pub(crate) fn whole_number(index: &Value) -> Option<u64> {
     let text = index.as_str().map_or_else(|| index.to_string(), str::to_string);
     text.strip_suffix(".0").unwrap_or(&text).parse().ok()
 }

@@ -8,7 +8,8 @@ use checker_base::history::{History, Tuples};
 use checker_base::input::InputLimits;
 use checker_base::models::Model;
 use checker_base::trace::{self, Trace};
-use checker_run_checks::incidents::incidents;
+use checker_run_checks::incidents;
+use checker_timeline::baseline::calms;
 use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 
@@ -39,7 +40,7 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
     let mut checked = evaluate(&history, &path, model, &settings, Some(&run))?;
 
     // The rest says what the verdict is worth. Warnings refer to incidents, so those come first.
-    checked.verdict.incidents = incidents(&history, &run.demands);
+    checked.verdict.incidents = incidents::of_run(&history, &run.demands, &run.calms, &run.host);
     run_warnings::add(&mut checked.verdict, &history, &run);
     checked.coverage = coverage::reached(&history, &run.traces);
     Ok(Analysis::new(checked, Vec::new(), Vec::new()))
@@ -59,13 +60,15 @@ fn read_run(
     let is_running = history.phase("end").is_none();
     let wire = if is_running { Vec::new() } else { read_traces(&directory.join("wire"), limits)? };
 
+    let demands = file.demands.unwrap_or_else(|| Demands::of(history));
     Ok(Run {
         traces,
         wire,
         host: Host::of(history, file.plan.options.slow_host),
         growing: is_running.then_some(trace_directory),
         plan: file.plan,
-        demands: file.demands.unwrap_or_else(|| Demands::of(history)),
+        calms: calms(history, &demands),
+        demands,
         skipped: file.skipped,
         is_simulated: file.is_simulated,
     })

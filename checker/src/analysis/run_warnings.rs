@@ -13,7 +13,7 @@ use crate::checks::Run;
 pub(super) fn add(verdict: &mut RunVerdict, history: &History, run: &Run) {
     let limits =
         OutageLimits { tolerated: tolerated_outage(run, verdict), of_writes: write_limit(run) };
-    for warning in warnings(history, &run.demands, &run.host, &verdict.incidents, limits) {
+    for warning in warnings(run.degradation(history), &verdict.incidents, limits) {
         if run.demands.allowed_warnings.contains(&warning.kind) {
             verdict.allowed_warnings.push(warning);
         } else {

@@ -1,6 +1,7 @@
 //! What a check can read.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use checker_algorithms::linearizability::Limits;
 use checker_algorithms::transactions::Consistency;
@@ -8,7 +9,9 @@ use checker_base::history::History;
 use checker_base::models::Model;
 use checker_base::report::Report;
 use checker_base::trace::Trace;
+use checker_run_checks::degradation::Degradation;
 use checker_run_checks::skipped_checks::Skipped;
+use checker_timeline::baseline::{Calm, DEFAULT_LIMIT};
 use checker_timeline::demands::Demands;
 use checker_timeline::host::Host;
 
@@ -52,9 +55,19 @@ pub(crate) struct Run {
     /// and the run has ended.
     pub(crate) wire: Vec<Trace>,
     pub(crate) host: Host,
+    /// How the system served between its faults.
+    pub(crate) calms: Vec<Calm>,
     /// The directory of the traces, if the run still goes on.
     pub(crate) growing: Option<PathBuf>,
     pub(crate) is_simulated: bool,
+}
+
+impl Run {
+    /// Returns what is needed to compare its history with the baseline.
+    pub(crate) fn degradation<'a>(&'a self, history: &'a History) -> Degradation<'a> {
+        let limit = Duration::from_nanos(self.plan.expect.recovers_within.unwrap_or(DEFAULT_LIMIT));
+        Degradation { history, demands: &self.demands, host: &self.host, calms: &self.calms, limit }
+    }
 }
 
 impl<'a> Input<'a> {

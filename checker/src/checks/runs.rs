@@ -10,7 +10,6 @@ use checker_base::trace::Trace;
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::{follower_reads, split_votes};
 use checker_run_checks::excuses::crashes::Contract;
-use checker_run_checks::throughput::Comparison;
 use checker_run_checks::writes::Writes;
 use checker_run_checks::{
     availability, commands, durable_copies, evidence, faults_effective, final_reads,
@@ -68,18 +67,16 @@ pub(super) struct Recovery;
 impl Check for Recovery {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Some(run) = input.run else { return Ok(Output::default()) };
-        let comparison = Comparison::of(input.history, &run.demands, &run.host);
+        let degradation = run.degradation(input.history);
         let Some(within) = run.plan.expect.recovers_within.map(Duration::from_nanos) else {
-            let remark = comparison.map(|it| (availability::NAME, it.text));
+            let remark = degradation.remark().map(|text| (availability::NAME, text));
             return Ok(Output { remark, ..Output::default() });
         };
 
         // The rate matters only if the system served again in time.
         let mut report = served_in_time(input, run, within);
-        if report.verdict == Verdict::Valid
-            && let Some(comparison) = comparison
-        {
-            report = comparison.add_to(report, &run.demands, within);
+        if report.verdict == Verdict::Valid {
+            report = degradation.add_to(report);
         }
         Ok(report.into())
     }

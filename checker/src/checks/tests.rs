@@ -127,6 +127,7 @@ fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
         plan: serde_json::from_str(plan).unwrap(),
         demands: Default::default(),
         skipped: Default::default(),
+        calms: Vec::new(),
         traces: Vec::new(),
         wire: Vec::new(),
         host: Host::of(&history, None),

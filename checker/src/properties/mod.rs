@@ -11,9 +11,9 @@ mod released;
 pub use checker_base::options::CheckOptions;
 pub use checker_base::options::Options;
 pub use checker_run_checks::consensus::disk_repairs;
-pub use checker_run_checks::state_digests::SAMPLE as DIGEST_SAMPLE;
+pub use checker_run_checks::state_digests::{APPLIED_INDEX, SAMPLE as DIGEST_SAMPLE};
 pub use checker_run_checks::{
-    commands, convergence, evidence, incidents, invariants, progress, recovery,
+    commands, convergence, degradation, evidence, incidents, invariants, progress, recovery,
 };
 pub use checker_timeline::conditions::Premise;
 pub use checker_timeline::responses::is_answer;

@@ -334,6 +334,14 @@ impl Conditions {
         node != leader && !self.is_healthy(leader, node)
     }
 
+    /// Whether a node and one that is ahead of it are both healthy members of a working cluster.
+    pub fn lets_catch_up(&self, node: &String, ahead: &String) -> bool {
+        let Some(voters) = self.healthy_voters(Premise::Majority) else { return false };
+        let is_healthy =
+            |node: &String| voters.contains(node) || self.is_untouched_non_voter(node, &voters);
+        is_healthy(node) && is_healthy(ahead)
+    }
+
     /// Whether faults touch so many links of a leader that it may never commit.
     pub fn may_keep_from_committing(&self, leader: &String) -> bool {
         !self.impaired.is_empty()

@@ -12,6 +12,7 @@ mod noise;
 mod responses;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use checker_base::history::{Cause, History, View};
 use checker_base::quantiles::duration;
@@ -29,6 +30,8 @@ use super::responses::is_served;
 pub const NAME: &str = "host";
 /// The figure of `host` with the time that the run lost, in nanoseconds.
 pub const LOST: &str = "lost_ns";
+/// The figure of `host` with the delay above which the host is slow.
+pub const BOUND: &str = "slow_after_ns";
 
 /// How long before and after its invocation the host matters to an operation, in nanoseconds.
 const AROUND: u64 = 1_000_000_000;
@@ -70,6 +73,11 @@ impl Host {
     /// The time that the run lost between two moments, in nanoseconds.
     pub(super) fn slow(&self, from: u64, to: u64) -> u64 {
         lost(&self.losses, from, to)
+    }
+
+    /// Lists the times of which the run lost a part.
+    pub fn slow_times(&self) -> Vec<Range<u64>> {
+        self.losses.iter().map(Loss::time).collect()
     }
 
     /// Returns an excuse if the host was slow for most of the time between two moments.
@@ -192,7 +200,7 @@ impl Host {
             ("scheduling".to_string(), each(|both| both.0)),
             ("fsync".to_string(), each(|both| both.1)),
             ("processors_waited".to_string(), json!(self.longest_waits())),
-            ("slow_after_ns".to_string(), json!(self.bound)),
+            (BOUND.to_string(), json!(self.bound)),
         ])
     }
 }

@@ -2,38 +2,45 @@
 
 use std::collections::BTreeSet;
 
-use checker_base::history::History;
+use checker_base::history::{Event, History};
 use checker_base::nemesis::FaultLine;
 
 /// When which node was first seen to lead.
 pub struct Leaders<'a>(Vec<(u64, &'a String)>);
 
+/// Follows the lines of a history, and says which of them name a new leader.
+#[derive(Debug, Default)]
+pub(crate) struct Succession {
+    claims: BTreeSet<(Option<String>, Option<u64>)>,
+    term: Option<u64>,
+    has_restart: bool,
+}
+
+impl Succession {
+    pub(crate) fn note<'a>(&mut self, line: &'a Event) -> Option<&'a String> {
+        self.has_restart |= FaultLine::of(line).nodes().any(|node| node.new_pid().is_some());
+        if line.f != "leader" {
+            return None;
+        }
+        let term = line.value["term"].as_u64();
+        let is_repeated = !self.claims.insert((line.node.clone(), term));
+        // The highest term wins: a deposed leader may be seen late, or claim its term again after
+        // a pause. Only nodes that restart can begin to count anew.
+        let may_count_anew = self.has_restart && !is_repeated;
+        if term.is_some() && term < self.term && !may_count_anew {
+            return None;
+        }
+        self.has_restart = false;
+        self.term = term;
+        line.node.as_ref()
+    }
+}
+
 impl<'a> Leaders<'a> {
     pub fn of(history: &'a History) -> Self {
-        let mut leaders = Vec::new();
-        let mut claims = BTreeSet::new();
-        let mut current_term = None;
-        let mut has_restart = false;
-        for line in history.nemesis() {
-            has_restart |= FaultLine::of(line).nodes().any(|node| node.new_pid().is_some());
-            if line.f != "leader" {
-                continue;
-            }
-            let term = line.value["term"].as_u64();
-            let is_repeated = !claims.insert((&line.node, term));
-            // The highest term wins: a deposed leader may be seen late, or claim its term again
-            // after a pause. Only nodes that restart can begin to count anew.
-            let may_count_anew = has_restart && !is_repeated;
-            if term.is_some() && term < current_term && !may_count_anew {
-                continue;
-            }
-            has_restart = false;
-            current_term = term;
-            if let Some(node) = &line.node {
-                leaders.push((line.time, node));
-            }
-        }
-        Self(leaders)
+        let mut succession = Succession::default();
+        let lines = history.nemesis().iter();
+        Self(lines.filter_map(|line| Some((line.time, succession.note(line)?))).collect())
     }
 
     /// Returns the last node that was seen to lead until a time.

@@ -1,8 +1,8 @@
 //! The single writer of the history: one process and one clock write one line for each event, as it
 //! happens.
 
+mod baseline;
 mod feed;
-mod rates;
 mod service;
 mod slow_time;
 mod writes;
@@ -15,9 +15,11 @@ use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker_base::history::{Access, Cause, Event, EventType, Process, Stage, operation_kind};
+use checker_base::history::{Cause, Event, EventType, Process, Stage, operation_kind};
 use checker_base::nemesis::{self, FaultLine, Note};
 use checker_base::verdict::OutcomeCounts;
+use checker_timeline::baseline::Tracker;
+use checker_timeline::demands::Demands;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 use serde_json::Value;
@@ -25,7 +27,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub use self::feed::Feed;
-use self::rates::Rates;
 use self::service::Nodes;
 pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
@@ -67,7 +68,7 @@ struct State {
     counts: BTreeMap<String, OutcomeCounts>,
     /// What nodes did for clients.
     nodes: Nodes,
-    rates: Rates,
+    tracker: Tracker,
     /// The current phase of the run.
     phase: String,
     /// The open operation of each process.
@@ -168,7 +169,7 @@ impl Recorder {
             next_index: 0,
             counts: BTreeMap::new(),
             nodes: Nodes::default(),
-            rates: Rates::default(),
+            tracker: Tracker::new(Demands::default().share_of_baseline()),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
             requested: BTreeMap::new(),
@@ -357,6 +358,7 @@ impl State {
         }
         self.next_index += 1;
         self.count(event, cause);
+        baseline::track(&mut self.tracker, event, cause);
     }
 
     /// Updates the figures of the progress line.
@@ -381,17 +383,12 @@ impl State {
             if let Some(node) = &event.node {
                 self.nodes.note_invocation(node);
             }
-            self.rates.note_invocation(&self.phase, event.time);
             let open = Open { phase: self.phase.clone(), at: event.time, node: event.node.clone() };
             self.open.insert(event.process, open);
             return;
         }
         let is_served = event.event_type == EventType::Ok
             || event.event_type == EventType::Fail && cause == Some(Cause::State);
-        if is_served {
-            let access = Access::in_run(kind, event.key.is_some());
-            self.rates.note_success(access, event.time, self.nodes.had_fault());
-        }
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {
                 self.served.entry(self.phase.clone()).or_default().insert(kind.into());

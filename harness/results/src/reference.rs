@@ -207,7 +207,7 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
     ),
     (
         recovery::NAME,
-        "The cluster recovered soon after the last fault (`recovers_within`, `recovers_to`).",
+        "The cluster recovered soon after its faults (`recovers_within`, `recovers_to`).",
     ),
     (convergence::NAME, "In the end, every member has the whole log."),
     (progress::NAME, "Operations succeeded while a majority was healthy."),

@@ -98,6 +98,47 @@ fn incident_of<'a>(
 }
 
 impl Entry<'_> {
+    /// Names the anomaly for a headline: `12 stale reads on the isolated leader n2`. Returns nothing
+    /// unless its kind has a name, and clients saw it.
+    pub(crate) fn anomaly(&self) -> Option<String> {
+        let ViolationGroup { kind, count, located, nodes, is_loss, is_lower_bound, .. } =
+            &self.group;
+        if self.class != Class::Safety || self.proof.operations.is_empty() || kind.contains('…') {
+            return None;
+        }
+        let what = match (self.is_countable(), is_lower_bound) {
+            (true, false) => counted(*count as u64, kind),
+            (true, true) => format!("at least {}", counted(*count as u64, kind)),
+            (false, _) => kind.clone(),
+        };
+        // The nodes of a loss are those that last had the data.
+        let is_on_one_node = nodes.len() == 1 && located == count && !is_loss;
+        match nodes.first() {
+            Some(node) if is_on_one_node => Some(format!("{what} on {}{node}", self.role_of(node))),
+            _ => Some(what),
+        }
+    }
+
+    fn is_countable(&self) -> bool {
+        self.group.is_loss || self.group.kind == STALE_READ
+    }
+
+    /// Returns the words before the name of a node, if it had led before the incident.
+    fn role_of(&self, node: &String) -> &'static str {
+        let Some((_, incident)) = self.incident else { return "" };
+        let during = incident.began..=incident.healed.unwrap_or(u64::MAX);
+        let is_during = self.group.from.is_some_and(|from| during.contains(&from));
+        if incident.leader_before.as_ref() != Some(node) || !is_during {
+            ""
+        } else if incident.leader_isolated {
+            "the isolated leader "
+        } else if incident.leader_after.as_ref() != Some(node) {
+            "the former leader "
+        } else {
+            "the leader "
+        }
+    }
+
     /// Introduces the proof.
     pub(crate) fn lead_in(&self) -> &'static str {
         let ViolationGroup { count, located, is_loss, from, .. } = self.group;
@@ -113,9 +154,8 @@ impl Entry<'_> {
 impl std::fmt::Display for Entry<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let ViolationGroup { kind, count, located, nodes, from, to, is_loss, .. } = &self.group;
-        let is_noun = *is_loss || kind == STALE_READ;
         let mut parts = vec![match count {
-            _ if is_noun => counted(*count as u64, kind),
+            _ if self.is_countable() => counted(*count as u64, kind),
             // A fingerprint with its gaps says less than the proof.
             _ if kind.contains('…') => {
                 format!("{} of {}", counted(*count as u64, "violation"), self.check)
@@ -201,24 +241,42 @@ impl IncidentRow<'_> {
     }
 
     pub(crate) fn remarks(&self) -> String {
-        let Incident { exited, healed, recovered, slow_ns, degraded, permanent, .. } =
-            self.incident;
+        let Incident { exited, healed, recovered, degraded, permanent, .. } = self.incident;
         let has_faults = !self.faults.is_empty();
         let could_recover = !has_faults || healed.is_some() && !permanent;
-        let exited = Vec::from_iter(exited.iter().cloned()).join(", ");
-        let remarks = [
-            (
-                self.has_first_violation,
-                if self.may_be_later { "← lost here or later" } else { "← violations begin" },
-            ),
-            (!exited.is_empty(), &format!("{exited} exited")),
-            (*permanent, "never healed"),
-            (*degraded, "below the baseline"),
-            (slow_ns.is_some(), &format!("below the baseline for {}", gap(*slow_ns))),
-            (could_recover && recovered.is_none() && !degraded, "no recovery"),
-            (has_faults && self.faults.iter().all(|fault| !fault.effective), "no effect"),
-        ];
-        Vec::from_iter(remarks.iter().filter(|(applies, _)| *applies).map(|(_, it)| *it)).join("; ")
+
+        let mut remarks: Vec<String> = Vec::new();
+        if self.has_first_violation {
+            let mark =
+                if self.may_be_later { "← lost here or later" } else { "← violations begin" };
+            remarks.push(mark.into());
+        }
+        if !exited.is_empty() {
+            remarks.push(format!("{} exited", Vec::from_iter(exited.iter().cloned()).join(", ")));
+        }
+        if *permanent {
+            remarks.push("never healed".into());
+        }
+        remarks.extend(self.below_baseline());
+        if could_recover && recovered.is_none() && !degraded {
+            remarks.push("no recovery".into());
+        }
+        if has_faults && self.faults.iter().all(|fault| !fault.effective) {
+            remarks.push("no effect".into());
+        }
+        remarks.join("; ")
+    }
+
+    /// `below the baseline for 6.0 s (writes of k0: 0 of 112 succeeded; before, 40 of 40)`
+    fn below_baseline(&self) -> Option<String> {
+        let Incident { slow_ns, degraded, shortfall, .. } = self.incident;
+        let length = match slow_ns {
+            Some(length) => format!(" for {}", tenths(*length)),
+            None if *degraded => String::new(),
+            None => return None,
+        };
+        let what = shortfall.as_ref().map(|what| format!(" ({what})")).unwrap_or_default();
+        Some(format!("below the baseline{length}{what}"))
     }
 }
 

@@ -22,7 +22,7 @@ use faultline_search::campaign::{Known, Shard};
 use faultline_search::nights::{Compared, Nights};
 use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
-use faultline_search::shrink::Reproduction;
+use faultline_search::shrink::{Reproduction, unchecked_outage};
 use faultline_spec::workload::Fault;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
@@ -261,6 +261,9 @@ fn fingerprints(directory: &Path, finding: &Finding) -> BTreeSet<String> {
     }
     let check = check_of(&finding.fingerprint);
     let verdict = finding.run.as_ref().and_then(|run| read_verdict(&directory.join(run)).ok()?);
-    let violated = verdict.and_then(|verdict| verdict.check(check)?.fingerprints().pop());
-    [violated.unwrap_or_else(|| check.into())].into()
+    let Some(verdict) = verdict else { return [check.into()].into() };
+    let violated = verdict.check(check).and_then(|check| check.fingerprints().pop());
+    // A stuck replica violates no check, and neither does a higher latency.
+    let wanted = violated.or_else(|| unchecked_outage(&verdict));
+    [wanted.unwrap_or_else(|| check.into())].into()
 }

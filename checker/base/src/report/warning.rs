@@ -41,9 +41,12 @@ pub enum WarningKind {
     /// A healthy majority accepted no write for over 5 s. Say how long an outage may be with
     /// `expect.progress`, or set that to `off`.
     WriteOutage,
-    /// After the heal, operations succeeded at less than half the rate before the first fault.
-    /// `expect.recovers_to` makes that a failure.
+    /// After an incident, the system did not serve as it did before within `recovers_within`: it
+    /// had more errors, less than half the rate, or ten times the latency. `expect.recovers_to`
+    /// makes a lower rate a failure.
     Degraded,
+    /// A healthy replica applied no entry for `recovers_within`, although another was ahead.
+    StuckReplica,
     /// No write was acknowledged before the last fault began, so there was no data to lose.
     NoWriteBeforeFaults,
     /// The run tested little: the clients reached less than a tenth of `clients.rate`, and fewer
@@ -112,7 +115,10 @@ impl Warning {
 
     /// Whether it is about the system, and not about the workload.
     pub fn is_outage(&self) -> bool {
-        matches!(self.kind, WarningKind::WriteOutage | WarningKind::Degraded)
+        matches!(
+            self.kind,
+            WarningKind::WriteOutage | WarningKind::Degraded | WarningKind::StuckReplica
+        )
     }
 }
 

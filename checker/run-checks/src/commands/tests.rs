@@ -246,13 +246,14 @@ fn control_tests_ok_output_unless_it_cannot_run_or_the_run_has_no_faults() {
 #[track_caller]
 fn warnings_of_pass(outline: &Value, steps: Value) -> String {
     passes(outline.clone(), steps.clone());
-    let warnings = warnings(
-        &history(outline.clone(), steps),
-        &Default::default(),
-        &Default::default(),
-        &[],
-        Default::default(),
-    );
+    let degradation = crate::degradation::Degradation {
+        history: &history(outline.clone(), steps),
+        demands: &Default::default(),
+        host: &Default::default(),
+        calms: &[],
+        limit: Default::default(),
+    };
+    let warnings = warnings(degradation, &[], Default::default());
     warnings.into_iter().map(|it| it.kind.name()).collect()
 }
 

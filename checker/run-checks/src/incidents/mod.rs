@@ -6,6 +6,7 @@
 //!
 //! No excuse depends on an incident, so a longer one excuses nothing more.
 
+mod comparison;
 mod end;
 mod unprovoked;
 
@@ -13,9 +14,12 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{History, Outcome, Stage, View};
 use checker_base::sort::SharedSort;
+use checker_timeline::baseline::{Calm, calms};
+use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
 use checker_timeline::gaps::{self, Gap};
+use checker_timeline::host::Host;
 use checker_timeline::leaders::Leaders;
 use checker_timeline::responses::is_served;
 use checker_timeline::shard_leaders::ShardLeaders;
@@ -23,6 +27,7 @@ use checker_timeline::suite::is_single_test;
 use checker_timeline::symptoms::Processes;
 use serde::{Deserialize, Serialize};
 
+pub use self::comparison::NotCompared;
 use self::end::{End, Recovery};
 
 /// An entry of `incidents` in `verdict.json`. Times are nanoseconds since the run began.
@@ -44,11 +49,20 @@ pub struct Incident {
     /// Whether the system served again, but never got back to its baseline.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub degraded: bool,
+    /// What had not returned in either case.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shortfall: Option<String>,
+    /// Why it is not known whether the system got back to its baseline.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_compared: Option<NotCompared>,
     /// Whether one of its faults lasted until the nodes were stopped.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub permanent: bool,
     /// The last node that was seen to lead before it.
     pub leader_before: Option<String>,
+    /// Whether that node went on running, cut off from a majority that could replace it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub leader_isolated: bool,
     /// Those that were elected in between, in order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaders_between: Vec<String>,
@@ -71,7 +85,15 @@ impl Incident {
 
 /// Derives the incidents of a history, in order.
 pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
-    let mut incidents = of_faults(history, demands);
+    of_run(history, demands, &calms(history, demands), &Host::default())
+}
+
+/// The same for a run, whose calm times and host are known.
+pub fn of_run(history: &History, demands: &Demands, calms: &[Calm], host: &Host) -> Vec<Incident> {
+    let mut incidents = of_faults(history, demands, calms);
+    if !calms.is_empty() {
+        comparison::add(&mut incidents, calms, host);
+    }
     incidents.extend(unprovoked::between(&incidents, history, demands));
     if incidents.is_empty() {
         return incidents;
@@ -79,20 +101,23 @@ pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
 
     incidents.shared_sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
+    add_isolations(&mut incidents, history);
     add_gaps(&mut incidents, history, demands);
     add_exits(&mut incidents, history);
     incidents
 }
 
 /// Returns the incidents that faults began, with only their faults and times.
-fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
+fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
     let planned = |id: &str| plans.get(&Some(id)).map_or(0, |plan| plan.time);
     let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
     let mut faults = injected.map(|fault| (planned(&fault.id), fault)).peekable();
-    let Some((first, _)) = faults.peek() else { return Vec::new() };
+    if faults.peek().is_none() {
+        return Vec::new();
+    }
 
-    let recovery = Recovery::of(history, demands, *first);
+    let recovery = Recovery::of(history, demands, calms);
     let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
 
     let mut incidents: Vec<Incident> = Vec::new();
@@ -141,6 +166,18 @@ fn add_leaders(incidents: &mut [Incident], history: &History) {
             incident.leaders_between = between.iter().map(|(_, node)| (*node).clone()).collect();
         }
         next = began;
+    }
+}
+
+fn add_isolations(incidents: &mut [Incident], history: &History) {
+    for Period { from, conditions } in periods(history) {
+        let begun = incidents.partition_point(|incident| incident.began <= from);
+        if let Some(incident) = incidents[..begun].last_mut()
+            && let Some(leader) = &incident.leader_before
+        {
+            incident.leader_isolated |=
+                conditions.is_up(leader) && conditions.call_for_failover(leader);
+        }
     }
 }
 

@@ -11,7 +11,6 @@ use checker_timeline::pauses::writes_held;
 use checker_timeline::responses::is_served;
 
 use super::super::evidence::ZERO_AS_MISSING;
-use super::super::throughput::Comparison;
 use super::Run;
 
 /// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
@@ -23,15 +22,8 @@ const OUTAGE_MAX: u64 = 5_000_000_000;
 const RATE_SHARE_MIN: f64 = 0.1;
 const RATE_ENOUGH: f64 = 10.0;
 
-/// With `recovers_to`, the check `recovery` reports it.
 pub(super) fn degraded(run: &Run<'_>) -> Vec<String> {
-    if run.demands.recovers_to.is_some() {
-        return Vec::new();
-    }
-    match Comparison::of(run.history, run.demands, run.host) {
-        Some(comparison) if comparison.is_degraded() => vec![comparison.text],
-        _ => Vec::new(),
-    }
+    Vec::from_iter(run.degradation.warning())
 }
 
 pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {

@@ -2,6 +2,7 @@
 
 mod clients;
 mod faults;
+mod replicas;
 
 use checker_base::history::History;
 use checker_base::report::{Warning, WarningKind as Kind};
@@ -12,6 +13,7 @@ use checker_timeline::responses::is_served;
 use checker_timeline::suite::Outline;
 
 use super::commands::{Suite, warnings as suite};
+use super::degradation::Degradation;
 use super::incidents::Incident;
 
 /// A reason for a warning.
@@ -52,8 +54,13 @@ const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::Degraded,
         find: Find::Always(clients::degraded),
-        advice: "look for the cause with `faultline logs`; `expect: { recovers_to: 50% }` makes \
-                 this a failure",
+        advice: "look for the cause with `faultline logs`, or raise `recovers_within` if the \
+                 system may take longer",
+    },
+    Row {
+        kind: Kind::StuckReplica,
+        find: Find::Always(replicas::stuck),
+        advice: "the cluster has lost a copy, so look for the cause with `faultline logs`",
     },
     Row {
         kind: Kind::WriteOutage,
@@ -129,6 +136,7 @@ struct Run<'a> {
     history: &'a History,
     demands: &'a Demands,
     host: &'a Host,
+    degradation: Degradation<'a>,
     incidents: &'a [Incident],
     periods: Vec<Period>,
     limits: OutageLimits,
@@ -145,13 +153,13 @@ pub struct OutageLimits {
 
 /// Returns the warnings of a run, given the limits of its workload.
 pub fn warnings(
-    history: &History,
-    demands: &Demands,
-    host: &Host,
+    degradation: Degradation<'_>,
     incidents: &[Incident],
     limits: OutageLimits,
 ) -> Vec<Warning> {
-    let run = Run { history, demands, host, incidents, periods: periods(history), limits };
+    let Degradation { history, demands, host, .. } = degradation;
+    let periods = periods(history);
+    let run = Run { history, demands, host, degradation, incidents, periods, limits };
     let has_commands = Outline::of(history).is_some();
     let suite = if has_commands { Suite::read(history).ok() } else { None };
     let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));

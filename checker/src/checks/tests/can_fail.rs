@@ -68,6 +68,7 @@ fn report(case: &Case, is_broken: bool) -> Option<Report> {
         plan,
         demands: Demands::of(&history),
         skipped: Default::default(),
+        calms: Vec::new(),
         traces: with_digests(traces(&choose(&case.traces, is_broken).replace(';', "\n")), model),
         wire: traces(&choose(&case.wire, is_broken).replace(';', "\n")),
         growing: None,

@@ -1,5 +1,7 @@
 //! Computes the time that a run lost to its host, from measurements of about a second each.
 
+use std::ops::Range;
+
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -91,6 +93,12 @@ pub(super) fn losses(
 pub(super) fn lost(losses: &[Loss], from: u64, to: u64) -> u64 {
     let within = |loss: &Loss| to.min(loss.to).saturating_sub(from.max(loss.from)) as f64;
     losses.iter().map(|loss| loss.share * within(loss)).sum::<f64>().round() as u64
+}
+
+impl Loss {
+    pub(super) fn time(&self) -> Range<u64> {
+        self.from..self.to.max(self.from)
+    }
 }
 
 impl Noise {

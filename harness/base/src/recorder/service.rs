@@ -179,10 +179,6 @@ impl Nodes {
         }
     }
 
-    pub(super) fn had_fault(&self) -> bool {
-        self.first_fault.is_some()
-    }
-
     pub(super) fn note_invocation(&mut self, node: &str) {
         self.nodes.entry(node.into()).or_default().begun += 1;
     }

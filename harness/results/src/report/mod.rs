@@ -35,6 +35,7 @@ use faultline_base::{output_file, sanitize};
 use self::remarks::remarks;
 use crate::old_runs::OldRun;
 use crate::stored::read_verdict;
+use crate::story::Story;
 pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
@@ -256,7 +257,15 @@ fn reason(run_verdict: &RunVerdict) -> String {
         (1, _) => "; 1 more check is unknown".into(),
         (count, _) => format!("; {count} more checks are unknown"),
     };
-    format!("{}: {}{others}", check.name, check.detail)
+    let anomaly = anomaly(run_verdict, check).map(|it| it + "; ").unwrap_or_default();
+    format!("{}: {anomaly}{}{others}", check.name, check.detail)
+}
+
+/// Names the first anomaly that a check has found, unless its detail does.
+fn anomaly(run_verdict: &RunVerdict, check: &Report) -> Option<String> {
+    let story = Story::of(run_verdict, &[]);
+    let entry = story.entries.iter().find(|entry| entry.check == check.name)?;
+    if check.detail.contains(&entry.group.kind) { None } else { entry.anomaly() }
 }
 
 /// Describes a pass of a run in which a skipped check does not hold.

@@ -15,11 +15,28 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
     remarks.extend(next_step(verdict).map(|step| ("next", step)));
+    remarks.extend(not_compared(verdict).map(|note| ("note", note)));
     // The name is what `expect.allow_warnings` and `faultline explain` take.
     let named = |warning: &Warning| format!("{warning} [{}]", warning.kind.name());
     remarks.extend(verdict.warnings.iter().map(|warning| ("warning", named(warning))));
     remarks.extend(verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone())));
     remarks.into_iter()
+}
+
+/// Names the incidents of a pass after which the system was not compared with its baseline.
+fn not_compared(verdict: &RunVerdict) -> Option<String> {
+    if verdict.verdict != Verdict::Valid {
+        return None;
+    }
+    let numbered = (1..).zip(&verdict.incidents);
+    let mut all = numbered.filter_map(|(number, it)| Some((number, it.not_compared?)));
+    let (number, reason) = all.next()?;
+    let more = match all.count() {
+        0 => String::new(),
+        1 => "; nor was one more".into(),
+        count => format!("; nor were {count} more"),
+    };
+    Some(format!("incident {number} was not compared with a baseline, because {reason}{more}"))
 }
 
 /// Describes a hook that failed, unless the headline does. It may explain a violation.

@@ -2,7 +2,6 @@
 //! whether another fault would exceed the fault budget.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{CLIENTS, Damage};
@@ -46,13 +45,6 @@ impl FaultInjector {
         let to_clients = damage.impaired.iter().filter(|(a, b)| a == CLIENTS || b == CLIENTS);
         nodes.retain(|node| !to_clients.clone().any(|(from, to)| from == node || to == node));
         nodes
-    }
-
-    /// Returns when a fault last ended, or a node recovered.
-    pub(crate) fn unchanged_since(&mut self) -> Duration {
-        self.note_conditions();
-        let last_fault = self.system.recorder.last_fault().unwrap_or_default();
-        self.conditions_since.max(Duration::from_nanos(last_fault))
     }
 
     /// The processes of the nodes.
@@ -111,7 +103,7 @@ impl FaultInjector {
 
     /// Records the conditions (`docs/nemesis-lines.md`) if they have changed. The check `progress`
     /// uses them.
-    pub(super) fn note_conditions(&mut self) {
+    pub(crate) fn note_conditions(&mut self) {
         self.running.send_replace(self.system.cluster.running());
         let earlier = self.writes_without_nodes.take();
         let count = || earlier.unwrap_or_else(|| self.system.recorder.count_writes(None));
@@ -144,7 +136,7 @@ impl FaultInjector {
         }
         if value != self.conditions {
             let line = Line::nemesis("conditions", value.clone());
-            self.conditions_since = self.system.recorder.record(line);
+            self.system.recorder.record(line);
             self.conditions = value;
         }
     }

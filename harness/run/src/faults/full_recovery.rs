@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::properties::baseline::Baseline;
+use checker::properties::baseline::{Calm, RATE_PERIOD};
 use faultline_base::recorder::Recorder;
 use faultline_systems::System;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -25,8 +25,6 @@ pub(crate) struct FullRecovery {
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) system: Arc<dyn System>,
     pub(crate) steering: Arc<Steering>,
-    /// The share of the baseline that counts as recovered.
-    pub(crate) share: f64,
     /// The nodes whose digests are compared.
     pub(crate) replicas: Vec<String>,
 }
@@ -35,13 +33,14 @@ pub(crate) struct FullRecovery {
 struct Pause<'a>(&'a Steering);
 
 impl FullRecovery {
-    /// Waits until the rate is back. Before the first fault, it gives the clients, which began at
-    /// `start`, time for a baseline.
+    /// Waits until the system serves as it did before. Before the first fault, it gives the
+    /// clients, which began at `start`, time for a baseline.
     pub(super) async fn await_baseline(&self, start: Instant) {
-        let Some(healed) = self.recorder.last_fault().map(Duration::from_nanos) else {
-            return sleep_until(start + Baseline::WINDOW).await;
-        };
-        while !self.recorder.is_back_at_baseline(self.share, healed) {
+        if self.recorder.first_fault().is_none() {
+            return sleep_until(start + Duration::from_nanos(RATE_PERIOD)).await;
+        }
+        let is_back = |calm: &Calm| !calm.needs_more_operations();
+        while !self.recorder.compared(|tracker| tracker.current().is_none_or(is_back)) {
             sleep(PAUSE).await;
         }
     }

@@ -65,7 +65,6 @@ pub(crate) struct FaultInjector {
     pub(super) last_members: Option<Members>,
     /// The conditions that were recorded last.
     pub(super) conditions: Value,
-    pub(super) conditions_since: Duration,
     /// Set until the last heal, if no write may come right after that.
     pub(super) last_heal: Option<LastHeal>,
     /// Detects when the cluster needs an operator, if the system has one.
@@ -154,7 +153,6 @@ impl FaultInjector {
             last_operation: None,
             last_members: None,
             conditions: Value::Null,
-            conditions_since: Duration::ZERO,
             last_heal: None,
             outages: None,
             disk_use: DiskUse::default(),

@@ -5,7 +5,6 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::description::demands;
 use super::limits::{RECOVERY_LIMIT, recovery_wait};
 use super::test_bed::TestBed;
 use crate::faults::{FullRecovery, RecoveryWait};
@@ -19,7 +18,6 @@ impl TestBed {
             recorder: self.recorder.clone(),
             system: self.system.clone(),
             steering: self.clients.steering.clone(),
-            share: demands(workload).share_of_baseline(),
             replicas: replicas.cloned().collect(),
         });
         let is_strict = workload.expect.stall_limit.is_some();

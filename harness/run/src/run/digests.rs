@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use checker::history::Access;
+use checker::properties::APPLIED_INDEX;
 use faultline_base::recorder::Line;
 use faultline_base::sanitize::shortened;
 use faultline_spec::workload::Workload;
@@ -50,6 +51,9 @@ impl TestBed {
         let mut digests = self.digests(file).await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
+        if !are_equal(&digests, &untouched) {
+            self.record_indexes(&digests);
+        }
         while !digests.is_empty() && !are_equal(&digests, &untouched) {
             if stall.take_if(|stall| stall.has_passed() && !deadline.has_passed()).is_some() {
                 self.record_lagging_nodes().await;
@@ -74,6 +78,16 @@ impl TestBed {
         for (node, digest) in digests {
             let line = Line::nemesis("state-digest", value(digest, doubt));
             self.recorder.record(Line { node: Some(node), ..line });
+        }
+    }
+
+    /// Records where the replicas are as the wait begins, to show later which have stood still.
+    fn record_indexes(&self, digests: &Digests) {
+        for (node, digest) in digests {
+            if let Ok(StateDigest { index: Some(index), .. }) = digest {
+                let line = Line::nemesis(APPLIED_INDEX, json!({ "applied": index }));
+                self.recorder.record(Line { node: Some(node.clone()), ..line });
+            }
         }
     }
 

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::Baseline;
+use checker::properties::baseline::DEFAULT_LIMIT;
 use faultline_spec::plan::Action;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::ClientSpec;
 use faultline_systems::system_file::file::SystemFile;
 
+use super::baseline::EXTRA_WAIT;
 use crate::cluster::ELECTION_TIMEOUT_MS;
 use crate::suite;
 
@@ -15,7 +16,7 @@ use crate::suite;
 const SETTLE_LIMIT: Duration = Duration::from_secs(15);
 /// How long clients continue after the heal, waiting for the cluster to serve again. The workload
 /// can override this.
-pub(super) const RECOVERY_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const RECOVERY_LIMIT: Duration = Duration::from_nanos(DEFAULT_LIMIT);
 /// How long preparing the objects may take. No fault has happened yet at that point.
 pub(super) const PREPARE_LIMIT: Duration = Duration::from_secs(10);
 pub(super) const FINAL_READS_LIMIT: Duration = Duration::from_secs(10);
@@ -47,7 +48,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
         // The rate may stay below the baseline.
-        + 2 * (recovery + Baseline::WINDOW)
+        + 2 * (recovery + EXTRA_WAIT)
         + retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)

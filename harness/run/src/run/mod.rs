@@ -11,6 +11,7 @@
 //! This file has their order: `run_on` records and checks, `Run::record` starts and stops, and
 //! `Run::exercise` has the phases in between. `test_bed`, `phases` and `check` have the details.
 
+mod baseline;
 mod catch_up;
 mod chain;
 mod check;
@@ -34,7 +35,6 @@ mod secrets;
 mod shortage;
 mod simulate;
 mod test_bed;
-mod throughput;
 
 use anyhow::Context;
 use checker::analysis::RunVerdict;

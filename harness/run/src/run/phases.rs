@@ -148,7 +148,9 @@ impl TestBed {
         options: &Options,
         interrupt: &CancellationToken,
     ) -> Driving {
-        self.recorder.record(Line::nemesis(Demands::F, json!(demands(workload))));
+        let demands = demands(workload);
+        self.recorder.set_share_of_baseline(demands.share_of_baseline());
+        self.recorder.record(Line::nemesis(Demands::F, json!(demands)));
         self.injector.accept_requests();
 
         // An interruption ends only the faults. The clients work until `heal` stops them.

@@ -15,8 +15,10 @@ pub(super) enum Stall {
     Outage,
     /// A healthy majority acknowledges no write, in a system that can fail over.
     Majority,
-    /// The healed cluster stays below half of its baseline. Rates vary, so that has to recur.
+    /// The healed cluster stays below its baseline. Rates vary, so that has to recur.
     Degraded,
+    /// A healthy replica applies no entry, although another is ahead.
+    Replica,
     /// One node does not serve again. If it recurs, the search is unknown, as the run is.
     Node,
     /// Any other, which no guarantee may cover. Only ever a suspicion.
@@ -53,7 +55,7 @@ impl Observation {
 
 impl Stall {
     pub(super) fn of(fingerprint: &str) -> Option<Self> {
-        [Self::Outage, Self::Majority, Self::Degraded, Self::Node, Self::Other]
+        [Self::Outage, Self::Majority, Self::Degraded, Self::Replica, Self::Node, Self::Other]
             .into_iter()
             .find(|it| it.fingerprint() == fingerprint)
     }
@@ -63,6 +65,7 @@ impl Stall {
             Self::Outage => "recovery: the healed cluster does not serve again",
             Self::Majority => "progress: a healthy majority does not serve",
             Self::Degraded => "recovery: after the heal the system stayed below its baseline",
+            Self::Replica => "recovery: a healthy replica stands still",
             Self::Node => "a node does not serve again",
             Self::Other => "the cluster stalls",
         }
@@ -70,7 +73,7 @@ impl Stall {
 
     /// Whether it can be a finding.
     pub(super) fn is_outage(self) -> bool {
-        matches!(self, Self::Outage | Self::Majority | Self::Degraded)
+        matches!(self, Self::Outage | Self::Majority | Self::Degraded | Self::Replica)
     }
 
     /// Whether it can change the exit code.
@@ -82,7 +85,7 @@ impl Stall {
     pub(super) fn confirming(self, mut workload: Value) -> Value {
         match self {
             Self::Majority => with_progress_limit(workload),
-            Self::Outage | Self::Node => with_full_recovery_time(workload),
+            Self::Outage | Self::Replica | Self::Node => with_full_recovery_time(workload),
             Self::Degraded => {
                 workload["expect"]["recovers_to"] = "50%".into();
                 workload

@@ -55,7 +55,7 @@ pub(super) fn no_failover(state: &State) -> Option<Warning> {
 /// Whether a group proves no violation, such as a time limit that was exceeded rarely.
 pub(super) fn is_suspicion(group: &Group) -> bool {
     match group.stall() {
-        Some(Stall::Outage | Stall::Majority) => !group.is_established(),
+        Some(Stall::Outage | Stall::Majority | Stall::Replica) => !group.is_established(),
         Some(Stall::Node | Stall::Other) => true,
         Some(Stall::Degraded) | None => {
             group.is_timeout && !group.is_reproduced() && group.count < FREQUENT

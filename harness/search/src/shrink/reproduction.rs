@@ -11,6 +11,7 @@ use serde::Serialize;
 /// These stand for the fingerprints of what violates no check.
 const OUTAGE: &str = "outage";
 const DEGRADATION: &str = "degradation";
+const STUCK_REPLICA: &str = "stuck replica";
 
 /// Follows the status of a crash whose message is not known.
 const ANY_MESSAGE: &str = ", any message";
@@ -72,6 +73,7 @@ fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
     let warned = verdict.warnings.iter().filter_map(|warning| match warning.kind {
         WarningKind::WriteOutage => Some(OUTAGE),
         WarningKind::Degraded => Some(DEGRADATION),
+        WarningKind::StuckReplica => Some(STUCK_REPLICA),
         _ => None,
     });
     warned.chain(is_late.then_some(OUTAGE))

@@ -168,7 +168,7 @@ impl SystemSection {
     }
 
     /// Returns how to run the program for Maelstrom, if the nodes run one. Relative paths begin in
-    /// `folder`.
+    /// `directory`.
     pub fn maelstrom_program(&self, directory: &Path) -> Option<MaelstromProgram> {
         matches!(self.kind, Some(SystemKind::Maelstrom)).then(|| MaelstromProgram {
             program: self.program.clone().unwrap_or_default(),

@@ -56,7 +56,7 @@ pub fn of_passing_runs(run: &Path) -> Option<BTreeSet<u64>> {
     stored(run.canonicalize().ok()?.ancestors().nth(3)?).filter(|kinds| kinds.len() < PASSING_MAX)
 }
 
-/// Adds the kinds of a run that passed to those of the campaign or search in `folder`.
+/// Adds the kinds of a run that passed to those of the campaign or search in `directory`.
 pub fn add_passing_run(directory: &Path, run: &Path) -> io::Result<()> {
     let mut kinds = BTreeSet::new();
     for name in super::names(run) {

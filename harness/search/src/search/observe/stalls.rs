@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use checker::history::{Access, Event, Stage};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::baseline::Throughput;
-use checker::properties::{final_reads, nodes_alive, progress, recovery};
+use checker::properties::{degradation, final_reads, nodes_alive, progress, recovery};
 use checker::report::{Report, Warning, WarningKind};
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
@@ -54,7 +54,13 @@ impl Observed<'_> {
             return None;
         }
         // Of equally certain ones, the last is the worst.
-        let all = [self.unready_node(), self.degradation(), self.outage(), self.final_outage()];
+        let all = [
+            self.unready_node(),
+            self.degradation(),
+            self.stuck_replica(),
+            self.outage(),
+            self.final_outage(),
+        ];
         let stalled = all.into_iter().flatten().max_by_key(|it| it.certainty);
         Some(self.sighting_of(stalled.or_else(|| self.other_stall())?))
     }
@@ -208,11 +214,17 @@ impl Observed<'_> {
         })
     }
 
+    /// Whether the check `recovery` is about the rate, and not about an outage.
     fn is_below_baseline(&self) -> bool {
-        let mut lines = self.history.nemesis().iter().filter(|event| event.f == Throughput::F);
-        lines.any(|event| {
-            matches!(serde_json::from_value(event.value.clone()), Ok(Throughput::Below { .. }))
-        })
+        let has_ended_below =
+            matches!(Throughput::of(&self.history), Some((_, Throughput::Below { .. })));
+        has_ended_below || self.check(recovery::NAME).is_some_and(degradation::is_violated_in)
+    }
+
+    /// An index that does not move needs no repetition, because no luck explains it.
+    fn stuck_replica(&self) -> Option<Stalled> {
+        let warning = self.warning(WarningKind::StuckReplica)?;
+        Some(Stalled::new(Stall::Replica, Certainty::Violation, &warning.message))
     }
 
     fn degradation(&self) -> Option<Stalled> {

@@ -1,0 +1,238 @@
+//! How a system served from a heal until the next fault, and what follows from that.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::shortfall::Shortfall;
+use super::{MEMORY, SECOND, SUCCESSES_MIN, Throughput};
+use crate::host::Host;
+
+/// A system must serve as before for so long at least.
+const PROOF_MIN: u64 = SECOND;
+/// Below so many successes per second, nobody waits for enough of them to compare.
+const RATE_MIN: f64 = 5.0;
+
+/// A time in which no temporary fault was active, and the nodes were back.
+#[derive(Clone, Debug, Default)]
+pub struct Calm {
+    pub time: Range<u64>,
+    /// The baseline at its start, by kind of operation. Without any, nothing was compared.
+    pub baseline: BTreeMap<String, Level>,
+    pub shortfalls: Vec<Shortfall>,
+    /// The times with any shortfall, in order and without overlaps.
+    below: Vec<Range<u64>>,
+    /// The start of the first window with a success.
+    serves_from: Option<u64>,
+    successes: u64,
+    /// The successes after the last shortfall.
+    later_successes: u64,
+    /// Whether its last window looked worse, which may be the start of a shortfall.
+    is_in_doubt: bool,
+    /// Whether a window after the last shortfall had successes, and did not look worse.
+    has_good_window: bool,
+}
+
+/// How a kind of operation was served.
+#[derive(Clone, Copy, Debug)]
+pub struct Level {
+    /// The successes per second.
+    pub rate: f64,
+    pub latency: u64,
+}
+
+/// How much of the time a system may be below its baseline once the limit has passed. A single
+/// election is normal, so one bad moment is not enough.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Severity {
+    /// Any shortfall, for a third of the time: the warning `degraded`.
+    Warning,
+    /// A lower rate, for two thirds of the time: a violation of `recovers_to`.
+    Violation,
+}
+
+/// A system that was not back in time.
+#[derive(Clone, Debug)]
+pub struct Miss {
+    /// When its calm time began.
+    pub healed: u64,
+    /// When its last shortfall ended.
+    pub until: u64,
+    /// For how long it was below its baseline in all.
+    pub below: u64,
+    pub shortfall: Shortfall,
+}
+
+impl Calm {
+    pub(super) fn new(from: u64, baseline: BTreeMap<String, Level>) -> Self {
+        Self { time: from..from, baseline, ..Self::default() }
+    }
+
+    pub fn has_baseline(&self) -> bool {
+        !self.baseline.is_empty()
+    }
+
+    /// Returns the successes per second in the baseline.
+    fn baseline_rate(&self) -> f64 {
+        self.baseline.values().map(|level| level.rate).sum()
+    }
+
+    /// Whether it had enough operations to compare them with a baseline.
+    pub fn was_compared(&self) -> bool {
+        self.has_baseline() && (self.successes >= SUCCESSES_MIN || !self.below.is_empty())
+    }
+
+    /// Whether the system serves as it did before, and has done so for too long to call it luck.
+    pub fn is_back(&self) -> bool {
+        let since = self.below.last().map_or(self.time.start, |below| below.end);
+        let has_lasted = self.time.end - since >= self.proof_needed();
+        has_lasted && !self.is_in_doubt && self.later_successes >= SUCCESSES_MIN
+    }
+
+    /// Whether the clients should go on, because the system may yet be back. Few operations would
+    /// take long to show that, so they go on only for a known shortfall.
+    pub fn needs_more_operations(&self) -> bool {
+        let is_worth_waiting = self.baseline_rate() >= RATE_MIN || !self.shortfalls.is_empty();
+        is_worth_waiting && !self.is_back()
+    }
+
+    /// Whether the incident before it has ended. If the next fault left no time for a proof, one
+    /// good window is enough, unless the system had served badly for longer than a proof takes.
+    pub fn has_recovered(&self) -> bool {
+        let had_no_trouble = self.below.is_empty() && self.successes == 0 && !self.is_in_doubt;
+        let was_brief = self.proof_needed() <= 2 * PROOF_MIN;
+        self.is_back() || had_no_trouble || self.has_good_window && was_brief
+    }
+
+    /// Returns the end of the last shortfall that belongs to the incident. A relapse does, unless
+    /// it is brief and the system had long been well.
+    pub fn below_until(&self) -> Option<u64> {
+        let mut until = None;
+        for (place, below) in self.below.iter().enumerate() {
+            let is_soon = below.start - until.unwrap_or(self.time.start) < MEMORY;
+            let is_lasting = 3 * covered(&self.below[..=place], MEMORY) > MEMORY;
+            if is_soon || is_lasting {
+                until = Some(below.end);
+            }
+        }
+        until
+    }
+
+    /// Returns for how long the system was below its baseline in all.
+    pub fn time_below(&self) -> u64 {
+        covered(&self.below, u64::MAX)
+    }
+
+    /// Whether a shortfall of the rate lasts until its end.
+    pub fn ends_at_low_rate(&self) -> bool {
+        self.current_shortfalls().any(|shortfall| shortfall.measure.lowers_rate())
+    }
+
+    /// Describes the rate of all operations at its end.
+    pub fn throughput(&self) -> Throughput {
+        if !self.was_compared() {
+            return Throughput::NoBaseline;
+        }
+        let below = self.current_shortfalls().find_map(Shortfall::line);
+        below.unwrap_or_else(|| Throughput::Reached { baseline: self.baseline_rate() })
+    }
+
+    /// Finds out whether the system was still below its baseline after `limit`, or fell below it
+    /// again. A slow host stretches the limit, to twice its length at most.
+    pub fn miss(&self, severity: Severity, limit: u64, host: &Host) -> Option<Miss> {
+        let counts = |shortfall: &&Shortfall| {
+            let is_meant = severity == Severity::Warning || shortfall.measure.lowers_rate();
+            is_meant && !shortfall.is_explained_by(host)
+        };
+        let shortfalls = Vec::from_iter(self.shortfalls.iter().filter(counts));
+        let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
+
+        let is_late = |place: usize| {
+            let end = below[place].end;
+            let elapsed = end - self.time.start;
+            let stretched = limit.saturating_add(host.slow(self.time.start, end).min(limit));
+            let period = limit.max(MEMORY).min(elapsed);
+            let allowed = match severity {
+                Severity::Warning => period / 3,
+                Severity::Violation => period / 3 * 2,
+            };
+            elapsed > stretched && covered(&below[..=place], period) > allowed
+        };
+        if !(0..below.len()).any(is_late) {
+            return None;
+        }
+        Some(Miss {
+            healed: self.time.start,
+            until: below.last()?.end,
+            below: covered(&below, u64::MAX),
+            shortfall: Shortfall::clearest(shortfalls)?,
+        })
+    }
+
+    /// Adds a window that has been compared. A shortfall that lasts until its end began at
+    /// `below_from`.
+    pub(super) fn add_window(
+        &mut self,
+        to: u64,
+        successes: u64,
+        looks_worse: bool,
+        below_from: Option<u64>,
+    ) {
+        if successes > 0 {
+            self.serves_from.get_or_insert(self.time.end);
+        }
+        self.time.end = to;
+        self.successes += successes;
+        self.is_in_doubt = looks_worse;
+
+        let Some(mut from) = below_from else {
+            self.later_successes += successes;
+            self.has_good_window |= successes > 0 && !looks_worse;
+            return;
+        };
+        while let Some(earlier) = self.below.pop_if(|earlier| earlier.end >= from) {
+            from = from.min(earlier.start);
+        }
+        self.below.push(from..to);
+        self.later_successes = 0;
+        self.has_good_window = false;
+    }
+
+    fn current_shortfalls(&self) -> impl Iterator<Item = &Shortfall> {
+        self.shortfalls.iter().filter(|shortfall| shortfall.time.end == self.time.end)
+    }
+
+    /// A system that has served badly must serve well for as long, and for twice as long after a
+    /// relapse. The outage right after the heal does not count, because no luck ends that.
+    fn proof_needed(&self) -> u64 {
+        let serves_from = self.serves_from.unwrap_or(self.time.end);
+        let from = serves_from.max(self.time.end.saturating_sub(MEMORY));
+        let mut needed = 0;
+        for below in self.below.iter().rev().take_while(|below| below.end > from) {
+            let is_relapse = below.start > serves_from;
+            let length = below.end - below.start.max(from);
+            needed += if is_relapse { 2 * length } else { length };
+        }
+        needed.max(PROOF_MIN)
+    }
+}
+
+/// Sorts times, and joins those that overlap.
+fn united(times: impl Iterator<Item = Range<u64>>) -> Vec<Range<u64>> {
+    let mut times = Vec::from_iter(times);
+    times.sort_unstable_by_key(|time| time.start);
+    let mut united: Vec<Range<u64>> = Vec::new();
+    for time in times {
+        match united.last_mut() {
+            Some(last) if time.start <= last.end => last.end = last.end.max(time.end),
+            _ => united.push(time),
+        }
+    }
+    united
+}
+
+/// Returns how much some times cover of the `period` that ends with the last of them.
+fn covered(times: &[Range<u64>], period: u64) -> u64 {
+    let from = times.last().map_or(0, |last| last.end.saturating_sub(period));
+    let within = times.iter().rev().take_while(|time| time.end > from);
+    within.map(|time| time.end - time.start.max(from)).sum()
+}

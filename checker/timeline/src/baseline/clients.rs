@@ -1,0 +1,145 @@
+//! Counts the operations of the clients into windows.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use checker_base::history::Cause;
+
+use super::situation::Role;
+use super::tally::{Group, Tally, Window};
+
+/// An operation, as its client begins it.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    /// No two open operations have the same.
+    pub id: u64,
+    /// See [`checker_base::history::operation_kind`].
+    pub kind: &'a str,
+    pub key: Option<&'a str>,
+    pub node: Option<&'a str>,
+}
+
+/// How an operation has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Ok,
+    /// It certainly had no effect.
+    Fail(Cause),
+    Info(Cause),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Clients {
+    open: BTreeMap<u64, Open>,
+    /// The window that is being counted, if it is calm.
+    counting: Option<Counting>,
+    /// By kind: how followers have treated operations while the baseline was measured.
+    followers: BTreeMap<Arc<str>, Tally>,
+}
+
+#[derive(Debug)]
+struct Open {
+    target: Target,
+    began: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Target {
+    kind: Arc<str>,
+    key: Option<Arc<str>>,
+    role: Role,
+}
+
+#[derive(Debug)]
+struct Counting {
+    /// When the calm time began. The fault may be why an earlier request fails.
+    calm_from: u64,
+    from: u64,
+    tallies: BTreeMap<Target, Tally>,
+}
+
+impl Clients {
+    pub(super) fn begin(&mut self, time: u64, request: Request<'_>, role: Role) {
+        let target = Target { kind: request.kind.into(), key: request.key.map(Into::into), role };
+        self.open.insert(request.id, Open { target, began: time });
+    }
+
+    pub(super) fn end(&mut self, time: u64, id: u64, ending: Ending) {
+        let Some(Open { target, began }) = self.open.remove(&id) else { return };
+        let Some(counting) = &mut self.counting else { return };
+        let is_transaction = matches!(&*target.kind, "txn" | "transfer");
+        let tally = counting.tallies.entry(target).or_default();
+        tally.waited += time.saturating_sub(began.max(counting.from));
+        if began < counting.calm_from {
+            return;
+        }
+        match ending {
+            Ending::Ok | Ending::Fail(Cause::State) => {
+                let latency = time.saturating_sub(began).max(1);
+                tally.served += 1;
+                tally.log_latencies += (latency as f64).ln();
+                tally.slowest = tally.slowest.max(latency);
+            }
+            Ending::Fail(Cause::Planned) | Ending::Info(Cause::Planned) => {}
+            Ending::Fail(Cause::Error) if is_transaction => tally.aborted += 1,
+            Ending::Fail(cause) | Ending::Info(cause) => {
+                tally.errors += 1;
+                tally.timeouts += u64::from(cause == Cause::Timeout);
+            }
+        }
+    }
+
+    pub(super) fn start_counting(&mut self, time: u64) {
+        self.counting = Some(Counting { calm_from: time, from: time, tallies: BTreeMap::new() });
+    }
+
+    pub(super) fn stop_counting(&mut self) {
+        self.counting = None;
+    }
+
+    /// Returns when the current window began.
+    pub(super) fn counting_since(&self) -> Option<u64> {
+        self.counting.as_ref().map(|counting| counting.from)
+    }
+
+    /// Ends the current window, and begins the next. One that `is_baseline` also shows which
+    /// operations followers serve.
+    pub(super) fn close_window(&mut self, to: u64, is_baseline: bool) -> Option<Window> {
+        let counting = self.counting.as_mut()?;
+        let from = std::mem::replace(&mut counting.from, to);
+        let mut counted = std::mem::take(&mut counting.tallies);
+        for Open { target, began } in self.open.values() {
+            let tally = counted.entry(target.clone()).or_default();
+            tally.waited = tally.waited.saturating_add(to.saturating_sub(from.max(*began)));
+        }
+
+        if is_baseline {
+            for (target, tally) in counted.iter().filter(|(it, _)| it.role == Role::Follower) {
+                *self.followers.entry(target.kind.clone()).or_default() += *tally;
+            }
+        }
+
+        let mut tallies = BTreeMap::<Group, Tally>::new();
+        for (target, tally) in counted.into_iter().filter(|(it, _)| self.should_serve(it)) {
+            let Target { kind, key, .. } = target;
+            *tallies.entry(Group::All).or_default() += tally;
+            *tallies.entry(Group::Kind(kind.clone())).or_default() += tally;
+            if let Some(key) = key {
+                *tallies.entry(Group::Key { kind, key }).or_default() += tally;
+            }
+        }
+        Some(Window { from, to, tallies })
+    }
+
+    /// A follower's redirect is no error. Servers word that as they like, so requests to followers
+    /// count only if followers served most of that kind before the faults.
+    fn should_serve(&self, target: &Target) -> bool {
+        match target.role {
+            Role::Server => true,
+            Role::Follower => {
+                self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended())
+            }
+            Role::Removed => false,
+        }
+    }
+}

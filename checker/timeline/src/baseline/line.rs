@@ -1,0 +1,58 @@
+//! The `throughput` line, in which the harness says how its last wait for the baseline has ended.
+
+use checker_base::history::History;
+use serde::{Deserialize, Serialize};
+
+use crate::suite::read;
+
+/// The value of the line. It is only about the rate. Rates are successes per second.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "result", rename_all = "kebab-case")]
+pub enum Throughput {
+    /// Too few operations succeeded before the last incident.
+    NoBaseline,
+    /// A node was down, a permanent fault had begun, or some clients had stopped.
+    NotComparable,
+    /// The rate was back.
+    Reached { baseline: f64 },
+    /// It stayed below for as long as the clients went on.
+    Below {
+        /// The rate that did.
+        #[serde(default)]
+        of: Counted,
+        baseline: f64,
+        /// The successes during the wait.
+        successes: u64,
+        /// The length of the wait, which ends with the line.
+        waited_ns: u64,
+    },
+}
+
+/// The operations that a rate counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Counted {
+    #[default]
+    Operations,
+    /// Only releases up to 2852b448 write this.
+    Writes,
+}
+
+impl Throughput {
+    /// The name of its line.
+    pub const F: &str = "throughput";
+
+    /// Reads that of a run, with its time. A run without faults, or without service, has none.
+    pub fn of(history: &History) -> Option<(u64, Self)> {
+        read(history, Self::F).ok()?.pop()
+    }
+}
+
+impl Counted {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Operations => "operations",
+            Self::Writes => "writes",
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Lets the clients go on after the heal, until the system serves as it did before or has missed
+//! its limit. `checker::properties::baseline` decides both.
+
+use std::time::Duration;
+
+use checker::properties::baseline::{Calm, MEMORY, Severity, Throughput, Tracker};
+use checker::properties::host::Host;
+use faultline_base::recorder::{Deadline, Line};
+use faultline_spec::workload::Workload;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::limits::{recovery_limit, recovery_wait};
+use super::test_bed::TestBed;
+
+/// A relapse near the limit needs this time to end, or to count.
+pub(super) const EXTRA_WAIT: Duration = Duration::from_nanos(MEMORY / 2);
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// What ends the wait.
+struct Limits {
+    /// `recovers_within`, and what a slow host may add to it in the check.
+    recovery: Duration,
+    has_recovers_to: bool,
+    has_deadline_passed: bool,
+}
+
+impl TestBed {
+    /// Records whether the system is back. One that does not serve at all has had its time.
+    pub(super) async fn await_baseline(&mut self, workload: &Workload, stop: &CancellationToken) {
+        if self.recorder.first_fault().is_none()
+            || workload.is_test()
+            || !self.serves_again(workload)
+        {
+            return;
+        }
+        self.await_starts(workload, stop).await;
+
+        let deadline = self.recorder.slow.deadline(recovery_wait(workload));
+        while !stop.is_cancelled() {
+            if let Some(throughput) = self.throughput(workload, &deadline) {
+                self.recorder.record(Line::nemesis(Throughput::F, json!(throughput)));
+                return;
+            }
+            self.injector.while_alive(sleep(PAUSE)).await;
+        }
+    }
+
+    /// Waits for the nodes that still start, because the return of one may be what does the harm.
+    async fn await_starts(&mut self, workload: &Workload, stop: &CancellationToken) {
+        let deadline = Instant::now() + self.readiness_limit(workload);
+        while !self.recorder.has_active_fault()
+            && self.injector.cluster().running().len() == self.names.len()
+            && !self.injector.cluster().starting_after_heal().names().is_empty()
+            && Instant::now() < deadline
+            && !stop.is_cancelled()
+        {
+            self.injector.while_alive(sleep(PAUSE)).await;
+        }
+    }
+
+    /// Returns how the wait ends, unless it must go on.
+    fn throughput(&mut self, workload: &Workload, deadline: &Deadline) -> Option<Throughput> {
+        if self.suite.as_ref().is_some_and(|suite| !suite.repeats_all_drivers()) {
+            return Some(Throughput::NotComparable);
+        }
+        self.injector.note_conditions();
+        let limit = recovery_limit(workload);
+        let limits = Limits {
+            recovery: limit + self.recorder.slow.total().min(limit),
+            has_recovers_to: workload.expect.recovers_to.is_some(),
+            has_deadline_passed: deadline.has_passed_by(EXTRA_WAIT),
+        };
+        self.recorder.compared(|tracker| conclude(tracker, &limits))
+    }
+}
+
+fn conclude(tracker: &Tracker, limits: &Limits) -> Option<Throughput> {
+    let Some(calm) = tracker.current().filter(|_| !tracker.is_settling()) else {
+        return Some(Throughput::NotComparable);
+    };
+    if !calm.needs_more_operations() || limits.has_deadline_passed || has_missed(calm, limits) {
+        return Some(calm.throughput());
+    }
+    None
+}
+
+/// Whether more operations can change nothing, because the check will report the system anyway.
+fn has_missed(calm: &Calm, limits: &Limits) -> bool {
+    let may_violate = limits.has_recovers_to && calm.ends_at_low_rate();
+    let severity = if may_violate { Severity::Violation } else { Severity::Warning };
+    calm.miss(severity, limits.recovery.as_nanos() as u64, &Host::default()).is_some()
+}

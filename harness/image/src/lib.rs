@@ -43,7 +43,7 @@ impl Cache {
         Store::at(directory).map(Self)
     }
 
-    /// Returns the image that a reference names now. Relative paths begin in `folder`.
+    /// Returns the image that a reference names now. Relative paths begin in `directory`.
     ///
     /// Each call asks the source again, so a run calls this once for each reference.
     pub fn get(&self, reference: &str, directory: &Path) -> anyhow::Result<Image> {

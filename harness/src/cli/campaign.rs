@@ -136,9 +136,9 @@ pub(super) struct LabelArguments {
 
 /// Applies `--deny-warnings` to the exit code.
 pub(super) fn apply_warnings(summary: &mut Summary, warnings: WarningArguments) {
-    let code = warnings.exit_code(summary.conclusion());
-    summary.denies_warnings = code != summary.exit_code;
-    summary.exit_code = code;
+    if warnings.deny_warnings {
+        summary.deny_warnings();
+    }
 }
 
 /// Warns of known violations that no run has.

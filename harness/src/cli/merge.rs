@@ -8,7 +8,7 @@ use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_results::report::{campaign_summary, nights_summary, write_campaign};
 use faultline_search::campaign::{self, Known};
-use faultline_search::nights::{Compared, Night, Nights};
+use faultline_search::nights::{Compared, Night, Nights, Rules};
 use faultline_search::search::{self, is_search};
 
 use super::campaign::{KnownArguments, SlowHostArguments, apply_warnings, warn_of_unmatched};
@@ -66,7 +66,7 @@ impl MergeArguments {
         if let Err(error) = archive.copy_examples(&summary, &self.parts) {
             err!("faultline: not all runs are copied: {}", sanitize::line(&format!("{error:#}")));
         }
-        let nights = self.compare(|| Night::of_campaign(out, results, known), known);
+        let nights = self.compare(|| Night::of_campaign(out, results, self.rules(known)), known);
         apply_warnings(&mut summary, self.warnings);
         let compared = Compared { summary: &summary, earlier: nights.as_ref() };
         write_campaign(out, results, known, &compared)?;
@@ -99,8 +99,12 @@ impl MergeArguments {
     }
 
     fn compare(&self, tonight: impl FnOnce() -> Night, known: &Known) -> Option<Nights> {
-        let read = || Nights::read(&tonight(), (&self.earlier, &self.parts), known);
+        let read = || Nights::read(&tonight(), &self.earlier, &self.parts, self.rules(known));
         (!self.earlier.is_empty()).then(read)
+    }
+
+    fn rules<'a>(&self, known: &'a Known) -> Rules<'a> {
+        Rules { known, denies_warnings: self.warnings.deny_warnings }
     }
 
     fn out(&self, default: &'static str) -> &Path {

@@ -32,7 +32,7 @@ fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
-/// All files below `folder` with one of these extensions, sorted. Skips build output, the records
+/// All files below `directory` with one of these extensions, sorted. Skips build output, the records
 /// of runs and hidden directories.
 fn files(directory: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     let mut found = Vec::new();

@@ -11,7 +11,7 @@ const HISTORY: &str = r#"{"index":0,"time":1000000000,"process":"nemesis","type"
 {"index":3,"time":5000000000,"process":"nemesis","type":"info","f":"node-died","value":{"incarnation":1,"status":"signal 11"},"node":"n2"}
 "#;
 
-/// Writes a run of the campaign in `folder`, with lines at so many milliseconds.
+/// Writes a run of the campaign in `directory`, with lines at so many milliseconds.
 fn run(directory: &TempDir, name: &str, lines: &[(&str, u64, String)]) -> std::path::PathBuf {
     let run = directory.path().join("trials").join(name).join("run");
     std::fs::create_dir_all(run.join("logs")).unwrap();

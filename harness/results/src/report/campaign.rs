@@ -91,14 +91,33 @@ fn tested(summary: &Summary) -> impl Iterator<Item = String> {
     Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
 }
 
+/// Returns the groups of runs with their titles, apart from those that the comparison with earlier
+/// nights shows.
+pub(super) fn sections<'a>(
+    compared: &Compared<'a, Summary>,
+) -> Vec<(&'static str, Vec<&'a Group>)> {
+    let failures = Vec::from_iter(compared.earlier.into_iter().flat_map(|it| &it.failures));
+    let is_shown = |group: &Group| failures.iter().any(|failure| failure.is_about(group));
+    let mut sections = Vec::new();
+    for (title, groups) in compared.summary.sections() {
+        let others = Vec::from_iter(groups.iter().filter(|group| !is_shown(group)));
+        if !others.is_empty() {
+            sections.push((title, others));
+        }
+    }
+    sections
+}
+
 /// Returns the summary in Markdown.
 fn overview(compared: &Compared<'_, Summary>) -> String {
     let summary = compared.summary;
     let word = code_word(summary.exit_code);
-    let mut text = format!("## {word}: {}\n\n{}\n", summary.runs, markdown(&summary.meaning()));
-    text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
+    let news = nights::news(compared.earlier);
+    let conclusion = markdown(&summary.conclusion_in_words());
+    let mut text = format!("## {word}: {news}{}\n\n{conclusion}\n", summary.runs);
     text.extend(compared.earlier.map(nights::in_markdown));
-    for (title, groups) in summary.sections() {
+    text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
+    for (title, groups) in sections(compared) {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
             let cause = markdown(&group.cause);
@@ -117,6 +136,9 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
         let lines =
             summary.assertions.lines().into_iter().map(|it| format!("* {}\n", markdown(&it)));
         let _ = write!(text, "\n{}\n\n{}", Assertions::MEANING, lines.collect::<String>());
+    }
+    if !summary.worth().is_empty() {
+        let _ = write!(text, "\n{}\n", markdown(summary.worth().trim_start()));
     }
     text
 }

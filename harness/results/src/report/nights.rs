@@ -6,14 +6,15 @@ use faultline_base::console::counted;
 use faultline_base::sanitize::{line, markdown, markdown_code};
 use faultline_search::nights::{Failure, Nights, Status};
 
-/// Returns the comparison for the terminal. The result is in `folder`.
+/// Returns the comparison for the terminal. The result is in `directory`.
 pub fn nights_summary(nights: &Nights, directory: &Path) -> String {
     let mut text = format!("{}\n", line(&headline(nights)));
     for failure in &nights.failures {
         text += &format!("  {}: {}\n", word(failure.status), line(&failure.fingerprint));
         let run = failure.run.iter().map(|run| format!("run: {}", directory.join(run).display()));
         let again = format!("again: {}", failure.command);
-        let details = [count(failure), builds(failure), again].into_iter().chain(run);
+        let facts = [count(failure), builds(failure), again];
+        let details = failure.warning.clone().into_iter().chain(facts).chain(run);
         text.extend(details.map(|detail| format!("    {}\n", line(&detail))));
     }
     text.extend(unreadable(nights).map(|why| format!("  {}\n", line(&why))));
@@ -26,8 +27,10 @@ pub(super) fn in_markdown(nights: &Nights) -> String {
         text += "\n| | failure | runs | builds | again | run |\n|---|---|---|---|---|---|\n";
     }
     for failure in &nights.failures {
-        let [what, count, builds] =
-            [failure.fingerprint.clone(), count(failure), builds(failure)].map(|it| markdown(&it));
+        let example = failure.warning.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+        let what = markdown(&format!("{}{example}", failure.fingerprint));
+        let count = markdown(&count(failure));
+        let builds = markdown(&builds(failure));
         let run = failure.run.as_ref().map(|run| markdown_code(&run.to_string_lossy()));
         let again = markdown_code(&failure.command);
         let run = run.unwrap_or_default();
@@ -36,6 +39,19 @@ pub(super) fn in_markdown(nights: &Nights) -> String {
     }
     text.extend(unreadable(nights).map(|why| format!("\n{}\n", markdown(&why))));
     text
+}
+
+/// Returns the start of a title, if the result has news: `1 new failure; `.
+pub(super) fn news(nights: Option<&Nights>) -> String {
+    let failures = nights.into_iter().flat_map(|nights| &nights.failures);
+    let with = |status| failures.clone().filter(|it| it.status == status).count() as u64;
+    let mut news = String::new();
+    for (status, noun) in [(Status::New, "new failure"), (Status::Returned, "returned failure")] {
+        if with(status) > 0 {
+            news += &format!("{}; ", counted(with(status), noun));
+        }
+    }
+    news
 }
 
 /// `Compared with 4 earlier results: 1 new, 2 gone`

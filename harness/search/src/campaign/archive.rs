@@ -59,11 +59,13 @@ impl Archive {
         self.append(&Line::Errors(errors))
     }
 
-    /// Records a run. Its directory is kept if an attempt did not pass and there is room.
+    /// Records a run. Its directory is kept if there is room, unless it passed at once and without
+    /// a warning. A later merge may deny warnings, although this shard did not.
     pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
         let mut record = Record::new(run);
-        let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
-            && self.state.has_room_for(&record);
+        let is_of_interest =
+            record.outcome != RunOutcome::Valid || record.is_flaky() || !record.warnings.is_empty();
+        let keeps = is_of_interest && self.state.has_room_for(&record);
         record.run_directory.take_if(|_| !keeps);
         self.append(&Line::Run(Box::new(record.clone())))?;
         run.note_logs(self.directory());
@@ -198,7 +200,9 @@ impl Results {
 }
 
 fn causes(record: &Record) -> impl Iterator<Item = &str> {
-    [record.cause()].into_iter().chain(record.violations.iter().map(String::as_str))
+    let violations = record.violations.iter().map(String::as_str);
+    let warnings = record.warnings.iter().map(|warning| warning.kind.name());
+    [record.cause()].into_iter().filter(|it| !it.is_empty()).chain(violations).chain(warnings)
 }
 
 #[cfg(test)]

@@ -145,7 +145,7 @@ impl Record {
         self.violations.iter().map(String::as_str).filter(move |it| !is_alias(it))
     }
 
-    /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
+    /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `directory` has that.
     pub fn run_within(&self, directory: &Path) -> Option<PathBuf> {
         let run_directory = self.run_directory.as_deref()?;
         let entry = run_directory.parent()?.file_name()?;

@@ -73,6 +73,9 @@ pub struct Summary {
     /// How probably the clean runs would have missed a bug, where an audit has measured that.
     #[serde(skip)]
     miss_probability: Option<String>,
+    /// How many of the valid runs have a warning.
+    #[serde(skip)]
+    warned: u64,
     /// How many violations are not known, with those that never come first in a run.
     #[serde(skip)]
     distinct_violations: usize,
@@ -98,6 +101,9 @@ pub struct Counts {
     /// Whether these are within the limit of `--allow-slow-host`.
     #[serde(skip)]
     pub tolerates_slow_host: bool,
+    /// Those of the valid runs that `--deny-warnings` does not let pass.
+    #[serde(skip)]
+    pub denied: u64,
     /// Whether any run passed, apart from its known violations.
     #[serde(skip)]
     pub has_pass: bool,
@@ -145,6 +151,7 @@ impl Summary {
             repeated: runs.iter().map(|record| record.earlier.len() as u64).sum(),
             slow_host: with(RunOutcome::Undecided).filter(|record| record.slow_host).count() as u64,
             tolerates_slow_host: false,
+            denied: 0,
             has_pass: with(RunOutcome::Valid).next().is_some()
                 || accepted.iter().any(|record| record.passes_otherwise()),
         };
@@ -164,6 +171,7 @@ impl Summary {
             flaky: groups(runs.iter().copied().filter(|record| record.is_flaky())),
             warnings: [warnings(&runs), broad_lines(&runs, known)].concat(),
             denies_warnings: false,
+            warned: with(RunOutcome::Valid).filter(|it| !it.warnings.is_empty()).count() as u64,
             never: Gap::all(&runs),
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
             skipped_violations: skipped_violations(&runs),
@@ -195,6 +203,14 @@ impl Summary {
         Conclusion::new(self.exit_code, !self.warnings.is_empty())
     }
 
+    /// Applies `--deny-warnings`.
+    pub fn deny_warnings(&mut self) {
+        let code = self.conclusion().denying_warnings(true).exit_code();
+        self.denies_warnings = code != self.exit_code;
+        self.exit_code = code;
+        self.runs.denied = self.warned;
+    }
+
     /// Whether it has every shard and every planned run.
     pub fn is_complete(&self) -> bool {
         self.incomplete.is_empty() && self.runs.missing == 0
@@ -209,8 +225,16 @@ impl Summary {
 
     /// Returns what the campaign means: what it found, and what its clean runs are worth.
     pub fn meaning(&self) -> String {
+        self.conclusion_in_words() + &self.worth()
+    }
+
+    /// Says what the campaign found.
+    pub fn conclusion_in_words(&self) -> String {
         let violations = self.distinct_violations.max(self.failures.len());
         let found = match (violations, self.missed_share_max()) {
+            (0, _) if self.runs.denied > 0 => {
+                "No new violation, but --deny-warnings lets no run with a warning pass.".into()
+            }
             (0, Some(_)) if !self.is_complete() => {
                 "No new violation in the runs that ended.".into()
             }
@@ -240,9 +264,14 @@ impl Summary {
         let incomplete = self.incomplete.iter().map(|why| sanitize::line(why) + " ");
         let incomplete = String::from_iter(incomplete);
         let skipped = sanitize::line(&skipped.collect::<String>());
+        format!("{incomplete}{skipped}{found}")
+    }
+
+    /// Says what its clean runs would have noticed. Each sentence begins with a space.
+    pub fn worth(&self) -> String {
         let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
         let score = if self.runs.valid > 0 { self.mutation_score() } else { String::new() };
-        format!("{incomplete}{skipped}{found}{}{score}", missed.unwrap_or_default())
+        missed.unwrap_or_default() + &score
     }
 
     /// Says what the runs that passed would have noticed together.
@@ -303,7 +332,8 @@ impl fmt::Display for Counts {
             "unknown on a slow host"
         };
         let named = [
-            (self.valid, "passed"),
+            (self.valid - self.denied, "passed"),
+            (self.denied, "with a warning"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
             (self.unknown - self.slow_host, "unknown"),
@@ -326,10 +356,12 @@ fn warnings(runs: &[&Record]) -> Vec<Group> {
     let mut groups = BTreeMap::new();
     for record in runs {
         for warning in &record.warnings {
-            groups
-                .entry(warning.kind.name())
-                .or_insert_with(|| Group::new(warning.to_string(), record))
-                .runs += 1;
+            let new = || Group::new(warning.to_string(), record);
+            let group = groups.entry(warning.kind.name()).or_insert_with(new);
+            if group.example.run_directory.is_none() && record.run_directory.is_some() {
+                *group = Group { runs: group.runs, ..new() };
+            }
+            group.runs += 1;
         }
     }
     groups.into_values().collect()

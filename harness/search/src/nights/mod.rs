@@ -12,13 +12,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::report::Warning;
 use checker::sort::SharedSort;
 use serde::Serialize;
 
 pub use self::night::{Night, Tested};
 use self::track::Track;
-use crate::campaign::{Known, is_campaign};
+use crate::campaign::{Group, Known, is_campaign};
 use crate::search::is_search;
+
+/// So many nights have a column in the table of failures.
+const COLUMNS_MAX: usize = 10;
+
+/// What counts as a failure, in every night that is compared.
+#[derive(Clone, Copy, Debug)]
+pub struct Rules<'a> {
+    pub known: &'a Known,
+    /// Whether each kind of warning is one.
+    pub denies_warnings: bool,
+}
+
+/// A night in the table of failures.
+#[derive(Clone, Debug)]
+pub struct Column {
+    pub tested: Tested,
+    /// How many runs had a verdict. A search does not say.
+    pub runs: Option<u64>,
+}
 
 /// The failures of a result and of the nights before it.
 #[derive(Clone, Debug, Serialize)]
@@ -27,6 +47,9 @@ pub struct Nights {
     pub nights: Vec<Tested>,
     /// The most urgent first.
     pub failures: Vec<Failure>,
+    /// The latest nights, the oldest first. The last one is this result.
+    #[serde(skip)]
+    pub columns: Vec<Column>,
     /// Why some directories could not be read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unreadable: Vec<String>,
@@ -41,6 +64,12 @@ pub struct Failure {
     /// How many runs had it in this result, and in all.
     pub runs: u64,
     pub all_runs: u64,
+    /// The same for each of [`Nights::columns`].
+    #[serde(skip)]
+    pub by_night: Vec<u64>,
+    /// For a warning: its message in one of the runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// The first and the last result that had it.
     pub first: Tested,
     pub last: Tested,
@@ -74,11 +103,23 @@ pub struct Compared<'a, Summary> {
     pub earlier: Option<&'a Nights>,
 }
 
+impl Failure {
+    /// Whether a group of the summary has the same cause.
+    pub fn is_about(&self, group: &Group) -> bool {
+        let is_its_warning = |warning: &Warning| {
+            name_of(warning) == self.fingerprint && warning.to_string() == group.cause
+        };
+        let is_same =
+            self.fingerprint == group.cause || group.example.warnings.iter().any(is_its_warning);
+        self.runs > 0 && is_same
+    }
+}
+
 impl Nights {
     /// Compares a result with the earlier ones among `named`, or in these directories. Its own
     /// `shards` may be among them, and are left out. A missing or damaged result is only noted,
     /// because it says nothing about this one.
-    pub fn read(tonight: &Night, (named, shards): (&[PathBuf], &[PathBuf]), known: &Known) -> Self {
+    pub fn read(tonight: &Night, named: &[PathBuf], shards: &[PathBuf], rules: Rules<'_>) -> Self {
         let mut unreadable = Vec::new();
         let mut note = |error: anyhow::Error| unreadable.push(format!("{error:#}"));
         let found = named.iter().flat_map(|directory| results_in(directory).map_err(&mut note));
@@ -87,10 +128,10 @@ impl Nights {
         directories.retain(|directory| *directory != tonight.directory && !own.contains(directory));
         let nights = directories
             .iter()
-            .flat_map(|directory| Night::read(directory, known).map_err(&mut note));
+            .flat_map(|directory| Night::read(directory, rules).map_err(&mut note));
         let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
         nights.shared_sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
-        Self { unreadable, ..Self::compare(&nights, tonight, known) }
+        Self { unreadable, ..Self::compare(&nights, tonight, rules.known) }
     }
 
     fn compare(earlier: &[Night], tonight: &Night, known: &Known) -> Self {
@@ -102,11 +143,20 @@ impl Nights {
             }
             tracks.values_mut().for_each(|track| track.add(night));
         }
-        let mut failures = Vec::from_iter(tracks.values().map(|it| it.failure(tonight, known)));
+        let latest = &earlier[earlier.len().saturating_sub(COLUMNS_MAX - 1)..];
+        let latest = Vec::from_iter(latest.iter().chain([tonight]));
+        let failures = tracks.values().map(|track| track.failure(tonight, &latest, known));
+        let mut failures = Vec::from_iter(failures);
         failures.shared_sort_by_key(|it| (it.status, it.accepted, std::cmp::Reverse(it.all_runs)));
         let nights = earlier.iter().map(|night| night.tested.clone()).collect();
-        Self { nights, failures, unreadable: Vec::new() }
+        let columns = latest.iter().map(|night| night.column()).collect();
+        Self { nights, failures, columns, unreadable: Vec::new() }
     }
+}
+
+/// Returns what stands for the fingerprint of a warning.
+fn name_of(warning: &Warning) -> String {
+    format!("warning: {}", warning.kind.name())
 }
 
 /// Gives a failure of an earlier release its present name, if only one failure of the night fits.

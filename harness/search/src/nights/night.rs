@@ -9,7 +9,8 @@ use checker::report::is_named_by;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::{Case, Known, Origin, Record, Results, RunOutcome};
+use super::{Column, Rules, name_of};
+use crate::campaign::{Case, Origin, Record, Results, RunOutcome};
 use crate::runner::Build;
 use crate::search::{self, is_search};
 
@@ -60,6 +61,8 @@ pub(super) struct Occurrences {
     /// The command that repeats one of them, and its directory within that of the night.
     pub(super) command: String,
     pub(super) run: Option<PathBuf>,
+    /// For a warning: its message in that run.
+    pub(super) warning: Option<String>,
 }
 
 /// The runs of one workload that had a verdict, and those of them that passed.
@@ -88,40 +91,50 @@ struct Finding {
 }
 
 impl Night {
-    /// Reduces the results of the campaign in `folder`.
-    pub fn of_campaign(directory: &Path, results: &Results, known: &Known) -> Self {
+    /// Reduces the results of the campaign in `directory`.
+    pub fn of_campaign(directory: &Path, results: &Results, rules: Rules<'_>) -> Self {
         let mut night = Self::new(directory, &results.origins());
         for record in results.runs() {
-            let workload = Workload::of(record);
+            let warnings = if rules.denies_warnings { &record.warnings[..] } else { &[] };
             let id = id(record.plan.id());
-            let runs = night.runs.entry(workload.clone()).or_default();
-            let has_passed = record.outcome == RunOutcome::Valid;
-            runs.passed.extend(has_passed.then_some(id));
-            runs.checked
-                .extend((has_passed || record.outcome == RunOutcome::Violation).then_some(id));
+            let runs = night.runs.entry(Workload::of(record)).or_default();
+            if matches!(record.outcome, RunOutcome::Valid | RunOutcome::Violation) {
+                runs.checked.insert(id);
+            }
+            if record.outcome == RunOutcome::Valid && warnings.is_empty() {
+                runs.passed.insert(id);
+            }
+
             for fingerprint in record.distinct_violations() {
                 let were_accepted = night.failures.get(fingerprint).is_none_or(|it| it.is_accepted);
                 let seen = night.failures.entry(fingerprint.into()).or_default();
-                seen.add([id], record.plan.command(), record.run_within(directory));
-                seen.by_workload.entry(workload.clone()).or_default().insert(id);
+                seen.add_record(record, directory);
                 let logged = record.logged_crashes.iter().filter(|it| it.exit == fingerprint);
                 seen.aliases.extend(logged.map(|crash| crash.line.clone()));
                 seen.aliases.extend(record.former_fingerprints.get(fingerprint).cloned());
-                seen.is_accepted = were_accepted && known.accepts(record, fingerprint);
+                seen.is_accepted = were_accepted && rules.known.accepts(record, fingerprint);
+            }
+
+            // An unknown run counts neither for a failure nor against it.
+            for warning in warnings.iter().filter(|_| record.outcome != RunOutcome::Undecided) {
+                let seen = night.failures.entry(name_of(warning)).or_default();
+                if seen.add_record(record, directory) {
+                    seen.warning = Some(warning.to_string());
+                }
             }
         }
         night
     }
 
-    /// Reduces the summary of the search in `folder`.
+    /// Reduces the summary of the search in `directory`.
     pub fn of_search(directory: &Path, summary: &search::Summary) -> Self {
         let search = serde_json::from_value(serde_json::json!(summary));
         Self::of_findings(directory, search.expect("it has these fields of a summary"))
     }
 
-    pub(super) fn read(directory: &Path, known: &Known) -> anyhow::Result<Self> {
+    pub(super) fn read(directory: &Path, rules: Rules<'_>) -> anyhow::Result<Self> {
         if !is_search(directory) {
-            return Ok(Self::of_campaign(directory, &Results::read(directory)?, known));
+            return Ok(Self::of_campaign(directory, &Results::read(directory)?, rules));
         }
         let file = directory.join("search.json");
         let read = || anyhow::Ok(serde_json::from_str(&read_text(&file, RECORDED_MIB_MAX)?)?);
@@ -142,6 +155,12 @@ impl Night {
         let named =
             failures.filter(|(own, runs)| is_named_by(own, name) || runs.aliases.contains(name));
         named.map(|(own, _)| own.as_str()).collect()
+    }
+
+    pub(super) fn column(&self) -> Column {
+        let checked = self.runs.values().map(|runs| runs.checked.len() as u64).sum();
+        let runs = if self.runs.is_empty() { None } else { Some(checked) };
+        Column { tested: self.tested.clone(), runs }
     }
 
     /// Whether it began earlier. One without a date is from an older Faultline, so it did.
@@ -179,13 +198,27 @@ impl Night {
 }
 
 impl Occurrences {
-    /// Adds runs. The first one with a directory is the example.
-    fn add(&mut self, runs: impl IntoIterator<Item = u64>, command: String, run: Option<PathBuf>) {
-        if self.runs.is_empty() || self.run.is_none() && run.is_some() {
+    /// Adds runs. The first one with a directory is the example. Returns whether it is this one.
+    fn add(
+        &mut self,
+        runs: impl IntoIterator<Item = u64>,
+        command: String,
+        run: Option<PathBuf>,
+    ) -> bool {
+        let is_example = self.runs.is_empty() || self.run.is_none() && run.is_some();
+        if is_example {
             self.command = command;
             self.run = run;
         }
         self.runs.extend(runs);
+        is_example
+    }
+
+    /// The same for a run of the campaign in `directory`.
+    fn add_record(&mut self, record: &Record, directory: &Path) -> bool {
+        let id = id(record.plan.id());
+        self.by_workload.entry(Workload::of(record)).or_default().insert(id);
+        self.add([id], record.plan.command(), record.run_within(directory))
     }
 }
 

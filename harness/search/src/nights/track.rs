@@ -64,7 +64,7 @@ impl<'a> Track<'a> {
         }
     }
 
-    pub(super) fn failure(&self, tonight: &Night, known: &Known) -> Failure {
+    pub(super) fn failure(&self, tonight: &Night, columns: &[&Night], known: &Known) -> Failure {
         let found = tonight.occurrences(self.fingerprint);
         let today = found.first();
         let is_first = std::ptr::eq(self.first, tonight);
@@ -78,13 +78,18 @@ impl<'a> Track<'a> {
         let last = self.seen.last();
         let example = self.seen.iter().rfind(|(_, it)| it.run.is_some()).or(last);
         let run = example.and_then(|(night, it)| Some(night.directory.join(it.run.as_ref()?)));
+        let warning = example.and_then(|(_, it)| it.warning.clone());
+        // Only the workload can accept a warning.
+        let is_listed = warning.is_none() && known.contains(self.fingerprint);
+        let in_night = |night: &&Night| count(night.occurrences(self.fingerprint).into_iter());
         Failure {
             fingerprint: self.fingerprint.into(),
             status,
-            accepted: known.contains(self.fingerprint)
-                || today.is_some() && found.iter().all(|it| it.is_accepted),
+            accepted: is_listed || today.is_some() && found.iter().all(|it| it.is_accepted),
             runs: count(found.iter().copied()),
             all_runs: count(self.seen.iter().map(|(_, it)| *it)),
+            by_night: columns.iter().map(in_night).collect(),
+            warning,
             first: self.first.tested.clone(),
             last: last.map_or(self.first, |(night, _)| night).tested.clone(),
             passes: self.workloads.values().map(|tally| tally.passed.len() as u64).sum(),

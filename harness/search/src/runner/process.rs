@@ -195,7 +195,7 @@ impl Run {
         self.result.as_ref().map(|result| result.directory.clone()).or_else(latest)
     }
 
-    /// If it passed, notes its kinds of log lines in the `folder` of its campaign or search.
+    /// If it passed, notes its kinds of log lines in the `directory` of its campaign or search.
     pub(crate) fn note_logs(&self, directory: &Path) {
         let has_passed = self.exit_code == ExitCode::Valid && !self.plan.variant.simulated;
         let noted = self

@@ -73,7 +73,7 @@ fn missing(path: &Path) -> Diagnostic {
     Diagnostic { place: None, message }
 }
 
-/// Loads the workload of a run. Relative paths begin in `folder`, where the workload was. `system`
+/// Loads the workload of a run. Relative paths begin in `directory`, where the workload was. `system`
 /// is the copy of the system file that the run made. The workload gets the generator and the images
 /// that the run had.
 pub fn load_recorded(

@@ -28,7 +28,7 @@ pub(super) struct Blueprint<'a> {
 }
 
 impl Blueprint<'_> {
-    /// Describes the root and the container. `folder` is that of the node, and `hosts` has the
+    /// Describes the root and the container. `directory` is that of the node, and `hosts` has the
     /// names of all nodes.
     pub(super) fn build(&self, dir: &Path, hosts: &Path) -> anyhow::Result<(Root, Container)> {
         let Image { digest, root: image, config, .. } = self.image;

@@ -7,12 +7,14 @@ use faultline_base::console::counted;
 use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary};
 use faultline_search::nights::Compared;
 
+use super::super::campaign::sections;
 use super::super::code_word;
+use super::super::nights::news;
 use super::quotes::Quotes;
 use super::tables::table;
-use super::{address, code_class, escape, head, nights};
+use super::{address, code_class, escape, head, nights, prose};
 
-/// Builds the page of the campaign in `folder`.
+/// Builds the page of the campaign in `directory`.
 pub(in super::super) fn campaign(
     directory: &Path,
     results: &Results,
@@ -23,13 +25,17 @@ pub(in super::super) fn campaign(
     let class = code_class(summary.exit_code);
     let mut page = head(&format!("{word}: campaign"), "form-action 'none'");
     page += &format!(
-        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{}</p>{}</header>\n",
+        "<header class=\"{class}\"><h1>{word} <span>{}{}</span></h1><p>{}</p>{}</header>\n",
+        news(compared.earlier),
         escape(&summary.runs.to_string()),
-        escape(&summary.meaning()),
+        escape(&summary.conclusion_in_words()),
         nights::tested(&summary.origins, &summary.notes),
     );
-    page.extend(compared.earlier.map(nights::comparison));
-    for (title, groups) in summary.sections() {
+    if let Some(earlier) = compared.earlier {
+        page += &nights::by_night(earlier);
+        page.extend(earlier.failures.iter().map(|failure| nights::failure(directory, failure)));
+    }
+    for (title, groups) in sections(compared) {
         page += &format!("<h2>{title}</h2>\n");
         page.extend(groups.iter().map(|group| section(directory, group)));
     }
@@ -44,13 +50,17 @@ pub(in super::super) fn campaign(
         page += &format!("<h2>Assertions</h2>\n<p>{}</p><ul>{lines}</ul>\n", Assertions::MEANING);
     }
     page += &format!("<h2>Workloads</h2>\n{}", workloads(results));
+    if !summary.worth().is_empty() {
+        page +=
+            &format!("<h2>What the passes are worth</h2>\n<p>{}</p>\n", escape(&summary.worth()));
+    }
     page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
 fn section(directory: &Path, group: &Group) -> String {
     let mut text = format!(
         "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n",
-        escape(&group.cause),
+        prose(&group.cause),
         counted(group.runs, "run"),
     );
     if let Some(reason) = &group.example.reason {

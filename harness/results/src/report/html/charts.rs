@@ -65,7 +65,7 @@ fn latency_axis() -> String {
 }
 
 /// A line across the plot with its value.
-fn y_label(y: f64, value: f64) -> String {
+pub(super) fn y_label(y: f64, value: f64) -> String {
     format!(
         "<line class=\"axis\" x1=\"0\" y1=\"{y:.1}\" x2=\"100%\" y2=\"{y:.1}\"/>\
          <text class=\"dim small\" x=\"2\" y=\"{:.1}\">{value}</text>",

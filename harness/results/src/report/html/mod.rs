@@ -10,6 +10,7 @@ mod charts;
 mod commands;
 mod comparison;
 mod copies;
+mod kinds;
 mod logs;
 mod messages;
 mod nights;
@@ -104,8 +105,9 @@ pub(super) fn page(
     let title = format!("{}: {name}", word(run_verdict.verdict));
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
     page += &banner(name, info, run_verdict);
-    page += &tables::incidents(&story);
+    page += &tables::incidents(&story, run_verdict.verdict);
     page += &violation::sections(&run_data, run_verdict, &story, &quotes);
+    page += &kinds::section(&run_data, run_verdict);
     page += "<h2>What happened</h2>\n";
     page += include_str!("script/timeline.html");
     page += &format!("<section id=\"static\">{}</section>\n", charts::all(&run_data, run_verdict));
@@ -139,6 +141,18 @@ fn head(title: &str, policy: &str) -> String {
     )
 }
 
+/// Escapes a text, and shows what is between two backticks as code.
+fn prose(text: &str) -> String {
+    if text.matches('`').count() % 2 == 1 {
+        return escape(text);
+    }
+    let part = |(place, part): (usize, &str)| match place % 2 {
+        0 => escape(part),
+        _ => format!("<code>{}</code>", escape(part)),
+    };
+    text.split('`').enumerate().map(part).collect()
+}
+
 /// Names an inline text in a Content-Security-Policy.
 fn fingerprint(text: &str) -> String {
     format!("'sha256-{}'", STANDARD.encode(Sha256::digest(text)))
@@ -164,7 +178,7 @@ fn banner(name: &str, info: Option<&RunInfo>, run_verdict: &RunVerdict) -> Strin
     let class = class(run_verdict.verdict);
     let word = word(run_verdict.verdict);
     let reason = escape(&super::reason(run_verdict));
-    let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", escape(&text));
+    let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", prose(&text));
     let remarks: String = super::remarks(run_verdict).map(remark).collect();
     let about = match info {
         None => format!("<p>Verdict: {}.</p>", escape(&super::finding(run_verdict))),

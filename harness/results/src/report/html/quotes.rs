@@ -30,7 +30,7 @@ pub(super) struct Quotes {
 }
 
 impl Quotes {
-    /// Quotes a run of the campaign or search in `folder`, if it is still there.
+    /// Quotes a run of the campaign or search in `directory`, if it is still there.
     pub(super) fn of_run(directory: &Path, run: &Path, is_open: bool) -> String {
         let Ok(log) = MergedLog::stored(&directory.join(run)) else { return String::new() };
         let title =

@@ -8,11 +8,12 @@ use faultline_search::nights::Compared;
 use faultline_search::search::{Coverage, Finding, ScenarioResult, Summary};
 
 use super::super::code_word;
+use super::super::nights::news;
 use super::super::search::{self as text, Item, Section};
 use super::quotes::Quotes;
 use super::run_data::RunData;
 use super::tables::table;
-use super::{address, charts, code_class, escape, head, nights};
+use super::{address, charts, code_class, escape, head, nights, prose};
 use crate::stored::read_verdict;
 
 pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary>) -> String {
@@ -21,11 +22,17 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
     let class = code_class(summary.exit_code);
     let mut page = head(&format!("{word}: search"), "form-action 'none'");
     page += &format!(
-        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1>{}</header>\n",
+        "<header class=\"{class}\"><h1>{word} <span>{}{}</span></h1>{}</header>\n",
+        news(compared.earlier),
         prose(&text::headline(summary)),
         nights::tested(&summary.origins, &summary.notes),
     );
-    page.extend(compared.earlier.map(nights::comparison));
+    if let Some(earlier) = compared.earlier {
+        page += &nights::by_night(earlier);
+        // Those of this search follow as its findings.
+        let absent = earlier.failures.iter().filter(|failure| failure.runs == 0);
+        page.extend(absent.map(|failure| nights::failure(directory, failure)));
+    }
     page.extend(text::warnings(summary).map(|it| section(directory, &it)));
     if !summary.findings.is_empty() {
         page += "<h2>Findings</h2>\n";
@@ -124,18 +131,6 @@ fn item(directory: &Path, Item { text, path, again }: &Item<'_>) -> String {
     });
     let again = again.map(|command| format!("<br>again: <code>{}</code>", escape(command)));
     prose(text) + &link.unwrap_or_default() + &again.unwrap_or_default()
-}
-
-/// Escapes a text, and shows what is between two backticks as code.
-fn prose(text: &str) -> String {
-    if text.matches('`').count() % 2 == 1 {
-        return escape(text);
-    }
-    let part = |(place, part): (usize, &str)| match place % 2 {
-        0 => escape(part),
-        _ => format!("<code>{}</code>", escape(part)),
-    };
-    text.split('`').enumerate().map(part).collect()
 }
 
 #[cfg(test)]

@@ -16,12 +16,15 @@ use crate::story::{IncidentRow, Story, gap};
 /// Longer tables are collapsed.
 const ROWS_MAX: usize = 12;
 
-pub(super) fn incidents(story: &Story<'_>) -> String {
+pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
     let row = |row: &IncidentRow<'_>| {
         let [number, at, faults, leader, writes, remarks] = row.cells().map(|cell| escape(&cell));
         let faults = format!("<a href=\"#incident={number}\">{faults}</a>");
         let leader = format!("<span class=\"whole\">{leader}</span>");
-        let remarks = format!("<b class=\"remark\">{remarks}</b>");
+        // In a pass, a system that was below its baseline for a while has done nothing wrong.
+        let is_harmless = verdict == Verdict::Valid && !row.incident.degraded;
+        let class = if is_harmless { "remark harmless" } else { "remark" };
+        let remarks = format!("<b class=\"{class}\">{remarks}</b>");
         vec![number, at, faults, leader, writes, gap(row.incident.read_gap_ns), remarks]
     };
     let header = ["incident", "#at", "fault", "leader", "#writes stopped", "#reads stopped", ""];

@@ -142,7 +142,7 @@ fn timeline(run_data: &RunData, violation: &Violation) -> String {
             "<line class=\"moment\" x1=\"{x:.2}%\" y1=\"0\" x2=\"{x:.2}%\" y2=\"100%\"/>"
         );
     }
-    let rows: String = operations.iter().map(|o| row(run_data, o, &time)).collect();
+    let rows: String = operations.iter().map(|o| row(run_data, violation, o, &time)).collect();
     format!(
         "<h4>Operations involved (idle time is compressed)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
         lengths(&time)
@@ -165,7 +165,12 @@ fn lengths(time: &BentTime) -> String {
     svg + "</svg>"
 }
 
-fn row(run_data: &RunData, operation: &OperationReport, time: &BentTime) -> String {
+fn row(
+    run_data: &RunData,
+    violation: &Violation,
+    operation: &OperationReport,
+    time: &BentTime,
+) -> String {
     let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
     let who = escape(&format!("process {}{node}", operation.process));
     let who = match run_data.find(operation.process, operation.invoked) {
@@ -179,8 +184,14 @@ fn row(run_data: &RunData, operation: &OperationReport, time: &BentTime) -> Stri
         Some(end) => format!("{} to {} s", seconds(operation.invoked), seconds(end)),
         None => format!("from {} s on", seconds(operation.invoked)),
     };
+    // Until this response, the history had an explanation. In a cycle, no single one is wrong.
+    let is_wrong = violation.cycle.is_empty()
+        && operation.completed.is_some()
+        && operation.completed == violation.time;
+    let class = if is_wrong { "wrong" } else { &outcome };
+    let mark = if is_wrong { " <b>← shows the violation</b>" } else { "" };
     format!(
-        "<p>{who}: <code>{}</code> <span>{when}, {outcome}</span></p><svg width=\"100%\" height=\"{BAR}\" aria-hidden=\"true\"><rect class=\"bar {outcome}\" x=\"{from:.2}%\" width=\"{:.2}%\" height=\"{BAR}\" rx=\"2\"/></svg>\n",
+        "<p>{who}: <code>{}</code> <span>{when}, {outcome}</span>{mark}</p><svg width=\"100%\" height=\"{BAR}\" aria-hidden=\"true\"><rect class=\"bar {class}\" x=\"{from:.2}%\" width=\"{:.2}%\" height=\"{BAR}\" rx=\"2\"/></svg>\n",
         escape(&operation.operation),
         (to - from).max(0.5),
     )

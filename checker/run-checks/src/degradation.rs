@@ -103,7 +103,7 @@ impl Degradation<'_> {
             let text = excuse.doubt(&describe(&miss));
             return Some(Finding { text, outcome: Outcome::SlowHost(excuse) });
         }
-        self.end_of_last_wait()
+        self.unfinished(severity).or_else(|| self.end_of_last_wait())
     }
 
     fn first_miss(&self, severity: Severity, host: &Host) -> Option<Miss> {
@@ -122,6 +122,20 @@ impl Degradation<'_> {
             || operator::was_needed(self.history, calm.time.start, calm.time.end)
     }
 
+    /// Describes a shortfall of a kind, a key or the latency that outlasted the harness's wait.
+    fn unfinished(&self, severity: Severity) -> Option<Finding> {
+        let (_, Throughput::Reached { shortfall: true, .. }) = Throughput::of(self.history)? else {
+            return None;
+        };
+        let miss = self.calms.last()?.unfinished(severity, self.host)?;
+        // The check would have seen a miss, if the system had had its time.
+        let has_had_its_time = Duration::from_nanos(miss.until - miss.healed) >= self.limit;
+        if has_had_its_time {
+            return None;
+        }
+        Some(Finding { text: describe(&miss), outcome: Outcome::CutShort })
+    }
+
     /// Reads why the harness stopped its clients. Runs of releases up to 2852b448 stopped them by
     /// another rule, and keep their result that way.
     fn end_of_last_wait(&self) -> Option<Finding> {
@@ -129,7 +143,7 @@ impl Degradation<'_> {
         let (text, outcome) = match throughput {
             Throughput::NoBaseline => (NO_BASELINE.into(), Outcome::NotCompared),
             Throughput::NotComparable => (NOT_COMPARABLE.into(), Outcome::NotCompared),
-            Throughput::Reached { baseline } => {
+            Throughput::Reached { baseline, .. } => {
                 let percent = self.percent();
                 let text = format!("back at {percent} or more of the baseline, {baseline:.1}/s");
                 (text, Outcome::Reached)

@@ -169,7 +169,7 @@ impl Recorder {
             next_index: 0,
             counts: BTreeMap::new(),
             nodes: Nodes::default(),
-            tracker: Tracker::new(Demands::default().share_of_baseline()),
+            tracker: Tracker::new(&Demands::default()),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
             requested: BTreeMap::new(),

@@ -24,7 +24,7 @@ const DIGEST: &str =
 fn server(defect: &str, nodes: u32, work: &str) -> Option<Place> {
     let place = (installed("python3") && has_namespaces()).then(Place::new)?;
     place.file("server.py", include_str!("../programs/aftermath.py"));
-    let digest = if defect == "diverges" { DIGEST } else { "" };
+    let digest = if matches!(defect, "diverges" | "stuck") { DIGEST } else { "" };
     let system = (SYSTEM.to_string() + digest).replace("URL", "http://{{ node.address }}:8000");
     place.file("system.yaml", &system.replace("DEFECT", defect));
     let workload = format!(
@@ -40,7 +40,7 @@ fn server(defect: &str, nodes: u32, work: &str) -> Option<Place> {
 fn system_that_stays_slow_misses_recovers_to() {
     let run = ["run", "w.yaml", "--set=expect={recovers_to: 50%, recovers_within: 2s}"];
     let Some(place) = server("slow", 1, "kind: set-full") else { return };
-    check(&place, &run, 1, &["the baseline before the first fault was", "below the baseline"]);
+    check(&place, &run, 1, &["stayed below its baseline for", "below the baseline"]);
     let Some(place) = server("none", 1, "kind: set-full") else { return };
     check(&place, &run, 0, &["back at 50 % or more of the baseline"]);
 }
@@ -76,6 +76,12 @@ fn divergence_is_found_although_a_restart_repairs_it() {
     let faults = format!("--set=faults=[{}, {}]", kill("500ms"), kill("5s"));
     let run = ["run", "w.yaml", "--duration=6s", "--set=clients.rate=4/s", &faults];
     check(&place, &run, 1, &["have different states after applying"]);
+}
+
+#[test]
+fn replica_that_stands_still_has_a_warning() {
+    let Some(place) = server("stuck", 2, "kind: set-full") else { return };
+    check(&place, &["run", "w.yaml"], 0, &["n2 applied no entry", "[stuck-replica]"]);
 }
 
 #[test]

@@ -129,3 +129,28 @@ fn seed_that_failed_is_repeated_on_each_new_build_until_it_passes() {
     faultline(&place, &resume(3), 0, &["PASS  3 passed"]);
     faultline(&place, &resume(4), 0, &["PASS  1 passed"]);
 }
+
+#[test]
+fn denied_warning_keeps_its_run_and_is_new_and_then_known() {
+    let place = Place::new();
+    // The only fault comes before the first write.
+    place.file(
+        "w.yaml",
+        "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
+         workload: { kind: register, keys: 1 }\nduration: 2s\n\
+         faults: [{ at: 0s, for: 1s, all_of: [packets: { delay: 20ms }] }]\n",
+    );
+    let night = |number: u32, words: &[&str]| {
+        let seeds = format!("--seeds={number}..{number}");
+        faultline(&place, &format!("campaign w.yaml --simulate {seeds} --out={number}"), 0, &[]);
+        let merge = format!("merge {number} --out=nights/{number} --earlier nights");
+        faultline(&place, &format!("{merge} --deny-warnings"), 3, words);
+        place.read(&format!("nights/{number}/report.html"))
+    };
+    let name = "warning: no-write-before-faults";
+    let page = night(1, &[&format!("new: {name}"), "UNKNOWN  1 with a warning"]);
+    assert!(page.contains("1 new failure; ") && page.contains("Report of a run"), "{page}");
+    assert_eq!(page.matches("start a fault later").count(), 1, "{page}");
+    let page = night(2, &[&format!("known: {name}")]);
+    assert_eq!(page.matches("<b>1</b> of 1").count(), 2, "{page}");
+}

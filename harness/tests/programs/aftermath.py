@@ -4,6 +4,7 @@ none: no defect.
 slow: after a restart, each request takes 0.4 s.
 stale: after a restart, it shows no elements until somebody adds one.
 diverges: its digest is wrong from its first restart to its second.
+stuck: after a restart, its digest and its index never change.
 truncates: polls show three entries, and after a restart a poll from the start drops the others.
 repeats: it adds each element twice.
 """
@@ -28,6 +29,8 @@ def respond(verb: str, argument: str) -> object:
             file.write((argument + "\n") * (2 if defect == "repeats" else 1))
         return len(elements)
     if verb == "digest":
+        if defect == "stuck" and incarnation > 1:
+            elements = [int(element) for element in at_start]
         is_wrong = defect == "diverges" and incarnation == 2
         return {"index": len(elements), "hash": str(sum(elements) + is_wrong)}
     if verb == "poll" and defect == "repeats":

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use checker_base::history::History;
 use checker_base::text::name;
@@ -23,18 +24,13 @@ struct Position<'a> {
 /// Names each healthy replica that was behind another one, and did not move, for the whole limit.
 pub(super) fn stuck(run: &Run<'_>) -> Vec<String> {
     let mut by_node = BTreeMap::<&String, Vec<Position<'_>>>::new();
-    // Each position that was further than all before it.
-    let mut records: Vec<Position<'_>> = Vec::new();
     for position in positions(run.history) {
         by_node.entry(position.node).or_default().push(position);
-        if records.last().is_none_or(|record| record.index < position.index) {
-            records.push(position);
-        }
     }
 
     let first_standstill = |positions: &Vec<Position<'_>>| {
         let mut standstills = positions.chunk_by(|a, b| a.index == b.index);
-        standstills.find_map(|standstill| describe(run, standstill, &records))
+        standstills.find_map(|same| by_node.values().find_map(|other| describe(run, same, other)))
     };
     by_node.values().filter_map(first_standstill).collect()
 }
@@ -48,27 +44,26 @@ fn positions(history: &History) -> impl Iterator<Item = Position<'_>> {
     })
 }
 
-/// Describes reports of one index by one node, if they show that it is stuck.
-fn describe(run: &Run<'_>, same: &[Position<'_>], records: &[Position<'_>]) -> Option<String> {
+/// Describes reports of one index by one node, if those of an `other` node show that it is stuck.
+fn describe(run: &Run<'_>, same: &[Position<'_>], other: &[Position<'_>]) -> Option<String> {
     let first = same.first()?;
     let last = same.last()?;
-    let further = &records[records.partition_point(|record| record.index <= first.index)..];
-    // A node that has lost its disk is behind its own past too.
-    let ahead = further.iter().find(|record| record.node != first.node)?;
-
-    let limit = run.degradation.limit.as_nanos() as u64;
-    let behind = first.time.max(ahead.time)..last.time;
     let is_too_long = |time: &Range<u64>| {
-        let length = time.end.saturating_sub(time.start);
-        length >= limit && run.host.mostly_slow(time.start, time.end).is_none()
+        Duration::from_nanos(time.end.saturating_sub(time.start)) >= run.degradation.limit
+            && run.host.mostly_slow(time.start, time.end).is_none()
     };
-    if !is_too_long(&behind) {
+    if !is_too_long(&(first.time..last.time)) {
         return None;
     }
+
+    // The other node must have stayed ahead, because a failover may take entries back.
+    let earlier = &other[..other.partition_point(|position| position.time <= last.time)];
+    let furthest = earlier.last()?;
+    let ahead = earlier.iter().rev().take_while(|position| position.index > first.index).last()?;
+
+    let behind = first.time.max(ahead.time)..last.time;
     let healthy =
         healthy_times(run, first.node, ahead.node, behind).into_iter().find(is_too_long)?;
-
-    let furthest = records[..records.partition_point(|it| it.time <= last.time)].last()?;
     Some(format!(
         "{} applied no entry for {:.1} s from {:.1} s, although it was healthy; it stayed at index \
          {}, and {} reached {}",

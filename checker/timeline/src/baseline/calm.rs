@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::shortfall::Shortfall;
-use super::{MEMORY, SECOND, SUCCESSES_MIN, Throughput};
+use super::{MEMORY, RATE_PERIOD, SECOND, SUCCESSES_MIN, Throughput};
 use crate::host::Host;
 
 /// A system must serve as before for so long at least.
@@ -19,6 +19,10 @@ pub struct Calm {
     /// The baseline at its start, by kind of operation. Without any, nothing was compared.
     pub baseline: BTreeMap<String, Level>,
     pub shortfalls: Vec<Shortfall>,
+    /// The successes per second that it was last compared with.
+    pub(super) baseline_rate: f64,
+    /// Whether something that never failed before has just failed, too seldom for a shortfall.
+    pub(super) has_suspect: bool,
     /// The times with any shortfall, in order and without overlaps.
     below: Vec<Range<u64>>,
     /// The start of the first window with a success.
@@ -64,16 +68,12 @@ pub struct Miss {
 
 impl Calm {
     pub(super) fn new(from: u64, baseline: BTreeMap<String, Level>) -> Self {
-        Self { time: from..from, baseline, ..Self::default() }
+        let baseline_rate = baseline.values().map(|level| level.rate).sum();
+        Self { time: from..from, baseline, baseline_rate, ..Self::default() }
     }
 
     pub fn has_baseline(&self) -> bool {
         !self.baseline.is_empty()
-    }
-
-    /// Returns the successes per second in the baseline.
-    fn baseline_rate(&self) -> f64 {
-        self.baseline.values().map(|level| level.rate).sum()
     }
 
     /// Whether it had enough operations to compare them with a baseline.
@@ -85,13 +85,14 @@ impl Calm {
     pub fn is_back(&self) -> bool {
         let since = self.below.last().map_or(self.time.start, |below| below.end);
         let has_lasted = self.time.end - since >= self.proof_needed();
-        has_lasted && !self.is_in_doubt && self.later_successes >= SUCCESSES_MIN
+        let is_in_doubt = self.is_in_doubt || self.has_suspect;
+        has_lasted && !is_in_doubt && self.later_successes >= SUCCESSES_MIN
     }
 
     /// Whether the clients should go on, because the system may yet be back. Few operations would
     /// take long to show that, so they go on only for a known shortfall.
     pub fn needs_more_operations(&self) -> bool {
-        let is_worth_waiting = self.baseline_rate() >= RATE_MIN || !self.shortfalls.is_empty();
+        let is_worth_waiting = self.baseline_rate >= RATE_MIN || !self.shortfalls.is_empty();
         is_worth_waiting && !self.is_back()
     }
 
@@ -129,21 +130,29 @@ impl Calm {
 
     /// Describes the rate of all operations at its end.
     pub fn throughput(&self) -> Throughput {
-        if !self.was_compared() {
+        if !self.has_baseline() {
             return Throughput::NoBaseline;
         }
-        let below = self.current_shortfalls().find_map(Shortfall::line);
-        below.unwrap_or_else(|| Throughput::Reached { baseline: self.baseline_rate() })
+        if !self.was_compared() {
+            return Throughput::NotComparable;
+        }
+        let shortfall = self.current_shortfalls().next().is_some();
+        let reached = Throughput::Reached { baseline: self.baseline_rate, shortfall };
+        self.current_shortfalls().find_map(Shortfall::line).unwrap_or(reached)
+    }
+
+    /// Describes the last shortfalls, for a run whose clients stopped during them.
+    pub fn unfinished(&self, severity: Severity, host: &Host) -> Option<Miss> {
+        let last = self.below.last()?;
+        let mut shortfalls = self.counting(severity, host);
+        shortfalls.retain(|shortfall| last.end - shortfall.time.end < RATE_PERIOD);
+        self.describe(shortfalls)
     }
 
     /// Finds out whether the system was still below its baseline after `limit`, or fell below it
     /// again. A slow host stretches the limit, to twice its length at most.
     pub fn miss(&self, severity: Severity, limit: u64, host: &Host) -> Option<Miss> {
-        let counts = |shortfall: &&Shortfall| {
-            let is_meant = severity == Severity::Warning || shortfall.measure.lowers_rate();
-            is_meant && !shortfall.is_explained_by(host)
-        };
-        let shortfalls = Vec::from_iter(self.shortfalls.iter().filter(counts));
+        let shortfalls = self.counting(severity, host);
         let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
 
         let is_late = |place: usize| {
@@ -157,15 +166,7 @@ impl Calm {
             };
             elapsed > stretched && covered(&below[..=place], period) > allowed
         };
-        if !(0..below.len()).any(is_late) {
-            return None;
-        }
-        Some(Miss {
-            healed: self.time.start,
-            until: below.last()?.end,
-            below: covered(&below, u64::MAX),
-            shortfall: Shortfall::clearest(shortfalls)?,
-        })
+        if (0..below.len()).any(is_late) { self.describe(shortfalls) } else { None }
     }
 
     /// Adds a window that has been compared. A shortfall that lasts until its end began at
@@ -195,6 +196,24 @@ impl Calm {
         self.below.push(from..to);
         self.later_successes = 0;
         self.has_good_window = false;
+    }
+
+    fn counting(&self, severity: Severity, host: &Host) -> Vec<&Shortfall> {
+        let counts = |shortfall: &&Shortfall| {
+            let is_of_severity = severity == Severity::Warning || shortfall.measure.lowers_rate();
+            is_of_severity && !shortfall.is_explained_by(host)
+        };
+        self.shortfalls.iter().filter(counts).collect()
+    }
+
+    fn describe(&self, shortfalls: Vec<&Shortfall>) -> Option<Miss> {
+        let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
+        Some(Miss {
+            healed: self.time.start,
+            until: below.last()?.end,
+            below: covered(&below, u64::MAX),
+            shortfall: Shortfall::clearest(shortfalls)?,
+        })
     }
 
     fn current_shortfalls(&self) -> impl Iterator<Item = &Shortfall> {

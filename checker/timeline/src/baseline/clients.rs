@@ -120,7 +120,8 @@ impl Clients {
         }
 
         let mut tallies = BTreeMap::<Group, Tally>::new();
-        for (target, tally) in counted.into_iter().filter(|(it, _)| self.should_serve(it)) {
+        for (target, tally) in counted {
+            let Some(tally) = self.without_redirects(&target, tally) else { continue };
             let Target { kind, key, .. } = target;
             *tallies.entry(Group::All).or_default() += tally;
             *tallies.entry(Group::Kind(kind.clone())).or_default() += tally;
@@ -131,15 +132,18 @@ impl Clients {
         Some(Window { from, to, tallies })
     }
 
-    /// A follower's redirect is no error. Servers word that as they like, so requests to followers
-    /// count only if followers served most of that kind before the faults.
-    fn should_serve(&self, target: &Target) -> bool {
+    /// A follower's redirect is no error. Servers word that as they like, so the errors of followers
+    /// count only if followers served most operations of that kind before the faults.
+    fn without_redirects(&self, target: &Target, tally: Tally) -> Option<Tally> {
+        let followers_serve =
+            || self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended());
         match target.role {
-            Role::Server => true,
-            Role::Follower => {
-                self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended())
+            Role::Server => Some(tally),
+            Role::Follower if followers_serve() => Some(tally),
+            Role::Follower if tally.served > 0 => {
+                Some(Tally { aborted: 0, errors: 0, timeouts: 0, ..tally })
             }
-            Role::Removed => false,
+            Role::Follower | Role::Outside => None,
         }
     }
 }

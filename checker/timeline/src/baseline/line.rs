@@ -5,16 +5,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::suite::read;
 
-/// The value of the line. It is only about the rate. Rates are successes per second.
+/// The value of the line. It is about the rate of all operations, in successes per second.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum Throughput {
     /// Too few operations succeeded before the last incident.
     NoBaseline,
-    /// A node was down, a permanent fault had begun, or some clients had stopped.
+    /// A node was down, a permanent fault had begun, or the clients did too little.
     NotComparable,
     /// The rate was back.
-    Reached { baseline: f64 },
+    Reached {
+        baseline: f64,
+        /// Whether the clients stopped during another shortfall, such as one of a single key.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        shortfall: bool,
+    },
     /// It stayed below for as long as the clients went on.
     Below {
         /// The rate that did.

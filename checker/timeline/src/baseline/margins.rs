@@ -128,6 +128,12 @@ impl Baseline {
         }
     }
 
+    /// Whether a group had enough operations, and no error.
+    pub(super) fn is_flawless(&self, group: &Group) -> bool {
+        let before = self.before.tally(group);
+        before.errors == 0 && before.served >= SUCCESSES_MIN
+    }
+
     fn has_few_successes(&self, now: &Tally, before: &Tally) -> bool {
         share(now.served, now) < self.share * share(before.served, before)
     }

@@ -43,5 +43,8 @@ const SUCCESSES_MIN: u64 = 10;
 pub const RATE_PERIOD: u64 = 2 * SECOND;
 /// How far the comparison looks back: for the baseline, and for relapses.
 pub const MEMORY: u64 = 10 * SECOND;
+/// How long after the limit the clients may go on. A system that is back at the last moment needs
+/// this time to show it.
+pub const EXTRA_WAIT: u64 = MEMORY / 2;
 /// How long a system may take to recover, unless the workload sets `recovers_within`.
 pub const DEFAULT_LIMIT: u64 = 10 * SECOND;

@@ -17,7 +17,7 @@ pub fn calms(history: &History, demands: &Demands) -> Vec<Calm> {
         return Vec::new();
     }
 
-    let mut tracker = Tracker::new(demands.share_of_baseline());
+    let mut tracker = Tracker::new(demands);
     let mut lines = history.nemesis().iter().peekable();
     let mut operations = history.views().zip(history.ends()).enumerate().peekable();
     // The open operations, by the event that ends them.

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{Event, Stage};
 use checker_base::nemesis::{FaultLine, Note};
+use serde::Deserialize;
 use serde_json::Value;
 
+use crate::conditions::Conditions;
 use crate::leaders::Succession;
 use crate::shard_leaders::ShardLeaders;
 
@@ -21,6 +23,10 @@ pub(super) struct Situation {
     members: BTreeSet<String>,
     /// Those of them that are no voters any more.
     removed: BTreeSet<String>,
+    /// The value of the last `conditions` line.
+    conditions: Value,
+    /// The voters that permanent faults affect, if they leave a majority alone.
+    singled_out: BTreeSet<String>,
     succession: Succession,
     /// One node, or one for each shard. Empty if no leader is known.
     leaders: BTreeSet<String>,
@@ -44,8 +50,8 @@ pub(super) enum Role {
     /// It leads, or it is not known who does.
     Server,
     Follower,
-    /// It has left the cluster, and owes clients nothing.
-    Removed,
+    /// It has left the cluster, or a permanent fault has singled it out. It owes clients nothing.
+    Outside,
 }
 
 impl Situation {
@@ -53,9 +59,15 @@ impl Situation {
         self.are_clients_at_work && self.temporary_faults.is_empty()
     }
 
+    pub(super) fn has_permanent_fault(&self) -> bool {
+        !self.permanent_faults.is_empty()
+    }
+
     pub(super) fn role(&self, node: Option<&str>) -> Role {
         match node {
-            Some(node) if self.removed.contains(node) => Role::Removed,
+            Some(node) if self.removed.contains(node) || self.singled_out.contains(node) => {
+                Role::Outside
+            }
             Some(node) if !self.leaders.is_empty() && !self.leaders.contains(node) => {
                 Role::Follower
             }
@@ -70,7 +82,9 @@ impl Situation {
         if let Some(id) = &line.fault
             && let Some(stage) = line.stage
         {
-            return self.note_fault(id, stage, line);
+            let change = self.note_fault(id, stage, line);
+            self.single_out();
+            return change;
         }
         match line.f.as_str() {
             "phase" => self.note_phase(line),
@@ -116,6 +130,9 @@ impl Situation {
             self.members.extend(voters.iter().cloned());
             self.removed = &self.members - &voters;
         }
+        self.conditions = conditions.clone();
+        self.single_out();
+
         let unready = names(&conditions["down"]).chain(names(&conditions["starting"]));
         let down = BTreeSet::from_iter(unready.filter(|node| !self.removed.contains(node)));
         if down == self.down {
@@ -123,6 +140,18 @@ impl Situation {
         }
         self.down = down;
         Some(Change::Nodes)
+    }
+
+    /// How such a node fails may change with the leader, so it cannot be compared with its past.
+    fn single_out(&mut self) {
+        self.singled_out.clear();
+        if self.has_permanent_fault()
+            && self.temporary_faults.is_empty()
+            && let Ok(conditions) = Conditions::deserialize(&self.conditions)
+            && let Some(majority) = conditions.untouched_majority()
+        {
+            self.singled_out = &self.members - &BTreeSet::from_iter(majority);
+        }
     }
 }
 

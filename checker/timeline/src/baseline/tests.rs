@@ -4,6 +4,7 @@ use checker_base::history::{Cause, Event};
 use serde_json::{Value, json};
 
 use super::*;
+use crate::demands::Demands;
 use crate::host::Host;
 
 const MS: u64 = SECOND / 1_000;
@@ -27,13 +28,15 @@ struct Scenario {
     kinds: [&'static str; 2],
     keys: u64,
     end: f64,
+    recovers_to: Option<f64>,
 }
 
 impl Scenario {
     fn new() -> Self {
         let lines = vec![(0.0, json!({ "f": "phase", "value": { "phase": "drive" } }))];
         let clients = vec!["n1"; 5];
-        Self { lines, clients, kinds: ["read", "write"], keys: 4, end: 25.0 }.fault(4.0, HEAL)
+        Self { lines, clients, kinds: ["read", "write"], keys: 4, end: 25.0, recovers_to: None }
+            .fault(4.0, HEAL)
     }
 
     fn fault(mut self, from: f64, to: f64) -> Self {
@@ -53,7 +56,8 @@ impl Scenario {
 
     /// Returns the calm times, given the outcome and the milliseconds of each request.
     fn calms(self, server: impl Fn(&Asked) -> (Ending, u64)) -> Vec<Calm> {
-        let mut tracker = Tracker::new(0.5);
+        let demands = Demands { recovers_to: self.recovers_to, ..Demands::default() };
+        let mut tracker = Tracker::new(&demands);
         // For each client: how many requests it has sent, when it acts next, and its open request.
         let mut clients =
             Vec::from_iter((0..self.clients.len() as u64).map(|id| (0, 7 * id, None)));
@@ -197,6 +201,31 @@ fn system_may_slow_down_as_it_grows_and_respond_in_bursts() {
 }
 
 #[test]
+fn gradual_decline_misses_an_explicit_share() {
+    let declines =
+        |it: &Asked| (Ending::Ok, (100.0 * 1.09_f64.powf(it.time.max(HEAL) - HEAL)) as u64);
+    let scenario = |recovers_to| Scenario { end: 30.0, recovers_to, ..Scenario::new() };
+    assert_eq!(scenario(None).missed(declines), None);
+    assert!(scenario(Some(0.5)).missed(declines).is_some());
+}
+
+#[test]
+fn clients_go_on_while_a_rare_key_has_only_failed() {
+    let server = |it: &Asked| fails_if(it.time > HEAL && it.kind == "write" && it.key == 0);
+    for tenths in 65..90 {
+        let scenario = Scenario { keys: 9, end: f64::from(tenths) / 10.0, ..Scenario::new() };
+        assert!(scenario.calms(server)[1].needs_more_operations(), "{tenths}");
+    }
+}
+
+#[test]
+fn successes_count_at_a_follower_that_nobody_had_asked() {
+    let leader = |node, term| json!({ "f": "leader", "node": node, "value": { "term": term } });
+    let scenario = Scenario::new().line(0.0, leader("n1", 1)).line(4.5, leader("n2", 2));
+    assert!(scenario.calms(|_| fails_if(false))[1].is_back());
+}
+
+#[test]
 fn stalls_that_fill_most_of_the_time_lower_the_rate() {
     let stall = |time: f64| 1_600_u64.saturating_sub((1e3 * time) as u64 % 2_000).max(2);
     let missed = Scenario::new().missed(|it| slow_if(it.time > HEAL, stall(it.time))).unwrap();
@@ -223,7 +252,7 @@ fn limit_begins_when_the_nodes_are_back() {
 
 #[test]
 fn history_with_absurd_times_is_compared_at_once() {
-    let mut tracker = Tracker::new(0.5);
+    let mut tracker = Tracker::new(&Demands::default());
     tracker.note(&nemesis(0, json!({ "f": "phase", "value": { "phase": "drive" } })));
     tracker.begin(1, Request { id: 0, kind: "read", key: None, node: None });
     assert_eq!(tracker.finish(u64::MAX)[0].time, 0..u64::MAX);

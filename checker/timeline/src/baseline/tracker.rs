@@ -11,7 +11,8 @@ use super::margins::{Baseline, Measure};
 use super::shortfall::Shortfall;
 use super::situation::{Change, Situation};
 use super::tally::{Group, Tally, Window, Windows};
-use super::{MEMORY, SECOND};
+use super::{MEMORY, RATE_PERIOD, SECOND};
+use crate::demands::Demands;
 
 /// The length of a window.
 const WINDOW: u64 = SECOND / 2;
@@ -21,6 +22,9 @@ const WINDOW: u64 = SECOND / 2;
 pub struct Tracker {
     /// The share of the baseline's rate that is enough.
     share: f64,
+    /// Whether the baseline stays as it is until the next incident. `recovers_to` promises a share
+    /// of the earlier rate, however slowly the system declines.
+    is_fixed: bool,
     situation: Situation,
     clients: Clients,
     /// The latest windows in which the system was well. They are the next incident's baseline.
@@ -49,16 +53,17 @@ struct Comparison {
 #[derive(Debug)]
 struct Series {
     from: u64,
+    to: u64,
     tally: Tally,
     /// Its place among the shortfalls, once it is significant.
     shortfall: Option<usize>,
 }
 
 impl Tracker {
-    /// Creates a tracker for which this share of the baseline's rate is enough.
-    pub fn new(share: f64) -> Self {
+    pub fn new(demands: &Demands) -> Self {
         Self {
-            share,
+            share: demands.share_of_baseline(),
+            is_fixed: demands.recovers_to.is_some(),
             situation: Situation::default(),
             clients: Clients::default(),
             good: Windows::default(),
@@ -69,9 +74,10 @@ impl Tracker {
         }
     }
 
-    /// Changes that share, for the baselines that follow.
-    pub fn set_share(&mut self, share: f64) {
-        self.share = share;
+    /// Takes the demands of a workload that was not known at first, before its first fault.
+    pub fn set_demands(&mut self, demands: &Demands) {
+        self.share = demands.share_of_baseline();
+        self.is_fixed = demands.recovers_to.is_some();
     }
 
     pub fn begin(&mut self, time: u64, request: Request<'_>) {
@@ -104,7 +110,7 @@ impl Tracker {
             }
             // A baseline is measured with the same nodes throughout.
             Change::Nodes if self.baseline.is_none() => self.good = Windows::default(),
-            Change::Other if was_calm && is_fault => {
+            Change::Other if was_calm && is_fault && self.has_settled() => {
                 let renewed = Baseline::new(&self.good, self.share, &down_before);
                 self.baseline = renewed.or_else(|| self.baseline.take());
             }
@@ -142,6 +148,11 @@ impl Tracker {
         self.advance(time);
         self.end_calm(time);
         self.ended
+    }
+
+    /// A permanent fault takes a while to show all its effects, such as timeouts.
+    fn has_settled(&self) -> bool {
+        !self.situation.has_permanent_fault() || self.good.tally(&Group::All).length >= SECOND
     }
 
     /// A system is only compared with itself, so the nodes of the baseline must be back.
@@ -189,7 +200,7 @@ impl Tracker {
         let window = Arc::new(window);
 
         let Some(baseline) = &mut self.baseline else {
-            if comparison.has_settled(&window) {
+            if comparison.add_without_baseline(&window) {
                 self.good.push(window);
             }
             return;
@@ -198,8 +209,11 @@ impl Tracker {
         comparison.compare(window, baseline, self.share);
         if comparison.calm.is_back() {
             let proven = std::mem::take(&mut comparison.unproven);
-            baseline.extend(&proven);
             self.good.append(&proven);
+            if !self.is_fixed {
+                baseline.extend(&proven);
+                comparison.calm.baseline_rate = baseline.recent().tally(&Group::All).rate();
+            }
         }
     }
 }
@@ -207,7 +221,7 @@ impl Tracker {
 impl Comparison {
     /// Adds a window for which there is no baseline. Returns whether it can be part of one: the
     /// wait for the first success, and the errors around that, belong to the start or to a fault.
-    fn has_settled(&mut self, window: &Window) -> bool {
+    fn add_without_baseline(&mut self, window: &Window) -> bool {
         let all = window.tally(&Group::All);
         self.calm.add_window(window.to, all.served, false, None);
         let has_settled = self.has_served || all.served > all.errors;
@@ -236,11 +250,27 @@ impl Comparison {
 
         let successes = window.tally(&Group::All).served;
         self.calm.add_window(window.to, successes, all_look_worse, below_from);
+        self.series.retain(|_, series| window.to - series.to < MEMORY);
+        // The errors in the first window with successes are the end of the outage.
+        self.calm.has_suspect = self.has_served && self.has_suspect(window.to, baseline);
+        if !self.has_served && successes > 0 {
+            self.has_served = true;
+            self.series.retain(|_, series| series.shortfall.is_some());
+        }
+
         if below_from.is_some() {
             self.unproven = Windows::default();
         } else {
             self.unproven.push(window);
         }
+    }
+
+    /// Whether a group that always succeeded has only failed lately. More operations will decide.
+    fn has_suspect(&self, now: u64, baseline: &Baseline) -> bool {
+        self.series.iter().any(|((measure, group), series)| {
+            let has_just_failed = series.tally.served == 0 && now - series.to < RATE_PERIOD;
+            *measure == Measure::Errors && has_just_failed && baseline.is_flawless(group)
+        })
     }
 
     /// Adds a worse window to the series of a group. If that is a shortfall, returns its start.
@@ -252,8 +282,10 @@ impl Comparison {
         baseline: &Baseline,
         share: f64,
     ) -> Option<u64> {
-        let new = Series { from: window.from, tally: Tally::default(), shortfall: None };
+        let new =
+            Series { from: window.from, to: window.to, tally: Tally::default(), shortfall: None };
         let series = self.series.entry((measure, group.clone())).or_insert(new);
+        series.to = window.to;
         series.tally += window.tally(group);
 
         if let Some(place) = series.shortfall {

@@ -2,13 +2,16 @@
 
 use checker_base::history::{Cause, Event, EventType, Process, operation_kind};
 use checker_timeline::baseline::{Ending, Request, Tracker};
+use checker_timeline::demands::Demands;
+use serde_json::json;
 
-use super::Recorder;
+use super::{Line, Recorder};
 
 impl Recorder {
-    /// Sets the share of the baseline's rate that is enough, before the first fault.
-    pub fn set_share_of_baseline(&self, share: f64) {
-        self.lock().tracker.set_share(share);
+    /// Records what the workload demands, before its first fault.
+    pub fn record_demands(&self, demands: &Demands) {
+        self.lock().tracker.set_demands(demands);
+        self.record(Line::nemesis(Demands::F, json!(demands)));
     }
 
     /// Asks the comparison how the system serves by now.

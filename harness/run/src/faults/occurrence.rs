@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
+use checker::properties::baseline::EXTRA_WAIT;
 use checker::sort::SharedSort;
 use faultline_base::random::stream;
 use faultline_base::recorder::Line;
@@ -143,6 +144,7 @@ impl OccurrenceTask {
         has_served.map_err(|_| line().missed("the healed cluster did not serve in time"))?;
 
         let Some(full) = &wait.full else { return Ok(()) };
+        let end = end + Duration::from_nanos(EXTRA_WAIT);
         let is_back = timeout_at(end, full.await_baseline(events.start())).await;
         is_back.map_err(|_| line().what("the healed cluster was slow to reach its baseline"))?;
 

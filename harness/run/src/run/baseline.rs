@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::{Calm, MEMORY, Severity, Throughput, Tracker};
+use checker::properties::baseline::{Calm, EXTRA_WAIT, Severity, Throughput, Tracker};
 use checker::properties::host::Host;
 use faultline_base::recorder::{Deadline, Line};
 use faultline_spec::workload::Workload;
@@ -14,8 +14,6 @@ use tokio_util::sync::CancellationToken;
 use super::limits::{recovery_limit, recovery_wait};
 use super::test_bed::TestBed;
 
-/// A relapse near the limit needs this time to end, or to count.
-pub(super) const EXTRA_WAIT: Duration = Duration::from_nanos(MEMORY / 2);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// What ends the wait.
@@ -70,7 +68,7 @@ impl TestBed {
         let limits = Limits {
             recovery: limit + self.recorder.slow.total().min(limit),
             has_recovers_to: workload.expect.recovers_to.is_some(),
-            has_deadline_passed: deadline.has_passed_by(EXTRA_WAIT),
+            has_deadline_passed: deadline.has_passed_by(Duration::from_nanos(EXTRA_WAIT)),
         };
         self.recorder.compared(|tracker| conclude(tracker, &limits))
     }

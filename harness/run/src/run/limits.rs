@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::DEFAULT_LIMIT;
+use checker::properties::baseline::{DEFAULT_LIMIT, EXTRA_WAIT};
 use faultline_spec::plan::Action;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::ClientSpec;
 use faultline_systems::system_file::file::SystemFile;
 
-use super::baseline::EXTRA_WAIT;
 use crate::cluster::ELECTION_TIMEOUT_MS;
 use crate::suite;
 
@@ -48,7 +47,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
         // The rate may stay below the baseline.
-        + 2 * (recovery + EXTRA_WAIT)
+        + 2 * (recovery + Duration::from_nanos(EXTRA_WAIT))
         + retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::demands::Demands;
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
@@ -148,9 +147,7 @@ impl TestBed {
         options: &Options,
         interrupt: &CancellationToken,
     ) -> Driving {
-        let demands = demands(workload);
-        self.recorder.set_share_of_baseline(demands.share_of_baseline());
-        self.recorder.record(Line::nemesis(Demands::F, json!(demands)));
+        self.recorder.record_demands(&demands(workload));
         self.injector.accept_requests();
 
         // An interruption ends only the faults. The clients work until `heal` stops them.

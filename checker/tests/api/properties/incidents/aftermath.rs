@@ -28,7 +28,7 @@ fn incident_lasts_until_the_rate_is_back() {
     assert!(incidents(few_writes)[0].degraded, "two thirds of all operations succeed");
     let [never] = &incidents(Run::new().slow(3.0..31.0))[..] else { panic!() };
     assert_eq!((never.recovered, never.degraded), (None, true));
-    let [early] = &Run::new().kill("n2", 0.2..3.0).slow(3.0..31.0).check().incidents[..] else {
+    let [early] = &Run::new().kill("n2", 0.05..3.0).slow(3.0..31.0).check().incidents[..] else {
         panic!()
     };
     assert_eq!(early.recovered, Some(3_010 * MS), "it has no baseline");
@@ -63,12 +63,68 @@ fn system_is_not_blamed_for_a_slow_host_or_a_missing_baseline() {
 }
 
 #[test]
+fn incident_that_the_next_fault_cures_is_degraded_and_says_what_was_missing() {
+    let run = |demands| {
+        let mut run =
+            Run::new().note(0.0, "workload", "", demands).refusing("n2", "write", 3.0..15.0);
+        run.expect = json!({ "recovers_within": 5_000 * MS });
+        run.kill("n2", 2.0..3.0).kill("n3", 15.0..16.0)
+    };
+    let verdict = run(json!({})).check();
+    let [warning] = &verdict.warnings[..] else { panic!("{:?}", verdict.warnings) };
+    assert!(
+        warning.message.contains("writes: 240 of 360 succeeded; before, 60 of 60"),
+        "{warning}"
+    );
+    assert!(verdict.incidents[0].shortfall.as_ref().unwrap().starts_with("writes: "));
+    assert_eq!(run(json!({ "recovers_to": 0.5 })).verdict_of("recovery"), Valid);
+    assert_eq!(run(json!({ "recovers_to": 0.8 })).verdict_of("recovery"), Invalid);
+}
+
+#[test]
+fn shortfall_that_outlasts_a_shortened_wait_is_not_a_pass() {
+    let reached = json!({ "result": "reached", "baseline": 60.0, "shortfall": true });
+    let mut run =
+        compared(reached, json!({ "recovers_to": 0.8 })).refusing("n2", "write", 3.0..31.0);
+    run.expect = json!({ "recovers_within": 60_000 * MS });
+    assert_eq!(run.verdict_of("recovery"), Unknown);
+}
+
+#[test]
+fn incident_says_why_it_was_not_compared() {
+    let reason = |run: Run| json!(run.check().incidents[0].not_compared);
+    assert_eq!(reason(Run::new().kill("n2", 2.0..3.0)), Value::Null);
+    assert_eq!(reason(Run::new().kill("n2", 0.05..3.0)), "no-baseline");
+    let down = json!({ "down": ["n3"] });
+    assert_eq!(
+        reason(Run::new().kill("n2", 2.0..3.0).note(3.0, "conditions", "", down)),
+        "node-down"
+    );
+}
+
+#[test]
+fn healthy_replica_must_move_on_while_another_is_ahead() {
+    let warnings = |run: Run, n2: [u64; 2], n3: [u64; 2]| {
+        let samples =
+            [(4.0, "n2", n2[0]), (4.0, "n3", n3[0]), (25.0, "n2", n2[1]), (26.0, "n3", n3[1])];
+        let add = |run: Run, (time, node, index)| {
+            run.note(time, "applied-index", node, json!({ "applied": index }))
+        };
+        samples.into_iter().fold(run, add).warnings()
+    };
+    assert_eq!(warnings(Run::new(), [9, 90], [5, 5]), ["stuck-replica"]);
+    assert!(warnings(Run::new(), [9, 90], [5, 6]).is_empty());
+    assert!(warnings(Run::new(), [9, 5], [5, 5]).is_empty(), "its entries were taken back");
+    assert!(warnings(Run::new().kill("n3", 5.0..19.0), [9, 90], [5, 5]).is_empty());
+}
+
+#[test]
 fn outage_and_elections_without_a_fault_are_incidents() {
-    let run = Run::new().kill("n2", 2.0..3.0).refusing("", "write", 8.0..12.0);
-    let run = run.refusing("", "write", 14.0..14.5).leader(14.2, "n3");
+    let run = Run::new().kill("n2", 2.0..3.0).refusing("", "write", 14.0..16.0);
+    let run = run.refusing("", "write", 17.0..17.2).leader(14.2, "n3");
     let verdict = run.leader(21.0, "n1").leader(22.0, "n2").leader(23.0, "n1").check();
     let [_, outage, elections] = &verdict.incidents[..] else { panic!("{:?}", verdict.incidents) };
-    assert_eq!((outage.faults.len(), outage.write_gap_ns), (0, Some(4_010 * MS)));
+    assert_eq!((outage.faults.len(), outage.write_gap_ns), (0, Some(2_010 * MS)));
     assert_eq!(elections.leader_before.as_deref(), Some("n3"));
     assert_eq!(elections.leaders_between, ["n1", "n2"]);
 }

@@ -7,6 +7,7 @@ use checker_base::nemesis::{FaultLine, Note};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::Throughput;
 use crate::conditions::Conditions;
 use crate::leaders::Succession;
 use crate::shard_leaders::ShardLeaders;
@@ -89,6 +90,11 @@ impl Situation {
         match line.f.as_str() {
             "phase" => self.note_phase(line),
             "conditions" => self.note_conditions(&line.value),
+            // The clients stop here. Their last operations are the slow ones.
+            Throughput::F => {
+                self.are_clients_at_work = false;
+                Some(Change::Other)
+            }
             ShardLeaders::F => {
                 self.leaders = names(&line.value).collect();
                 None

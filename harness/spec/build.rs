@@ -13,7 +13,7 @@ fn main() {
     }
     let out = std::env::var_os("OUT_DIR").expect("cargo sets it");
     std::fs::write(Path::new(&out).join("workloads.rs"), table + "]")
-        .expect("cargo made the folder");
+        .expect("cargo made the directory");
 }
 
 /// Returns the YAML files below a directory, sorted. Leaves out runs, and the toys of the
@@ -27,7 +27,7 @@ fn workloads(root: &Path, inside: &str) -> Vec<String> {
     paths.sort();
     let mut found = Vec::new();
     for path in paths {
-        let name = path.file_name().expect("it is in a folder").to_string_lossy().into_owned();
+        let name = path.file_name().expect("it is in a directory").to_string_lossy().into_owned();
         let inside = if inside.is_empty() { name.clone() } else { format!("{inside}/{name}") };
         if path.is_dir() && name != "runs" && !name.starts_with("toy") {
             found.extend(workloads(root, &inside));

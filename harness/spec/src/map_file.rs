@@ -19,7 +19,7 @@ const SETTINGS: [&str; 5] = ["records", "unit", "ignore", "fields", "operations"
 
 /// Loads a map file. An error names the file, and the position if there is one.
 pub fn load(path: &Path) -> Result<Mapping, String> {
-    parse(path, &yaml::read(path, "map file").map_err(|wrong| wrong.to_string())?)
+    parse(path, &yaml::read(path, "map file").map_err(|error| error.to_string())?)
 }
 
 /// Drafts a map for a history. If the history has a verdict without a map, the draft gives the same
@@ -45,7 +45,7 @@ pub fn draft(history: &Path, settings: &Settings) -> Result<String, String> {
 }
 
 fn parse(path: &Path, text: &str) -> Result<Mapping, String> {
-    let (file, _): (Section, _) = yaml::parse(path, text).map_err(|wrong| wrong.to_string())?;
+    let (file, _): (Section, _) = yaml::parse(path, text).map_err(|error| error.to_string())?;
     file.mapping().map_err(|reason| format!("{}: {reason}", path.display()))
 }
 
@@ -122,8 +122,10 @@ impl Section {
             ("operations", !self.operations.is_empty()),
             ("undecided", self.unknown.is_some()),
         ]);
-        keys.find(|key| key.1)
-            .map_or(Ok(()), |(key, _)| Err(format!("`{key}` belongs at the top level")))
+        match keys.find(|(_, is_misplaced)| *is_misplaced) {
+            Some((key, _)) => Err(format!("`{key}` belongs at the top level")),
+            None => Ok(()),
+        }
     }
 }
 
@@ -136,18 +138,34 @@ fn field_name(field: &Value) -> String {
 /// Says which rule is missing, or would have no effect.
 fn problem(rules: &Rules) -> Option<&'static str> {
     let any = |keys: &[Key]| keys.iter().any(|key| rules.has(*key));
-    Some(match rules.has(Key::Invocation) {
-        _ if !rules.has(Key::Op) => "`op` is missing",
-        true if any(&[Key::Start, Key::End, Key::Duration]) => {
-            "with `invocation`, each record has one `time`, and no `start`, `end` or `duration`"
+    if !rules.has(Key::Op) {
+        return Some("`op` is missing");
+    }
+
+    // Each operation has two records.
+    if rules.has(Key::Invocation) {
+        if any(&[Key::Start, Key::End, Key::Duration]) {
+            return Some(
+                "with `invocation`, each record has one `time`, and no `start`, `end` or \
+                 `duration`",
+            );
         }
-        true if !any(&[Key::Id, Key::Client]) => "`invocation` needs `id` or `client`",
-        false if any(&[Key::Id, Key::Time]) => "`id` and `time` need `invocation`",
-        false if !rules.has(Key::Start) || !any(&[Key::End, Key::Duration]) => {
-            "give `start` with `end` or `duration`, or `invocation` if an operation has two records"
+        if !any(&[Key::Id, Key::Client]) {
+            return Some("`invocation` needs `id` or `client`");
         }
-        _ => return None,
-    })
+        return None;
+    }
+
+    // Each operation has one record.
+    if any(&[Key::Id, Key::Time]) {
+        return Some("`id` and `time` need `invocation`");
+    }
+    if !rules.has(Key::Start) || !any(&[Key::End, Key::Duration]) {
+        return Some(
+            "give `start` with `end` or `duration`, or `invocation` if an operation has two records",
+        );
+    }
+    None
 }
 
 impl<'de> Deserialize<'de> for Section {

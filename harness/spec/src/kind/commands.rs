@@ -147,13 +147,15 @@ impl Suite {
             base.drivers = None;
             base.eventually = None;
         }
+        let base_template = if has_lists { None } else { base.template };
+        let has_own_commands = has_lists || work.template.is_some() || work.test.is_some();
         let directory = match work.directory {
             Some(directory) => here.join(directory),
-            None if has_lists || work.template.is_some() || work.test.is_some() => here.into(),
+            None if has_own_commands => here.into(),
             None => there.join(base.directory.unwrap_or_default()),
         };
         Self {
-            template: work.template.or_else(|| base.template.filter(|_| !has_lists)),
+            template: work.template.or(base_template),
             first: work.first.or(base.first),
             drivers: work.drivers.or(base.drivers),
             eventually: work.eventually.or(base.eventually),

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::check::Check;
 
+/// The default time to live.
 const TTL: Duration = Duration::from_secs(2);
 /// The range of the time to live. The final reads wait until the last lease has expired.
 const TTL_MIN: Duration = Duration::from_millis(100);
@@ -45,7 +46,8 @@ impl Kind for Lease {
     }
 
     fn options(&self, work: &Work, _: bool) -> Options {
-        let [ttl, drift] = [Some(ttl(work)), work.drift].map(|time| Some(time?.as_nanos() as u64));
+        let ttl = Some(ttl(work).as_nanos() as u64);
+        let drift = work.drift.map(|drift| drift.as_nanos() as u64);
         Options { ttl, drift, ..Options::default() }
     }
 

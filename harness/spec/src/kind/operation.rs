@@ -30,7 +30,7 @@ pub enum Action {
     Cas { old: Option<i64>, new: i64 },
     /// Adds to a counter.
     Add(i64),
-    /// Adds an element to a set. `tells` if the history records whether it was new.
+    /// Adds an element to a set. With `reports_change`, the history records whether it was new.
     Insert { element: i64, reports_change: bool },
     /// Removes an element from a set.
     Remove(i64),

@@ -40,12 +40,16 @@ impl Kind for PnCounter {
 }
 
 /// Draws what is added to a counter, or subtracted from it.
-fn amount(Generator { work, random, extras, .. }: &mut Generator) -> i64 {
+fn amount(generator: &mut Generator) -> i64 {
+    let Generator { work, random, extras, .. } = generator;
     let amount = 1 + random.below(AMOUNT_MAX) as i64;
-    let is_less = !work.grow_only && random.below(2) == 0;
-    match extras.writes_zero && extras.random.below(2 * AMOUNT_MAX) == 0 {
-        true => 0,
-        false if is_less => -amount,
-        false => amount,
+    let is_negative = !work.grow_only && random.below(2) == 0;
+    let is_zero = extras.writes_zero && extras.random.below(2 * AMOUNT_MAX) == 0;
+    if is_zero {
+        0
+    } else if is_negative {
+        -amount
+    } else {
+        amount
     }
 }

@@ -62,13 +62,14 @@ impl Kind for Register {
                 "no operation changes state, so no response can be wrong; add writes".into(),
             );
         }
-        (reads < READS_MIN).then(|| {
-            let share = (100.0 * reads).round();
-            format!(
-                "{share} % of the operations are reads, so most writes are overwritten before \
+        if reads < READS_MIN {
+            let percent = (100.0 * reads).round();
+            return Some(format!(
+                "{percent} % of the operations are reads, so most writes are overwritten before \
                  they are read; a `mix` with more reads would detect more bugs"
-            )
-        })
+            ));
+        }
+        None
     }
 }
 
@@ -81,11 +82,19 @@ pub struct WrongCas {
 }
 
 impl Generator {
+    /// Decides whether a `cas` that must be refused follows a successful one, and generates it.
     pub(crate) fn wrong_cas(&mut self) -> Option<WrongCas> {
-        (self.extras.provokes_refusals && self.extras.random.chance(WRONG_CAS)).then(|| WrongCas {
-            never_written: (self.extras.random.below(3) == 0).then(|| self.value()),
-            new: self.value(),
-        })
+        if !self.extras.provokes_refusals {
+            return None;
+        }
+        let is_chosen = self.extras.random.chance(WRONG_CAS);
+        if !is_chosen {
+            return None;
+        }
+
+        let expects_unwritten = self.extras.random.below(3) == 0;
+        let never_written = if expects_unwritten { Some(self.value()) } else { None };
+        Some(WrongCas { never_written, new: self.value() })
     }
 }
 

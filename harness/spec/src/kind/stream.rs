@@ -21,6 +21,8 @@ const MORE_KEYS_MAX: u64 = 3;
 const ASSIGNED_MAX: u64 = 4;
 /// The default of `aborts`.
 const ABORTS: f64 = 0.1;
+/// The default of `txn_length`.
+const TXN_LENGTH: u32 = 4;
 const MIX: &[&str] = &["send", "poll", "txn", "assign", "subscribe", "crash"];
 
 pub(super) struct Stream;
@@ -75,7 +77,10 @@ impl Kind for Stream {
         let mut weights = work.weights();
         // A crash never succeeds, so no expectation can name it.
         let optional = self.profile().optional;
-        weights.retain(|(f, weight)| !optional.contains(f) || (*weight > 0 && *f != "crash"));
+        weights.retain(|(f, weight)| {
+            let can_succeed = *weight > 0 && *f != "crash";
+            !optional.contains(f) || can_succeed
+        });
         if work.commits {
             weights.extend(["commit", "committed"].map(|f| (f, work.weight("poll"))));
         }
@@ -94,6 +99,7 @@ impl Kind for Stream {
         problems.require(work.delivery != Some(Guarantee::AtMostOnce), &["delivery"], message);
         problems.within("txn_length", work.txn_length, 1..=64);
         problems.within("in_flight", work.in_flight, 1..=64);
+
         let has = |f| work.weight(f) > 0;
         for (key, is_given) in
             [("txn_length", work.txn_length.is_some()), ("aborts", work.aborts.is_some())]
@@ -104,7 +110,9 @@ impl Kind for Stream {
         problems.require(work.in_flight.is_none() || has("send"), &["in_flight"], message);
         let message = "must be below 100%, because a pass needs a transaction that commits";
         problems.require(work.aborts.is_none_or(|share| share.0 < 1.0), &["aborts"], message);
-        let is_idle = (has("assign") || has("subscribe")) && !work.has_polling_sessions();
+
+        let assigns_keys = has("assign") || has("subscribe");
+        let is_idle = assigns_keys && !work.has_polling_sessions();
         problems.require(!is_idle, &["mix"], "`assign` and `subscribe` need `poll` or `txn`");
         let message =
             "with `txn`, `assign` or `subscribe`, a poll need not reach the end of its keys";
@@ -128,7 +136,8 @@ impl Work {
     /// Whether they also poll with it. The only step of a transaction is a send.
     pub fn has_polling_sessions(&self) -> bool {
         let transactions_poll = self.weight("txn") > 0 && self.txn_length != Some(1);
-        self.has_sessions() && (self.weight("poll") > 0 || transactions_poll)
+        let polls = self.weight("poll") > 0 || transactions_poll;
+        self.has_sessions() && polls
     }
 }
 
@@ -141,7 +150,8 @@ impl Generator {
         }
     }
 
-    /// They go to the same key, because only there their order shows.
+    /// Generates the sends that are in flight behind a send. They go to the same key, because only
+    /// there their order shows.
     pub(crate) fn sends_behind(&mut self, operation: &Operation) -> Vec<Operation> {
         let (Action::Send(_), Some(most)) = (&operation.action, self.work.in_flight) else {
             return Vec::new();
@@ -151,9 +161,14 @@ impl Generator {
         (0..count).map(send).collect()
     }
 
+    /// Generates the polls of the further keys that a poll names, if any.
     pub(crate) fn polls_beside(&mut self, operation: &Operation) -> Vec<Operation> {
         let is_poll = matches!(operation.action, Action::Poll { .. });
-        if !(is_poll && self.extras.polls_several_keys && self.extras.random.chance(WIDE_POLLS)) {
+        if !is_poll || !self.extras.polls_several_keys {
+            return Vec::new();
+        }
+        let is_wide = self.extras.random.chance(WIDE_POLLS);
+        if !is_wide {
             return Vec::new();
         }
         let count = 1 + self.extras.random.below(MORE_KEYS_MAX);
@@ -165,7 +180,7 @@ impl Generator {
 
 /// Draws a transaction with at least one send, so that its success shows that writes work.
 fn transaction(generator: &mut Generator) -> SessionAction {
-    let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
+    let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(TXN_LENGTH).into());
     let certain_send = generator.random.below(length);
     let aborts = generator.random.chance(generator.work.aborts.map_or(ABORTS, |share| share.0));
     let step = |place| {

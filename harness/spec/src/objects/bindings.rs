@@ -39,7 +39,7 @@ impl Bindings {
 
     /// Binds a state that may be [`UNKNOWN`], or have such fields.
     pub(super) fn widened(state: &Value, argument: &Value) -> Self {
-        let known = |value: &Value| (!is_unknown(value)).then(|| to_item(value));
+        let known = |value: &Value| if is_unknown(value) { None } else { Some(to_item(value)) };
         let is_tainted = Arc::<AtomicBool>::default();
         let state = match state.as_object() {
             Some(fields) if fields.values().any(is_unknown) => {
@@ -76,14 +76,16 @@ impl Bindings {
         Self(Arc::new(Names { values: values.into(), is_tainted }))
     }
 
-    /// Values are lazy, so `read` may still ask for an unknown one.
+    /// Evaluates an expression; none if it asks for an unknown value. Values are lazy, so `read`
+    /// may still ask for one.
     fn evaluate<T>(
         &self,
         expression: &Expression,
         read: impl FnOnce(Item) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
         let value = expression.value(&Item::from_dyn_object(self.0.clone())).and_then(read);
-        if self.0.is_tainted.swap(false, Ordering::Relaxed) { Ok(None) } else { value.map(Some) }
+        let was_tainted = self.0.is_tainted.swap(false, Ordering::Relaxed);
+        if was_tainted { Ok(None) } else { value.map(Some) }
     }
 }
 
@@ -125,7 +127,9 @@ pub(super) fn covers(widened: &Value, value: &Value) -> bool {
                 |(name, field)| others.get(name).is_some_and(|other| covers(field, other));
             fields.len() == others.len() && fields.iter().all(covered)
         }
-        _ if let Some(bound) = least(widened) => value.as_i64().is_none_or(|value| value >= bound),
-        _ => widened == UNKNOWN || widened == value,
+        _ => match least(widened) {
+            Some(bound) => value.as_i64().is_none_or(|value| value >= bound),
+            None => widened == UNKNOWN || widened == value,
+        },
     }
 }

@@ -273,8 +273,10 @@ impl Compiler<'_> {
 /// list, or one item is "unchanged" or the initial null. `own` is the expression of that place.
 fn lists_alternatives(next: &Value, initial: &Value, own: &str) -> bool {
     let Some(items) = next.as_array().filter(|items| items.len() > 1) else { return false };
-    let is_old = |item: &Value| item == own || initial.is_null() && source(item) == "none";
-    !(initial.is_array() || initial.is_null()) || items.iter().any(is_old)
+    let is_initial_null = |item: &Value| initial.is_null() && source(item) == "none";
+    let is_old = |item: &Value| item == own || is_initial_null(item);
+    let may_hold_list = initial.is_array() || initial.is_null();
+    !may_hold_list || items.iter().any(is_old)
 }
 
 /// Says what is not supported, if that is why an expression does not compile.

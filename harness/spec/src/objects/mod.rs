@@ -84,7 +84,7 @@ impl ObjectFile {
         let state = plain(form.state.clone());
         let consistency = form.consistency.into();
         let file = Self { name: lasting(&name), text, state, consistency, operations };
-        match file.mistake(is_tried) {
+        match file.first_error(is_tried) {
             None => Ok(file),
             Some((operation, message)) => {
                 let at = [Segment::Key("operations".into()), Segment::Key(operation.into())];
@@ -94,8 +94,8 @@ impl ObjectFile {
         }
     }
 
-    /// Executes random operations, and returns the first that the file says nothing sensible of.
-    fn mistake(&self, is_tried: fn(&Rules) -> bool) -> Option<(&'static str, String)> {
+    /// Executes random operations, and returns the first whose rules fail, with the error.
+    fn first_error(&self, is_tried: fn(&Rules) -> bool) -> Option<(&'static str, String)> {
         let mut random = stream(0, "objects");
         let mut state = self.state.clone();
         let mut number = 0;
@@ -119,7 +119,7 @@ impl ObjectFile {
 
     /// Returns states that may follow an operation that was drawn.
     fn try_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let next = self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| {
+        let next = self.execute(call, |rules| rules.step(state, call)).map_err(|message| {
             if self.operations[call.f].lacks_argument() {
                 format!("{message}; set `argument` to define what clients generate")
             } else {
@@ -131,7 +131,7 @@ impl ObjectFile {
     }
 
     /// Returns the states that the rules of an operation lead to, if they are within the limits.
-    fn carry_out(
+    fn execute(
         &self,
         call: &Call<'_>,
         step: impl FnOnce(&Rules) -> Result<Vec<Value>, String>,
@@ -161,7 +161,10 @@ impl ObjectFile {
         let shows = |rules: &Rules| rules.argument.is_none() && rules.checks_result();
         let reads = |rules: &Rules| rules.changes.is_empty();
         let has_reader = self.operations.values().any(|rules| shows(rules) && reads(rules));
-        let is_chosen = move |rules: &Rules| shows(rules) && (reads(rules) || !has_reader);
+        let is_chosen = move |rules: &Rules| {
+            let is_preferred = reads(rules) || !has_reader;
+            shows(rules) && is_preferred
+        };
         let chosen = self.operations.iter().filter(move |(_, rules)| is_chosen(rules));
         chosen.map(|(name, rules)| (*name, !rules.changes.is_empty()))
     }
@@ -255,7 +258,7 @@ impl Specification for ObjectFile {
         if call.result.is_none() && !call.is_refused && self.is_open_ended(call.f) {
             return Err(format!("the next state depends on the unknown result of `{}`", call.f));
         }
-        self.carry_out(call, |rules| rules.step(state, call))
+        self.execute(call, |rules| rules.step(state, call))
     }
 
     fn is_open_ended(&self, f: &str) -> bool {
@@ -264,11 +267,11 @@ impl Specification for ObjectFile {
 
     fn guess_step(&self, state: &Value, call: &Call<'_>, of_history: &[Value]) -> Vec<Value> {
         let step = |rules: &Rules| Ok(rules.guess_step(state, call, &guesses(state, of_history)));
-        self.carry_out(call, step).unwrap_or_default()
+        self.execute(call, step).unwrap_or_default()
     }
 
     fn widened_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        self.carry_out(call, |rules| rules.widened_step(state, call))
+        self.execute(call, |rules| rules.widened_step(state, call))
     }
 
     fn is_reader(&self, f: &str) -> bool {

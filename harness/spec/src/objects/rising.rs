@@ -54,9 +54,9 @@ impl Rising {
 
     /// Whether a result is certainly too small for a widened state.
     pub(super) fn rejects(&self, state: &Value, result: &Value) -> bool {
-        let numbers = self.bound(state).zip(result.as_i64());
-        numbers
-            .is_some_and(|(bound, result)| result < bound || result == bound && !self.allows_equal)
+        let Some(bound) = self.bound(state) else { return false };
+        let Some(result) = result.as_i64() else { return false };
+        if self.allows_equal { result < bound } else { result <= bound }
     }
 
     /// Gives this part of the next state the bound that it had before, if it became unknown.

@@ -91,7 +91,8 @@ impl Rules {
 
     /// Whether the operation leads to one state, whatever it returns.
     pub(super) fn is_deterministic(&self) -> bool {
-        self.changes.len() < 2 && (self.results.len() < 2 || !self.remembers_result)
+        let branches_on_result = self.results.len() > 1 && self.remembers_result;
+        self.changes.len() < 2 && !branches_on_result
     }
 
     /// Whether its expressions use an argument that only a history can supply.
@@ -150,17 +151,25 @@ impl Rules {
     /// Says what the operation needs that this state does not have.
     pub(super) fn objection(&self, state: &Value, call: &Call<'_>) -> Option<String> {
         let bindings = Bindings::widened(state, call.argument);
-        if let Some(when) =
-            self.when.as_ref().filter(|when| bindings.holds(when) == Ok(Some(false)))
+        if let Some(when) = &self.when
+            && bindings.holds(when) == Ok(Some(false))
         {
             return Some(format!("It is allowed only when `{}`.", when.source()));
         }
-        let word = |result| Some(bindings.value(result).ok()??.to_string());
-        let words: Vec<_> = self.results.iter().map(word).collect::<Option<_>>()?;
-        (!words.is_empty()).then(|| format!("So it returns {}.", words.join(" or ")))
+        if self.results.is_empty() {
+            return None;
+        }
+
+        let mut words = Vec::new();
+        for result in &self.results {
+            let Ok(Some(value)) = bindings.value(result) else { return None };
+            words.push(value.to_string());
+        }
+        Some(format!("So it returns {}.", words.join(" or ")))
     }
 
-    /// Whatever is unknown counts in favour of the history.
+    /// Returns the next states for these bindings. Whatever is unknown counts in favour of the
+    /// history.
     fn step_with(
         &self,
         state: &Value,
@@ -173,7 +182,8 @@ impl Rules {
             (Some(true) | None, false) => {}
         }
         let results = self.possible_results(call, bindings)?;
-        if !results.is_empty() && self.accept.is_none() && !self.remembers_result {
+        let result_matters = self.accept.is_some() || self.remembers_result;
+        if !results.is_empty() && !result_matters {
             return self.after(state, bindings);
         }
         let mut next = Vec::new();
@@ -202,11 +212,13 @@ impl Rules {
 
     /// Returns the states after the result in `bindings`; none if it is not accepted.
     fn after(&self, state: &Value, bindings: &Bindings) -> Result<Vec<Value>, String> {
-        match holds(&self.accept, bindings)? {
-            Some(false) => Ok(Vec::new()),
-            _ if self.changes.is_empty() => Ok(vec![state.clone()]),
-            _ => self.changes.iter().map(|change| change.apply(state, bindings)).collect(),
+        if holds(&self.accept, bindings)? == Some(false) {
+            return Ok(Vec::new());
         }
+        if self.changes.is_empty() {
+            return Ok(vec![state.clone()]);
+        }
+        self.changes.iter().map(|change| change.apply(state, bindings)).collect()
     }
 }
 

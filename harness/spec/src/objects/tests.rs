@@ -34,18 +34,18 @@ fn check_one_by_one(text: &str, operations: &[(&str, Value, &str)]) -> CheckRepo
 
 #[test]
 fn money_is_not_spent_twice() {
-    let evaluate = |last| {
+    let check_with = |last| {
         let first = ("deposit", json!(30), "null");
         check_one_by_one(ACCOUNT, &[first, ("withdraw", json!(20), "null"), last])
     };
-    assert_eq!(evaluate(("balance", json!(null), "10")).verdict, Verdict::Valid);
-    assert_eq!(evaluate(("withdraw", json!(20), "refused")).verdict, Verdict::Valid);
+    assert_eq!(check_with(("balance", json!(null), "10")).verdict, Verdict::Valid);
+    assert_eq!(check_with(("withdraw", json!(20), "refused")).verdict, Verdict::Valid);
     for (last, words) in [
         (("balance", json!(null), "30"), ["the account just before: balance: 10", "returns 10"]),
         (("withdraw", json!(20), "null"), ["balance: 10", "only when `state.balance >= argument`"]),
         (("withdraw", json!(10), "refused"), ["balance: 10", "must not be refused"]),
     ] {
-        let report = evaluate(last);
+        let report = check_with(last);
         assert_eq!(report.verdict, Verdict::Invalid);
         let text = report.violations[0].explanation.join("\n");
         assert!(words.iter().all(|words| text.contains(words)), "{text}");
@@ -160,7 +160,7 @@ fn file_may_ask_for_sequential_consistency_only() {
     let read = recorder.invoke(1, "read", json!(null));
     recorder.ok(read, json!(0)); // Late, but in the order of each client.
     let history = recorder.history();
-    let evaluate = |consistency: &str, history: &History| {
+    let check_as = |consistency: &str, history: &History| {
         let text = format!(
             "state: 0\nconsistency: {consistency}\noperations:\n  write: {{ argument: 1..9, state: argument }}\n  read: {{ result: state }}\n"
         );
@@ -175,15 +175,15 @@ fn file_may_ask_for_sequential_consistency_only() {
         let checked = evaluate(&path, &options).unwrap();
         (checked.judgement.checks[0].name.clone(), checked.judgement.checks[0].verdict)
     };
-    assert_eq!(evaluate("linearizable", &history), ("linearizable".into(), Verdict::Invalid));
-    assert_eq!(evaluate("sequential", &history), ("sequential".into(), Verdict::Valid));
+    assert_eq!(check_as("linearizable", &history), ("linearizable".into(), Verdict::Invalid));
+    assert_eq!(check_as("sequential", &history), ("sequential".into(), Verdict::Valid));
     let mut recorder = Recorder::new();
     for (f, argument, result) in [("write", json!(1), json!(null)), ("read", json!(null), json!(0))]
     {
         let begun = recorder.invoke(0, f, argument);
         recorder.ok(begun, result);
     }
-    assert_eq!(evaluate("sequential", &recorder.history()).1, Verdict::Invalid);
+    assert_eq!(check_as("sequential", &recorder.history()).1, Verdict::Invalid);
 }
 
 #[test]
@@ -191,14 +191,14 @@ fn sequential_object_does_not_fail_before_its_history_is_complete() {
     let text = "state: 0\nconsistency: sequential\noperations: { read: { result: state } }\n";
     let object = Some(Arc::new(object(text)).for_checker());
     let options = AnalysisOptions { object, ..AnalysisOptions::default() };
-    let mut evaluate = checker::online::Checker::new(&[Model::Described], &options);
+    let mut online = checker::online::Checker::new(&[Model::Described], &options);
     for (index, stage, value) in [(0, "invoke", json!(null)), (1, "ok", json!(7))] {
         let event = json!({
             "index": index, "time": index, "process": 0, "type": stage, "f": "read", "value": value,
         });
-        evaluate.push(&serde_json::from_value(event).unwrap()).unwrap();
+        online.push(&serde_json::from_value(event).unwrap()).unwrap();
     }
-    assert!(evaluate.look().unwrap().is_none(), "somebody may write 7 later");
+    assert!(online.look().unwrap().is_none(), "somebody may write 7 later");
 }
 
 /// Objects that are built in, written as files.

@@ -14,15 +14,18 @@ pub fn clock_change(change: &ClockChange, node: &str, seed: u64) -> ClockChange 
 
 /// Draws an amount from a range. Each order of magnitude is equally likely, because some programs
 /// fail at milliseconds and others at days.
-fn drawn(Amount { least, most }: Amount, random: &mut Random) -> Amount {
+fn drawn(range: Amount, random: &mut Random) -> Amount {
+    let Amount { least, most } = range;
     let past = least.min(0).abs();
     let future = most.max(0);
     // A range around zero has two sides.
-    let back = past > 0 && (future == 0 || random.chance(0.5));
+    let has_two_sides = past > 0 && future > 0;
+    let back = if has_two_sides { random.chance(0.5) } else { past > 0 };
     let (from, to) =
         if back { (most.min(0).abs().max(1), past) } else { (least.max(1), future.max(1)) };
-    let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
-    let size = (from as f64 * ((to + 1) as f64 / from as f64).powf(share)) as i64;
+
+    let fraction = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
+    let size = (from as f64 * ((to + 1) as f64 / from as f64).powf(fraction)) as i64;
     let amount = size.clamp(from, to) * if back { -1 } else { 1 };
     Amount { least: amount, most: amount }
 }

@@ -42,7 +42,10 @@ impl InitialState {
             _ => response,
         };
         let is_empty = [json!(null), json!(0), json!([])].contains(held) && *held != self.value;
-        (!is_empty).then(|| sorted(held) == sorted(&self.value))
+        if is_empty {
+            return None;
+        }
+        Some(sorted(held) == sorted(&self.value))
     }
 }
 

@@ -204,8 +204,9 @@ fn end(
         _ => {}
     }
     // A minority and a majority at the two ends have no node in common.
-    let is_some = matches!(target.without_role(), Target::Minority | Target::Majority);
-    let taken = |node: &&String| (other.len() == 1 || is_some) && other.contains(node);
+    let is_part = matches!(target.without_role(), Target::Minority | Target::Majority);
+    let excludes_other = other.len() == 1 || is_part;
+    let taken = |node: &&String| excludes_other && other.contains(node);
     let running: Vec<_> = view.running.iter().filter(|node| !taken(node)).cloned().collect();
     targets(target, &ClusterView { running: &running, ..*view })
 }

@@ -117,8 +117,8 @@ impl Schedule {
     /// Whether the faults end with the last rule, and not only after the duration of the workload.
     pub fn ends_with_last_rule(&self) -> bool {
         let mut steps = self.occurrences.iter().flat_map(|it| it.rounds.iter().flatten());
-        self.occurrences.iter().any(|it| it.after_recovery || it.after_start)
-            && steps.all(|step| step.lasts != Lasts::Ever)
+        let has_open_start = self.occurrences.iter().any(|it| it.after_recovery || it.after_start);
+        has_open_start && steps.all(|step| step.lasts != Lasts::Ever)
     }
 
     /// Returns the nodes that may lose their power. If a fault does not name them, all may.

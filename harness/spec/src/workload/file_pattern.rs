@@ -51,17 +51,20 @@ impl FilePattern {
             return Some(format!("invalid glob pattern: {error}"));
         }
         let is_outside = written.split('/').any(|part| part == ".." || part.is_empty());
-        is_outside.then(|| {
-            "must be a path within the data directory, such as `*.wal` or `wal/**`".to_string()
-        })
+        if is_outside {
+            let message = "must be a path within the data directory, such as `*.wal` or `wal/**`";
+            return Some(message.to_string());
+        }
+        None
     }
 }
 
 /// Whether a word looks like a number or a random identifier, unlike `CURRENT` or `currentEpoch`.
 fn is_generated(word: &str) -> bool {
     let count = |is: fn(&u8) -> bool| word.bytes().filter(is).count();
-    count(u8::is_ascii_digit) > 0
-        || count(u8::is_ascii_uppercase) > 1 && count(u8::is_ascii_lowercase) > 0
+    let has_digit = count(u8::is_ascii_digit) > 0;
+    let has_random_case = count(u8::is_ascii_uppercase) > 1 && count(u8::is_ascii_lowercase) > 0;
+    has_digit || has_random_case
 }
 
 #[cfg(test)]

@@ -63,8 +63,8 @@ impl Selection {
 }
 
 schema!(Selection, |generator| {
-    let (check, changes) =
-        (generator.subschema_for::<Check>(), generator.subschema_for::<Changes>());
+    let check = generator.subschema_for::<Check>();
+    let changes = generator.subschema_for::<Changes>();
     json_schema!({ "anyOf": [{ "type": "array", "items": check }, changes] })
 });
 

@@ -183,14 +183,14 @@ impl Workload {
     pub fn omission(&self) -> Option<String> {
         let Some(Selection::Only(_)) = self.checks else { return None };
         let names: Vec<_> = self.skipped_checks().concat().into_iter().map(Check::name).collect();
+        if names.is_empty() {
+            return None;
+        }
+        let names = names.join(", ");
         let advice = "use `checks: { add: […], skip: […] }` to change individual checks";
-        (!names.is_empty()).then(|| {
-            let names = names.join(", ");
-            format!(
-                "the list in `checks` omits {names}, which therefore cannot fail the run; \
-                 {advice}"
-            )
-        })
+        Some(format!(
+            "the list in `checks` omits {names}, which therefore cannot fail the run; {advice}"
+        ))
     }
 
     /// Returns the checks of nodes that the system reports too little for. A workload that lists

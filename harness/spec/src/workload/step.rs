@@ -151,9 +151,11 @@ impl TryFrom<RawStep> for RuleStep {
         let has_choice = one_of.is_some() || all_of.is_some();
         let has_time = step.until.is_some() || next.is_some();
         let acts = [wait.is_some() || r#for.is_some(), inject.is_some(), step.heal.is_some()];
+        let has_several_actions = acts.into_iter().filter(|acts| *acts).count() > 1;
+
         match (wait, r#for) {
             (Some(_), Some(_)) => Err("a step cannot have both `wait` and `for`"),
-            _ if acts.into_iter().filter(|acts| *acts).count() > 1 => {
+            _ if has_several_actions => {
                 Err("a step has only one of `for`, `wait`, `inject` and `heal`")
             }
             (Some(_), None) if has_choice => {

@@ -170,7 +170,10 @@ impl SystemSection {
     /// Returns how to run the program for Maelstrom, if the nodes run one. Relative paths begin in
     /// `directory`.
     pub fn maelstrom_program(&self, directory: &Path) -> Option<MaelstromProgram> {
-        matches!(self.kind, Some(SystemKind::Maelstrom)).then(|| MaelstromProgram {
+        if !matches!(self.kind, Some(SystemKind::Maelstrom)) {
+            return None;
+        }
+        Some(MaelstromProgram {
             program: self.program.clone().unwrap_or_default(),
             arguments: self.arguments.clone(),
             directory: directory.into(),
@@ -211,15 +214,15 @@ impl SystemSection {
     }
 
     fn names_without_roles(&self) -> Vec<String> {
-        match self.facts.as_ref().and_then(|file| file.existing_nodes()) {
-            Some(names) => names,
-            _ if !self.names.is_empty() => self.names.clone(),
-            _ => {
-                // Programs for Maelstrom may know the name of its first node.
-                let first = if self.maelstrom.is_some() { 0 } else { 1 };
-                (first..first + self.nodes).map(|number| format!("n{number}")).collect()
-            }
+        if let Some(names) = self.facts.as_ref().and_then(|file| file.existing_nodes()) {
+            return names;
         }
+        if !self.names.is_empty() {
+            return self.names.clone();
+        }
+        // Programs for Maelstrom may know the name of its first node.
+        let first = if self.maelstrom.is_some() { 0 } else { 1 };
+        (first..first + self.nodes).map(|number| format!("n{number}")).collect()
     }
 
     /// Whether it is an existing cluster.

@@ -163,10 +163,12 @@ impl Target {
                 found.push(message.to_string());
             }
         };
+
         let alone = *self == Self::Follower && voters < 2;
         require(!alone, "a cluster of one has no follower");
         let few = *self == Self::Minority && voters < 3;
         require(!few, &format!("a cluster of fewer than 3 {counted} has no minority"));
+
         let named = self.named();
         for (place, name) in named.iter().enumerate() {
             require(nodes.contains(name), &unknown_node(name, layout));
@@ -179,6 +181,7 @@ impl Target {
         found
     }
 
+    /// Parses a target as workloads write it, such as `leader` or `any of proxy`.
     pub fn parse(text: &str) -> Result<Self, String> {
         if let Some(key) = text.strip_prefix("leader of ").filter(|key| Self::is_name(key)) {
             return Ok(Self::LeaderOf(key.into()));
@@ -221,8 +224,10 @@ fn problem_with_part(part: Part, name: &str, layout: &Layout) -> Option<String> 
     match layout.role(name) {
         None if known.is_empty() => Some(format!("unknown role `{name}`: the system has no roles")),
         None => Some(format!("unknown role `{name}`{}", suggest(name, &known))),
-        Some(role) => (part == Part::Minority && role.nodes.len() < 3)
-            .then(|| "a role of fewer than 3 nodes has no minority".into()),
+        Some(role) if part == Part::Minority && role.nodes.len() < 3 => {
+            Some("a role of fewer than 3 nodes has no minority".into())
+        }
+        Some(_) => None,
     }
 }
 
@@ -232,9 +237,10 @@ fn unknown_node(name: &str, layout: &Layout) -> String {
     if layout.role(name).is_some() {
         return format!("`{name}` is a role: write `all of {name}` or `any of {name}`");
     }
-    if layout.roles.is_empty() && is_node_name(name) && nodes.iter().all(|node| is_node_name(node))
-    {
-        let [first, last] = [nodes.first(), nodes.last()].map(|end| end.map_or("", String::as_str));
+    let are_numbered = layout.roles.is_empty() && nodes.iter().all(|node| is_node_name(node));
+    if are_numbered && is_node_name(name) {
+        let first = nodes.first().map_or("", String::as_str);
+        let last = nodes.last().map_or("", String::as_str);
         return format!("there is no node {name}: the nodes are {first} to {last}");
     }
     let known: Vec<_> = ROLES.into_iter().chain(nodes.iter().map(String::as_str)).collect();

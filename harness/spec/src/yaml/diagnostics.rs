@@ -82,8 +82,9 @@ impl fmt::Display for Diagnostics {
 /// pages and word processors write them.
 fn lookalike(text: &str, line: usize) -> Option<String> {
     let is_lookalike = |character: char| {
-        !character.is_ascii() && character.is_whitespace()
-            || matches!(character, '\u{200b}'..='\u{200d}' | '\u{2060}' | '\u{feff}')
+        let is_other_space = !character.is_ascii() && character.is_whitespace();
+        let is_zero_width = matches!(character, '\u{200b}'..='\u{200d}' | '\u{2060}' | '\u{feff}');
+        is_other_space || is_zero_width
     };
     [line, line.saturating_sub(1)].into_iter().find_map(|line| {
         let source = text.lines().nth(line.checked_sub(1)?)?;

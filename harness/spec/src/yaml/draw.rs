@@ -179,7 +179,8 @@ impl<'a> Range<'a> {
         let (least, most) = text.split_once("..")?;
         let (least, unit) = number(least.trim())?;
         let (most, same) = number(most.trim())?;
-        (0 < least && least <= most && unit == same).then_some(Self { least, most, unit })
+        let is_range = 0 < least && least <= most && unit == same;
+        is_range.then_some(Self { least, most, unit })
     }
 
     /// Draws a number. Each order of magnitude is equally likely, because bugs depend on whether

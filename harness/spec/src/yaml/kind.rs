@@ -52,9 +52,9 @@ impl FileKind {
 
 /// Whether a key may be a misspelling of a known one.
 fn is_misspelt(key: &str, known: &str) -> bool {
-    let mistakes = strsim::damerau_levenshtein(&key.to_lowercase(), known);
+    let distance = strsim::damerau_levenshtein(&key.to_lowercase(), known);
     // Short words resemble too many others.
-    mistakes <= (known.len() - 1) / 4
+    distance <= (known.len() - 1) / 4
 }
 
 #[cfg(test)]

@@ -168,14 +168,20 @@ fn parse_and_edit<T: DeserializeOwned>(
         setting.apply(index + 1, &mut file, &mut map).map_err(malformed)?;
     }
     let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
-    // Also if it is only in a comment, which the new text lacks.
-    let has_secret =
-        is_workload && (conceal("", &mut file, Secrets::Declared) || has_declared(text));
-    let text = if settings.is_empty() && drawn.is_empty() && !has_secret {
+
+    let mut has_secret = false;
+    if is_workload {
+        let has_concealed = conceal("", &mut file, Secrets::Declared);
+        // Also if it is only in a comment, which the new text lacks.
+        has_secret = has_concealed || has_declared(text);
+    }
+    let is_unchanged = settings.is_empty() && drawn.is_empty() && !has_secret;
+    let text = if is_unchanged {
         text.to_string()
     } else {
         serde_yaml::to_string(&file).unwrap_or_default()
     };
+
     let secrets = if is_workload { secret_setting::reveal(&mut file) } else { Vec::new() };
     let value = deserialise(file, &map).map_err(failed)?;
     Ok(Parsed { value, map, text, drawn, secrets })

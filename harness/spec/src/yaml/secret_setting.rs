@@ -29,12 +29,11 @@ impl Setting {
     pub fn from_argument(text: &str) -> Result<Self, String> {
         let (keys, typed) = text.split_once('=').unwrap_or_default();
         let is_secret = looks_secret(keys, typed) || has_declared(typed);
+        // A password such as `@abc` is not valid YAML. A mapping that is malformed is an error.
+        let may_be_password = !typed.trim().is_empty() && !typed.starts_with('{');
         let mut value = match Self::parse(text) {
             Ok(_) => serde_yaml::from_str(typed).unwrap_or_default(),
-            // A password such as `@abc` is not valid YAML. A mapping that is malformed is an error.
-            Err(_) if is_secret && !typed.trim().is_empty() && !typed.starts_with('{') => {
-                typed.into()
-            }
+            Err(_) if is_secret && may_be_password => typed.into(),
             Err(error) => return Err(error),
         };
         if is_secret && is_misread(keys, typed, &value) {
@@ -76,10 +75,7 @@ pub(super) fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
         Value::String(text) => text.clone(),
         Value::Number(number) if number.to_string().len() >= DIGITS_MIN => number.to_string(),
         Value::Mapping(_) | Value::Sequence(_) if is_reference(value) => return false,
-        _ if which == Secrets::Likely
-            && looks_secret(path, "value")
-            && is_bare_collection(path, value) =>
-        {
+        _ if which == Secrets::Likely && is_secret_as_a_whole(path, value) => {
             return conceal_within(path, value, Secrets::All);
         }
         Value::Mapping(_) | Value::Sequence(_) => return conceal_within(path, value, which),
@@ -88,7 +84,10 @@ pub(super) fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
     let name = path.strip_prefix("system.with.").unwrap_or(path);
     // Outside of `with`, `{{ with.password }}` only says where the password is.
     let is_template = name == path && text.starts_with("{{") && text.ends_with("}}");
-    let is_likely = || looks_secret(name, &text) && !is_template || !literals(&text).is_empty();
+    let is_likely = || {
+        let is_named_as_secret = looks_secret(name, &text) && !is_template;
+        is_named_as_secret || !literals(&text).is_empty()
+    };
     let is_secret = match which {
         Secrets::Declared => has_declared(&text),
         Secrets::Likely => has_declared(&text) || is_likely(),
@@ -100,13 +99,20 @@ pub(super) fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
     is_secret
 }
 
+/// Whether a collection has the name of a secret, and does not say where in it the secret is.
+fn is_secret_as_a_whole(path: &str, value: &Value) -> bool {
+    looks_secret(path, "value") && is_bare_collection(path, value)
+}
+
+/// Replaces the secrets among the items of a mapping or a list. Returns whether there were any.
 fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
     let mut has_secret = false;
     for (key, item) in value.as_mapping_mut().into_iter().flatten() {
         let path = format!("{path}.{}", key.as_str().unwrap_or_default());
         let path = path.trim_start_matches('.');
         // As in `{ password: {sesame} }`. How it was typed is no longer known.
-        if which != Secrets::Declared && looks_secret(path, "value") && is_word_in_braces(item) {
+        let is_named_as_secret = which != Secrets::Declared && looks_secret(path, "value");
+        if is_named_as_secret && is_word_in_braces(item) {
             *item = in_line(&serde_json::to_value(&*item).unwrap_or_default()).into();
         }
         has_secret |= conceal(path, item, which);
@@ -130,9 +136,12 @@ fn is_misread(path: &str, typed: &str, value: &Value) -> bool {
         Value::Number(number) => number.to_string() != typed.trim(),
         // Such as `a #b`, of which YAML keeps too little to recognise.
         Value::String(text) => has_declared(typed) && !has_declared(text),
-        _ if !is_bare_collection(path, value) => false,
-        // A structure is written as `{ user: app }` or `[a, b]`, and not as `a: b` or `{a}`.
-        _ => !typed.starts_with(['{', '[']) || has_declared(typed) || is_word_in_braces(value),
+        _ => {
+            // A structure is written as `{ user: app }` or `[a, b]`, and not as `a: b` or `{a}`.
+            let is_structure = typed.starts_with(['{', '[']) && !is_word_in_braces(value);
+            let is_password = !is_structure || has_declared(typed);
+            is_password && is_bare_collection(path, value)
+        }
     }
 }
 
@@ -145,19 +154,23 @@ fn is_word_in_braces(value: &Value) -> bool {
 /// Whether a value is a mapping or a list that does not say where in it the secret is, such as
 /// `{sesame}`. `{ user: app, password: sesame }` does.
 fn is_bare_collection(path: &str, value: &Value) -> bool {
-    (value.is_mapping() || value.is_sequence()) && !locates_secret(path, value)
+    let is_collection = value.is_mapping() || value.is_sequence();
+    is_collection && !locates_secret(path, value)
 }
 
+/// Whether a value says where in it the secret is.
 fn locates_secret(path: &str, value: &Value) -> bool {
     let is_named = looks_secret(path, "value");
+    let locates_within = |path: &str, item: &Value| !is_named && locates_secret(path, item);
     match value {
         Value::Mapping(_) if is_reference(value) || value.get("draw").is_some() => true,
         Value::Mapping(fields) => fields.iter().any(|(key, item)| {
             let key = key.as_str().unwrap_or_default();
-            looks_secret(key, "value") && !item.is_null() || !is_named && locates_secret(key, item)
+            let is_secret_field = looks_secret(key, "value") && !item.is_null();
+            is_secret_field || locates_within(key, item)
         }),
         Value::Sequence(items) => {
-            items.iter().any(|item| is_reference(item) || !is_named && locates_secret(path, item))
+            items.iter().any(|item| is_reference(item) || locates_within(path, item))
         }
         Value::String(text) => has_declared(text),
         _ => false,
@@ -203,7 +216,9 @@ pub(super) fn reveal(value: &mut Value) -> Vec<String> {
     let inner: Vec<_> = match value {
         Value::Sequence(items) => items.iter_mut().collect(),
         // The system file reads the secrets of `with`.
-        Value::Mapping(all) => all.iter_mut().filter(|it| it.0 != "with").map(|it| it.1).collect(),
+        Value::Mapping(all) => {
+            all.iter_mut().filter(|(key, _)| *key != "with").map(|(_, item)| item).collect()
+        }
         _ => Vec::new(),
     };
     inner.into_iter().flat_map(reveal).collect()

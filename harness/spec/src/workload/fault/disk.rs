@@ -97,7 +97,8 @@ impl Disk {
     }
 
     fn disturbances(&self) -> impl Iterator<Item = Disturbance> {
-        let delay = (!self.delay.is_zero()).then_some(Disturbance::Delay(self.delay));
+        let has_delay = !self.delay.is_zero();
+        let delay = has_delay.then_some(Disturbance::Delay(self.delay));
         let stall = self.stall.then_some(Disturbance::Stall);
         let short = self.short.then_some(Disturbance::Shorten);
         [self.error.map(Disturbance::Fail), delay, stall, short].into_iter().flatten()
@@ -106,9 +107,9 @@ impl Disk {
     /// Whether the disk is full, so that only what needs space fails. An error for some files or
     /// some writes also hits overwrites, as on a copy-on-write file system.
     pub fn is_full_disk(&self) -> bool {
-        (self.on, self.error) == (FileOperation::Write, Some(DiskError::NoSpace))
-            && Self::is_all_files(&self.files)
-            && is_certain(&self.share)
+        let lacks_space = self.on == FileOperation::Write && self.error == Some(DiskError::NoSpace);
+        let hits_every_write = Self::is_all_files(&self.files) && is_certain(&self.share);
+        lacks_space && hits_every_write
     }
 
     /// Whether the FUSE disk injects it for all requests, if the node has one. That disk does not
@@ -134,14 +135,17 @@ impl Disk {
         if self.short && self.on != FileOperation::Write {
             return Some(("short", "only a `write` can be short".into()));
         }
-        if self.lose && (self.on != FileOperation::Fsync || self.error.is_none()) {
+        let fails_fsync = self.on == FileOperation::Fsync && self.error.is_some();
+        if self.lose && !fails_fsync {
             return Some(("lose", "only an `fsync` with an `error` can lose data".into()));
         }
         if self.delay > DELAY_MAX {
             return Some(("delay", "the delay must be at most a minute".into()));
         }
-        let nothing = "a probability of 0% affects no operation";
-        (self.share <= 0.0).then(|| ("share", nothing.into()))
+        if self.share <= 0.0 {
+            return Some(("share", "a probability of 0% affects no operation".into()));
+        }
+        None
     }
 }
 

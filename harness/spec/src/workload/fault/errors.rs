@@ -68,7 +68,9 @@ impl<'a> Errors<'a> {
             from,
             Target::Leader | Target::LeaderOf(_) | Target::Candidate | Target::Node(_)
         );
-        let itself = from == to && (one || *from.without_role() == Target::Majority);
+        let is_majority = *from.without_role() == Target::Majority;
+        let overlaps_itself = one || is_majority;
+        let itself = from == to && overlaps_itself;
         self.require(!itself, &[], "a node has no link to itself");
         let has_links = self.nodes() >= 2 || [from, to].iter().any(|end| **end == Target::Clients);
         self.require(has_links, &[], "a single node has links only to `clients`");

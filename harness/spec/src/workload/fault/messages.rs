@@ -109,11 +109,12 @@ impl FaultSpec for Messages {
     fn validate(&self, errors: &mut Errors<'_>) {
         let is_shared = [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
         let is_late = !(self.delay + self.jitter).is_zero();
+        let has_other_effect = is_shared || is_late;
         let message = "expected `drop`, `hold`, `delay`, `duplicate` or `reorder`";
-        errors.require(is_shared || self.hold || is_late, &[], message);
+        errors.require(self.hold || has_other_effect, &[], message);
         errors.require(self.nth != Some(0), &[], "messages are counted from 1");
         let message = "`hold` excludes the others: add another fault that drops or delays messages";
-        errors.require(!self.hold || !is_shared && !is_late, &[], message);
+        errors.require(!self.hold || !has_other_effect, &[], message);
         let late = self.delay.max(self.jitter).max(self.behind());
         errors.require(late <= DELAY_MAX, &[], "the delay must be at most a minute");
         errors.ends(&self.from, &self.to);

@@ -171,9 +171,10 @@ impl Packets {
     fn delay_words(&self) -> Option<String> {
         let base = duration_words(self.delay);
         let jitter = duration_words(self.jitter);
+        if self.jitter.is_zero() {
+            return if self.delay.is_zero() { None } else { Some(format!("{base} delay")) };
+        }
         match self.distribution {
-            _ if self.delay.is_zero() && self.jitter.is_zero() => None,
-            _ if self.jitter.is_zero() => Some(format!("{base} delay")),
             Distribution::Uniform => {
                 Some(format!("{base} to {} delay", duration_words(self.delay + self.jitter)))
             }

@@ -168,9 +168,14 @@ impl Partition {
                 errors.require(!grudge.is_empty(), &["grudge"], message);
                 for (affected, others) in grudge {
                     let keys = ["grudge", &affected.to_string()];
-                    let itself = (affected == others && affected.is_one())
-                        || affected.named().iter().any(|node| others.named().contains(node));
-                    errors.require(!itself, &keys, "a node has no link to itself");
+                    let is_same_node = affected == others && affected.is_one();
+                    let overlaps =
+                        affected.named().iter().any(|node| others.named().contains(node));
+                    errors.require(
+                        !is_same_node && !overlaps,
+                        &keys,
+                        "a node has no link to itself",
+                    );
                     errors.target(&keys, affected);
                     errors.target(&keys, &distinct(others));
                 }

@@ -22,7 +22,8 @@ impl Digest {
 
     pub(crate) fn from_hex(hex: &str) -> Option<Self> {
         let is_digit = |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-        (hex.len() == 64 && hex.bytes().all(is_digit)).then(|| Self(format!("{PREFIX}{hex}")))
+        let is_sha256 = hex.len() == 64 && hex.bytes().all(is_digit);
+        is_sha256.then(|| Self(format!("{PREFIX}{hex}")))
     }
 
     pub(crate) fn of(bytes: &[u8]) -> Self {

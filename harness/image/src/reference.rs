@@ -149,7 +149,8 @@ fn split_registry(text: &str) -> (&str, &str) {
 
 fn is_registry(text: &str) -> bool {
     let is_port = |port: &str| !port.starts_with('+') && port.parse::<u16>().is_ok();
-    let host = text.rsplit_once(':').filter(|(_, port)| is_port(port)).map_or(text, |both| both.0);
+    let host =
+        text.rsplit_once(':').filter(|(_, port)| is_port(port)).map_or(text, |(host, _)| host);
     let is_label = |label: &str| {
         !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
     };

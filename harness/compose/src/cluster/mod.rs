@@ -64,10 +64,11 @@ impl Cluster {
 }
 
 fn too_many(nodes: usize) -> Option<String> {
-    (nodes > VOTERS_MAX as usize).then(|| {
-        format!(
-            "these are {nodes} nodes, but a cluster has at most {ROLE_NODES_MAX}, of which \
-             {VOTERS_MAX} vote. Remove nodes, or set `votes: false`"
-        )
-    })
+    if nodes <= VOTERS_MAX as usize {
+        return None;
+    }
+    Some(format!(
+        "these are {nodes} nodes, but a cluster has at most {ROLE_NODES_MAX}, of which \
+         {VOTERS_MAX} vote. Remove nodes, or set `votes: false`"
+    ))
 }

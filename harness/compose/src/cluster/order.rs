@@ -58,7 +58,9 @@ pub(super) fn split_setup(
         [&INIT_WORDS[..], if with_templates.is_empty() { &[] } else { &REPORTER_WORDS }].concat();
     let seems_init =
         |it: &Service| it.is_named(&words) && !with_templates.contains(&it.name) && !it.is_idle();
-    let runs_once = |it: &mut Service| awaited.contains(&it.name) || seems_init(it) && !serves(it);
+    let is_guessed_init = |it: &Service| seems_init(it) && !serves(it);
+    let runs_once = |it: &mut Service| awaited.contains(&it.name) || is_guessed_init(it);
+
     let mut setup: Vec<_> = services.extract_if(.., runs_once).collect();
     for node in services.iter_mut().filter(|it| seems_init(it)) {
         let todo = "by its name this may run once, but the exit of a node is a violation. If so, \

@@ -19,7 +19,7 @@ pub(crate) struct Role {
     pub(crate) waits_longer: bool,
 }
 
-/// The services are sorted by their dependencies.
+/// Groups services into roles. The services are sorted by their dependencies.
 pub(super) fn group(services: Vec<Service>, project: &str) -> Vec<Role> {
     let mut roles: Vec<Role> = Vec::new();
     for service in services {
@@ -61,7 +61,8 @@ impl Role {
     fn admits(&self, service: &Service, after: &BTreeSet<usize>) -> bool {
         let keeps_order = if self.is_awaited_by(service) {
             let follows = self.nodes.last().is_some_and(|last| awaits(service, last));
-            follows && (self.in_order || self.nodes.len() == 1) && after.is_subset(&self.after)
+            let can_be_ordered = self.in_order || self.nodes.len() == 1;
+            follows && can_be_ordered && after.is_subset(&self.after)
         } else {
             !self.in_order && *after == self.after
         };
@@ -102,11 +103,14 @@ fn awaits(service: &Service, other: &Service) -> bool {
 
 /// One image can run a server or its proxy, so values may differ only if the names are alike.
 fn are_replicas(a: &Service, b: &Service) -> bool {
-    let same_image = a.build == b.build && (a.build.is_some() || a.image == b.image);
-    let are_alike =
-        stem(&a.name) == stem(&b.name) || (a.texts().eq(b.texts()) && a.mounts == b.mounts);
+    let is_built_or_same = a.build.is_some() || a.image == b.image;
+    let same_image = a.build == b.build && is_built_or_same;
     let is_same_kind = same_image && shape(a) == shape(b) && subcommand(a) == subcommand(b);
-    (a.replicas, b.replicas) == (1, 1) && is_same_kind && are_alike
+
+    let same_values = a.texts().eq(b.texts()) && a.mounts == b.mounts;
+    let are_alike = stem(&a.name) == stem(&b.name) || same_values;
+    let are_single = a.replicas == 1 && b.replicas == 1;
+    are_single && is_same_kind && are_alike
 }
 
 /// Returns the leading words of the command, such as `cockroach start`.
@@ -206,8 +210,9 @@ fn is_usable(name: &str) -> bool {
 /// Takes a name, with a suffix if it is taken or reserved.
 fn free_name(wanted: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
     let mut name = wanted.trim_start_matches(['-', '_', '.']).to_string();
-    while !is_usable(&name) || !taken.insert(name.clone()) {
+    while !is_usable(&name) || taken.contains(&name) {
         name = if name.is_empty() { suffix.into() } else { format!("{name}-{suffix}") };
     }
+    taken.insert(name.clone());
     name
 }

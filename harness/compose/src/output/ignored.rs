@@ -49,7 +49,8 @@ pub(super) fn note(key: &str) -> Option<String> {
 /// Returns the TODO for a key that may change behaviour.
 pub(super) fn todo(key: &str) -> Option<String> {
     let consequence = lookup(&CONSEQUENCES, key).unwrap_or("containers run as if it were not set");
-    note(key).is_none().then(|| format!("ignored `{key}`: {consequence}"))
+    let has_no_note = note(key).is_none();
+    has_no_note.then(|| format!("ignored `{key}`: {consequence}"))
 }
 
 pub(super) fn warning(key: &str) -> String {

@@ -17,7 +17,8 @@ use crate::service::Service;
 use crate::variables::secrets::{Secrets, identifier};
 use crate::{Conversion, Purpose};
 
-/// `variables` has the warnings about variables, and `file` will be the system file.
+/// Writes the system file for a cluster. `variables` has the warnings about variables, and `file`
+/// will be the system file.
 pub(crate) fn write(
     cluster: &Cluster,
     variables: &[String],
@@ -30,6 +31,7 @@ pub(crate) fn write(
     let paths = Paths { compose: cluster.directory.clone(), output };
     let writer = Writer { cluster, addresses: Addresses::of(&cluster.roles), paths, purpose };
     let mut warnings = [&cluster.warnings, variables].concat();
+
     let mut text = Text::default();
     writer.write_head(&mut text, &warnings);
     writer.write_secrets(&mut text, secrets);
@@ -43,6 +45,7 @@ pub(crate) fn write(
         });
     }
     writer.write_open_questions(&mut text);
+
     warnings.extend(writer.warnings());
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let workload = cluster.has_templates.then(|| workload::write(cluster, &name));
@@ -171,21 +174,25 @@ impl Writer<'_> {
 
     /// Returns the TODOs about the whole file.
     fn todos(&self) -> Vec<String> {
+        let mut todos = self.cluster.todos.clone();
+
         let mut nodes = self.cluster.roles.iter().flat_map(|role| &role.nodes);
-        let addresses = nodes.any(|node| !node.network.addresses.is_empty()).then(|| {
-            "each node gets one new address. Its fixed ones (`ipv4_address`) are replaced in this \
-             file, but not in images, mounted files or subnets: use node names there"
-                .into()
-        });
+        if nodes.any(|node| !node.network.addresses.is_empty()) {
+            let todo = "each node gets one new address. Its fixed ones (`ipv4_address`) are \
+                        replaced in this file, but not in images, mounted files or subnets: use \
+                        node names there";
+            todos.push(todo.into());
+        }
+
         let may_switch = |it: &Service| it.user.is_none() && it.program.is_none();
         // A run gives this advice itself, if a node does not start.
-        let user = (self.purpose == Purpose::Edit && self.cluster.services().any(may_switch)).then(|| {
-            "a container has one user, so an entrypoint fails if it switches from root to another, \
-             as in the official images of PostgreSQL, MySQL, Redis and MongoDB. Set `user` to that \
-             user"
-                .into()
-        });
-        self.cluster.todos.iter().cloned().chain(addresses).chain(user).collect()
+        if self.purpose == Purpose::Edit && self.cluster.services().any(may_switch) {
+            let todo = "a container has one user, so an entrypoint fails if it switches from root \
+                        to another, as in the official images of PostgreSQL, MySQL, Redis and \
+                        MongoDB. Set `user` to that user";
+            todos.push(todo.into());
+        }
+        todos
     }
 
     /// Returns each remark once, with the roles and steps that it concerns.

@@ -112,16 +112,20 @@ impl Addresses {
     }
 }
 
+/// Returns the longest prefix whose characters all belong.
 fn run(text: &str, belongs: impl Fn(char) -> bool) -> &str {
     &text[..text.find(|c| !belongs(c)).unwrap_or(text.len())]
 }
 
 /// Takes each node's own name.
 fn take_name(rests: &mut [&[Token<'_>]], names: &[Vec<Token<'_>>]) -> Option<Piece> {
-    rests.iter().zip(names).all(|(rest, name)| rest.starts_with(name)).then(|| {
-        rests.iter_mut().zip(names).for_each(|(rest, name)| *rest = &rest[name.len()..]);
-        Piece::Expression("node.name".into())
-    })
+    if !rests.iter().zip(names).all(|(rest, name)| rest.starts_with(name)) {
+        return None;
+    }
+    for (rest, name) in rests.iter_mut().zip(names) {
+        *rest = &rest[name.len()..];
+    }
+    Some(Piece::Expression("node.name".into()))
 }
 
 /// Takes a token that is the same for all nodes, their own address, or a number.
@@ -129,10 +133,13 @@ fn take_token(rests: &mut [&[Token<'_>]], names: &[&str]) -> Option<Piece> {
     let heads: Vec<_> = rests.iter().map(|rest| rest.first().copied()).collect::<Option<_>>()?;
     let is_own =
         |(head, name): (&Token<'_>, &&str)| matches!(head, Token::Address(it) if it.name == *name);
-    let piece = match heads[0] {
-        _ if heads.iter().zip(names).all(is_own) => Piece::Expression("node.address".into()),
-        first if heads.iter().any(|head| *head != first) => Piece::Expression(numbers(&heads)?),
-        token => token.piece(),
+    let first = heads[0];
+    let piece = if heads.iter().zip(names).all(is_own) {
+        Piece::Expression("node.address".into())
+    } else if heads.iter().all(|head| *head == first) {
+        first.piece()
+    } else {
+        Piece::Expression(numbers(&heads)?)
     };
     rests.iter_mut().for_each(|rest| *rest = &rest[1..]);
     Some(piece)
@@ -146,11 +153,14 @@ fn numbers(tokens: &[Token<'_>]) -> Option<String> {
     };
     let first = *tokens.iter().map(number).collect::<Option<Vec<_>>>()?.first()?;
     let mut counted = tokens.iter().zip(u64::from(first)..);
-    Some(match counted.all(|(token, number)| *token == Token::Text(&number.to_string())) {
-        true if first == 0 => "node.index".into(),
-        true => format!("node.index + {first}"),
-        false => lookup(tokens.chunks(1)),
-    })
+    let are_consecutive = counted.all(|(token, number)| *token == Token::Text(&number.to_string()));
+    if !are_consecutive {
+        Some(lookup(tokens.chunks(1)))
+    } else if first == 0 {
+        Some("node.index".into())
+    } else {
+        Some(format!("node.index + {first}"))
+    }
 }
 
 /// Takes all but the common end of the texts.
@@ -164,6 +174,7 @@ fn take_difference(rests: &mut [&[Token<'_>]]) -> Piece {
     Piece::Expression(expression)
 }
 
+/// Returns the expression that gives each node its own choice, by its index.
 fn lookup<'a>(choices: impl Iterator<Item = &'a [Token<'a>]>) -> String {
     let choice = |tokens: &[Token<'_>]| {
         let pieces = merged(tokens.iter().map(|token| token.piece()));

@@ -26,7 +26,10 @@ pub(super) fn write(cluster: &Cluster, system: &str) -> String {
 
 fn faults(role: &Role, has_peers: bool) -> Vec<String> {
     let line = |fault, key| format!("- {fault}: {{ {key}: any of {} }}", role.name);
-    let mut lines = Vec::from_iter(has_peers.then(|| line("partition", "isolate")));
+    let mut lines = Vec::new();
+    if has_peers {
+        lines.push(line("partition", "isolate"));
+    }
     let power_loss = line("power_loss", "node");
     lines.push(line("kill", "node"));
     lines.push(if role.nodes[0].has_data() {

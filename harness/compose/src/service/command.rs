@@ -83,11 +83,11 @@ fn split(command: &str) -> Result<(Vec<String>, Option<char>)> {
 fn until(end: char, chars: &mut Chars<'_>) -> Result<String> {
     let mut text = String::new();
     while let Some(c) = chars.next() {
-        match c {
-            _ if c == end => return Ok(text),
-            '\\' if end != '\'' => text.push(escaped(chars)?),
-            _ => text.push(c),
+        if c == end {
+            return Ok(text);
         }
+        let is_escape = c == '\\' && end != '\'';
+        text.push(if is_escape { escaped(chars)? } else { c });
     }
     bail!("the closing {end} is missing")
 }

@@ -38,7 +38,7 @@ impl Service {
         if keys.flag("disable")? != Some(true) && !command.is_empty() {
             let timeout = time(&mut keys, "timeout", DEFAULT_TIME)?;
             let (delay, within) = schedule(&mut keys, timeout)?;
-            let timeout = (timeout > TIMEOUT_MIN).then(|| timeout.min(within));
+            let timeout = if timeout > TIMEOUT_MIN { Some(timeout.min(within)) } else { None };
             self.health = Some(Health { command, delay, within, timeout });
         }
         self.ignored.extend(keys.rest());
@@ -46,17 +46,18 @@ impl Service {
     }
 }
 
-/// Returns no words if there is no test.
+/// Returns the command of `test`, or no words if there is no test.
 fn command(keys: &mut Section) -> Result<Vec<String>> {
     let is_script = keys.get("test").is_some_and(Value::is_string);
     let test = keys.texts("test")?;
     let shell = |script: &[String]| [&["/bin/sh".into(), "-c".into()], script].concat();
     let is_blank = |script: &[String]| script.concat().trim().is_empty();
+    // A script is blank after an unset variable, for example. Such a test could not fail.
+    if is_script {
+        return Ok(if is_blank(&test) { Vec::new() } else { shell(&test) });
+    }
     Ok(match test.split_first().map(|(kind, words)| (kind.as_str(), words)) {
-        // As after an unset variable. Such a test could not fail.
-        _ if is_script && is_blank(&test) => Vec::new(),
         Some(("CMD-SHELL", script @ [_, ..])) if is_blank(script) => Vec::new(),
-        _ if is_script => shell(&test),
         None | Some(("NONE", _)) => Vec::new(),
         Some(("CMD", words @ [_, ..])) => words.into(),
         Some(("CMD-SHELL", script @ [_, ..])) => shell(script),

@@ -91,8 +91,9 @@ impl Service {
 
     /// Whether disk faults are known to have a directory to act on.
     pub(crate) fn has_data(&self) -> bool {
-        !self.data.is_empty()
-            || self.has_image_volume && self.shared.is_empty() && self.tmpfs.is_empty()
+        let may_replace_volume = !self.shared.is_empty() || !self.tmpfs.is_empty();
+        let keeps_image_volume = self.has_image_volume && !may_replace_volume;
+        !self.data.is_empty() || keeps_image_volume
     }
 
     /// Adds the TODOs that depend on which volumes are shared.
@@ -182,14 +183,16 @@ impl Service {
             |words: &[&str]| words.iter().any(|word| format!("{target}/").contains(word));
         let Ok(mut entries) = source.read_dir() else {
             let is_unreadable = source.is_dir();
-            return is_unreadable || (!source.exists() && Path::new(target).extension().is_none());
+            let is_new_directory = !source.exists() && Path::new(target).extension().is_none();
+            return is_unreadable || is_new_directory;
         };
         let is_placeholder = |name: &str| [".gitkeep", ".keep", ".gitignore"].contains(&name);
-        if entries
-            .all(|entry| entry.is_ok_and(|it| is_placeholder(&it.file_name().to_string_lossy())))
-        {
+        let is_empty = entries
+            .all(|entry| entry.is_ok_and(|it| is_placeholder(&it.file_name().to_string_lossy())));
+        if is_empty {
             return true;
         }
+
         let is_state = suggests(&STATE) && !suggests(&CONFIGURATION);
         if is_state {
             self.todos.push(format!(

@@ -46,8 +46,10 @@ fn statement<'t>(
             (Some(value), rest)
         }
     };
-    let value = value.map(|value| variables.secrets.hide(name, value, Some(path)));
-    variables.own.extend(value.map(|value| (name.into(), value)));
+    if let Some(value) = value {
+        let value = variables.secrets.hide(name, value, Some(path));
+        variables.own.insert(name.into(), value);
+    }
     Ok(rest)
 }
 
@@ -80,18 +82,24 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
-        match c {
-            _ if c == quote => return Ok((value, chars.as_str())),
-            '\\' => match chars.next() {
-                Some(c) if c == quote => value.push(c),
-                Some('0') if quote == '"' => value.push(octal(&mut chars).unwrap_or('\\')),
-                Some(c) => match escape(c).filter(|_| quote == '"') {
-                    Some(meaning) => value += meaning,
-                    None => value.extend(['\\', c]),
-                },
-                None => break,
-            },
-            _ => value.push(c),
+        if c == quote {
+            return Ok((value, chars.as_str()));
+        }
+        if c != '\\' {
+            value.push(c);
+            continue;
+        }
+
+        let Some(escaped) = chars.next() else { break };
+        let has_escapes = quote == '"';
+        if escaped == quote {
+            value.push(quote);
+        } else if has_escapes && escaped == '0' {
+            value.push(octal(&mut chars).unwrap_or('\\'));
+        } else if has_escapes && let Some(meaning) = escape(escaped) {
+            value += meaning;
+        } else {
+            value.extend(['\\', escaped]);
         }
     }
     bail!("the quote is not closed")
@@ -99,7 +107,10 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
 
 /// Reads the three digits after `\0`.
 fn octal(chars: &mut Chars<'_>) -> Option<char> {
-    let (digits, rest) = chars.as_str().split_at_checked(3).filter(|it| !it.0.starts_with('+'))?;
+    let (digits, rest) = chars.as_str().split_at_checked(3)?;
+    if digits.starts_with('+') {
+        return None;
+    }
     let code = u8::from_str_radix(digits, 8).ok()?;
     *chars = rest.chars();
     Some(code.into())

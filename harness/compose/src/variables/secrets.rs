@@ -71,18 +71,21 @@ impl Secrets {
         let may_be_key = ["_KEY", "_AUTH"].iter().any(|end| name.ends_with(end))
             && value.len() >= KEY_BYTES_MIN
             && !value.starts_with(['/', '.']);
-        let is_declared =
-            (may_be_key || self.declared.borrow().contains(name)) && looks_secret("secret", &value);
-        if self.is_disabled || !has_literal(name, &value) && (!is_declared || value.contains(OPEN))
-        {
+        let is_declared = may_be_key || self.declared.borrow().contains(name);
+        let is_declared_secret =
+            is_declared && looks_secret("secret", &value) && !value.contains(OPEN);
+        let is_secret = is_declared_secret || has_literal(name, &value);
+        if self.is_disabled || !is_secret {
             return value;
         }
+
         let source = Source { variable: name.into(), env_file: env_file.map(PathBuf::from), value };
         let mut key = identifier(name);
         let mut sources = self.sources.borrow_mut();
-        while *sources.entry(key.clone()).or_insert_with(|| source.clone()) != source {
+        while sources.get(&key).is_some_and(|other| *other != source) {
             key.push('_');
         }
+        sources.insert(key.clone(), source);
         placeholder(&key)
     }
 
@@ -104,8 +107,8 @@ pub(crate) fn has_literal(name: &str, value: &str) -> bool {
     let is_literal = |text: &str| !text.contains(OPEN);
     let stem = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_');
     let stem = if name == "REDISCLI_AUTH" { "password" } else { stem };
-    name != "PWD" && looks_secret(stem, value) && !value.contains(OPEN)
-        || literals(value).into_iter().any(|range| is_literal(&value[range]))
+    let is_password = name != "PWD" && looks_secret(stem, value) && is_literal(value);
+    is_password || literals(value).into_iter().any(|range| is_literal(&value[range]))
 }
 
 /// Returns the key of the placeholder with which a text begins, and the placeholder's length.
@@ -120,7 +123,9 @@ pub(super) fn placeholder(key: &str) -> String {
 }
 
 fn keys_in(text: &str) -> impl Iterator<Item = &str> {
-    text.match_indices(OPEN).filter_map(|(start, _)| Some(placeholder_at(&text[start..])?.0))
+    let placeholders =
+        text.match_indices(OPEN).filter_map(|(start, _)| placeholder_at(&text[start..]));
+    placeholders.map(|(key, _)| key)
 }
 
 /// Returns a key of `with` that templates can name.

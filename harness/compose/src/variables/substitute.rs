@@ -30,6 +30,7 @@ impl Variables<'_> {
                 self.secrets.note_assignment(key, assigned);
                 self.secrets.note_uses(text);
                 *text = self.substitute(text).with_context(|| format!("`{}`", path.join(".")))?;
+
                 let is_extension = path.first().is_some_and(|key| key.starts_with("x-"));
                 // A placeholder would turn several flags into one argument.
                 let has_flags = matches!(path.last(), Some(&("command" | "entrypoint")))
@@ -39,7 +40,8 @@ impl Variables<'_> {
                         .values()
                         .any(|it| it.value.contains("--") && it.value.contains(' '));
                 let may_hide = path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key));
-                if !is_extension && (has_flags || !may_hide) {
+                let needs_value = has_flags || !may_hide;
+                if needs_value && !is_extension {
                     self.reveal(text)?;
                 }
             }
@@ -103,8 +105,12 @@ impl Variables<'_> {
         }
         let without_colon = modifier.strip_prefix(':');
         let is_set = self.peek(name).is_some_and(|set| without_colon.is_none() || !set.is_empty());
-        let operation = without_colon.unwrap_or(modifier).split_at_checked(1);
-        match (operation.filter(|_| !name.is_empty()), is_set) {
+        let operation = if name.is_empty() {
+            None
+        } else {
+            without_colon.unwrap_or(modifier).split_at_checked(1)
+        };
+        match (operation, is_set) {
             (Some(("-" | "?", _)), true) => Ok(self.get(name)?.unwrap_or_default()),
             (Some(("-", word)), false) | (Some(("+", word)), true) => self.expand(word, depth + 1),
             (Some(("+", _)), false) => Ok(String::new()),

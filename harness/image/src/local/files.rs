@@ -126,7 +126,8 @@ pub(crate) fn stamp(file: &File) -> Result<Option<String>> {
     let seconds = metadata.ctime().unsigned_abs();
     let changed = UNIX_EPOCH + Duration::new(seconds, metadata.ctime_nsec() as u32);
     let identity = (metadata.dev(), metadata.ino(), metadata.len(), metadata.modified()?, changed);
-    Ok((changed + TIME_RESOLUTION < SystemTime::now()).then(|| format!("{identity:?}")))
+    let is_old_enough = changed + TIME_RESOLUTION < SystemTime::now();
+    Ok(is_old_enough.then(|| format!("{identity:?}")))
 }
 
 fn cannot_read(path: &Path) -> String {

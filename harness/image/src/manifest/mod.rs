@@ -183,11 +183,12 @@ fn is_image(entry: &Value) -> bool {
     let is_attached = ["vnd.docker.reference.type", "io.containerd.manifest.subject"]
         .iter()
         .any(|key| entry["annotations"].get(key).is_some());
-    entry["mediaType"]
+    let is_known_type = entry["mediaType"]
         .as_str()
-        .is_none_or(|kind| DOCUMENT_TYPES.contains(&kind) || kind.starts_with(SCHEMA_1))
-        && entry["artifactType"].as_str().is_none_or(|it| it.is_empty() || is_configuration(it))
-        && !is_attached
+        .is_none_or(|kind| DOCUMENT_TYPES.contains(&kind) || kind.starts_with(SCHEMA_1));
+    let is_container =
+        entry["artifactType"].as_str().is_none_or(|kind| kind.is_empty() || is_configuration(kind));
+    is_known_type && is_container && !is_attached
 }
 
 fn is_configuration(media_type: &str) -> bool {
@@ -215,7 +216,9 @@ fn for_host(entries: &[Descriptor]) -> Result<&Descriptor> {
 fn is_host(os: &Os, architecture: &Arch) -> bool {
     // Some tools write the kernel's name for it, such as `x86_64`.
     let name = architecture.to_string().to_lowercase().replace('-', "_");
-    *os == Os::Linux && (name == Arch::default().to_string() || name == std::env::consts::ARCH)
+    let is_same_architecture =
+        name == Arch::default().to_string() || name == std::env::consts::ARCH;
+    *os == Os::Linux && is_same_architecture
 }
 
 fn wrong_platform<'a>(platforms: impl IntoIterator<Item = (&'a Os, &'a Arch)>) -> String {
@@ -224,7 +227,7 @@ fn wrong_platform<'a>(platforms: impl IntoIterator<Item = (&'a Os, &'a Arch)>) -
     format!("it is built for {names}, but this host is linux/{}", Arch::default())
 }
 
-/// Go writes `null` or an empty text for what is not set.
+/// Converts the configuration. Go writes `null` or an empty text for what is not set.
 fn config(config: &oci::Config) -> Config {
     let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
     // A name without a value leaves the variable unset.

@@ -51,8 +51,8 @@ fn from_config(server: &str) -> Result<DockerCredential, CredentialRetrievalErro
 fn from_helper(helper: String, server: &str) -> Result<DockerCredential, CredentialRetrievalError> {
     use CredentialRetrievalError::*;
     let output = run_helper(&helper, server).map_err(|_| HelperCommunicationError)?;
-    let [stdout, stderr] =
-        [output.stdout, output.stderr].map(|it| String::from_utf8_lossy(&it).into_owned());
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     if !output.status.success() {
         return Err(HelperFailure { helper, stdout, stderr });
     }

@@ -214,11 +214,16 @@ fn is_allowed(url: &Uri, registry_is_local: bool) -> bool {
 /// Resolves the target of a redirect.
 fn joined(base: &Uri, target: &str) -> Option<Uri> {
     let has_scheme = target.split(['/', '?']).next()?.ends_with(':');
+    if has_scheme {
+        return target.parse().ok();
+    }
     let absolute = match target.as_bytes() {
-        _ if has_scheme => target.into(),
         [b'/', b'/', ..] => format!("{}:{target}", base.scheme_str()?),
         [b'/', ..] => origin(base) + target,
-        _ => format!("{}{}/{target}", origin(base), base.path().rsplit_once('/')?.0),
+        _ => {
+            let (directory, _) = base.path().rsplit_once('/')?;
+            format!("{}{directory}/{target}", origin(base))
+        }
     };
     absolute.parse().ok()
 }

@@ -32,13 +32,19 @@ fn matches(entry: &str, host: &str, port: u16) -> bool {
     if let Some((network, bits)) = entry.split_once('/') {
         return is_in_network(host, network, bits) == Some(true);
     }
-    let name = match entry.rsplit_once(':').filter(|_| entry.parse::<IpAddr>().is_err()) {
+    if entry == "*" {
+        return true;
+    }
+
+    // The colons of an IPv6 address do not separate a port.
+    let is_address = entry.parse::<IpAddr>().is_ok();
+    let name_and_port = if is_address { None } else { entry.rsplit_once(':') };
+    let name = match name_and_port {
         Some((name, only)) if only.parse() == Ok(port) => name.trim_matches(['[', ']']),
         Some(_) => return false,
         None => entry,
     };
     match (host.parse::<IpAddr>(), name.trim_start_matches('*').strip_prefix('.')) {
-        _ if entry == "*" => true,
         (Ok(address), _) => name.parse() == Ok(address),
         (_, Some(domain)) => host.ends_with(&format!(".{domain}")),
         (_, None) => !name.is_empty() && format!(".{host}").ends_with(&format!(".{name}")),

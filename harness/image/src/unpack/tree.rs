@@ -108,8 +108,11 @@ impl Tree {
     }
 
     fn remove_lower(&self, path: &Path) -> io::Result<()> {
-        match kind(path)? {
-            _ if !self.written.contains(path) => remove(path),
+        let found = kind(path)?;
+        if !self.written.contains(path) {
+            return remove(path);
+        }
+        match found {
             Some(kind) if kind.is_dir() => self.remove_lower_contents(path),
             _ => Ok(()),
         }

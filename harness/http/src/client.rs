@@ -25,7 +25,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::NoResponse::{self, NoAnswer, NotSent, TimedOut};
 use super::request::{BasicAuth, HttpRequest, TlsSpec};
 use super::tls::{Connector, Tls, rejection};
-use super::{ANSWER_BYTES_MAX, Received, within};
+use super::{RESPONSE_BYTES_MAX, Received, within};
 
 type HttpMessage = hyper::Request<Full<Bytes>>;
 
@@ -320,7 +320,7 @@ fn is_unframed(response: &Response<Incoming>) -> bool {
 /// Reads the whole response, so that the connection can be used again.
 async fn received(response: Response<Incoming>, scope: &Scope) -> Result<Scope, String> {
     let (head, body) = response.into_parts();
-    let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
+    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
     let body = body.map_err(|error| format!("the response was truncated: {error}"))?.to_bytes();
     let header = |(name, value): (&HeaderName, &HeaderValue)| {
         (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned())

@@ -7,5 +7,5 @@ mod tls;
 
 pub use client::{HttpClient, shown, try_request};
 pub use request::{BasicAuth, HttpRequest, TlsSpec};
-pub use response::{ANSWER_BYTES_MAX, NoResponse, Received, within};
+pub use response::{NoResponse, RESPONSE_BYTES_MAX, Received, within};
 pub use tls::{Connector, Tls};

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use self::NoResponse::{NoAnswer, NotSent, TimedOut};
 
 /// The most bytes that are read of a response. In a set of etcd each element takes some 100.
-pub const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Why a request has no response.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]

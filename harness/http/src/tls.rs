@@ -140,7 +140,8 @@ impl Connector {
 pub(super) fn rejection(error: &(dyn Error + 'static)) -> Option<String> {
     let mut causes = std::iter::successors(Some(error), |&error| error.source());
     let error = causes.find_map(|cause| cause.downcast_ref::<io::Error>())?;
-    cause(error).is_some_and(is_rejection).then(|| explained(error))
+    let is_rejected = cause(error).is_some_and(is_rejection);
+    is_rejected.then(|| explained(error))
 }
 
 fn cause(error: &io::Error) -> Option<&rustls::Error> {

@@ -202,7 +202,9 @@ fn whole(number: &Number) -> Option<i64> {
         return None;
     }
     let float = number.as_f64()?;
-    (float.fract() == 0.0 && float.abs() < (1_u64 << 53) as f64).then_some(float as i64)
+    let is_exact = float.abs() < (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    let is_whole = float.fract() == 0.0 && is_exact;
+    is_whole.then_some(float as i64)
 }
 
 /// Has room for so many bytes, and keeps none.

@@ -122,6 +122,7 @@ impl Comparison {
     }
 }
 
+/// Splits the source into comparisons, and collects the edits of each.
 fn edits(source: &str, rewrite: Rewrite) -> Vec<Edit> {
     let mut edits = Vec::new();
     let mut outer = Vec::new();
@@ -145,8 +146,9 @@ fn edits(source: &str, rewrite: Rewrite) -> Vec<Edit> {
                 edits.extend(rewrite(std::mem::replace(&mut current, Comparison::at(end)), start));
             }
             _ if token.opens() => outer.push(std::mem::replace(&mut current, Comparison::at(end))),
-            _ if let Some(outer) = outer.pop_if(|_| token.closes()) => {
-                edits.extend(rewrite(std::mem::replace(&mut current, outer), start));
+            _ if token.closes() => {
+                let Some(enclosing) = outer.pop() else { continue };
+                edits.extend(rewrite(std::mem::replace(&mut current, enclosing), start));
             }
             _ => {}
         }
@@ -178,7 +180,7 @@ fn is_equal(state: &State<'_, '_>, a: &Item, b: &Item) -> Result<bool, Error> {
         };
         return Ok(!any(state, a, differs)? && others.next().is_none());
     }
-    if (a.kind(), b.kind()) == (ValueKind::Map, ValueKind::Map) {
+    if a.kind() == ValueKind::Map && b.kind() == ValueKind::Map {
         let differs = |key: Item| Ok(!is_equal(state, &a.get_item(&key)?, &b.get_item(&key)?)?);
         return Ok(a.len() == b.len() && !any(state, a, differs)?);
     }
@@ -186,8 +188,10 @@ fn is_equal(state: &State<'_, '_>, a: &Item, b: &Item) -> Result<bool, Error> {
 }
 
 fn is_member(state: &State<'_, '_>, item: &Item, all: &Item) -> Result<bool, Error> {
+    if is_list(all) {
+        return any(state, all, |other| is_equal(state, item, &other));
+    }
     match all.kind() {
-        _ if is_list(all) => any(state, all, |other| is_equal(state, item, &other)),
         ValueKind::Map | ValueKind::String => minijinja::tests::is_in(state, item, all),
         kind => Err(invalid(format!("`in` needs a list, a mapping or a string, not {kind}"))),
     }

@@ -52,6 +52,11 @@ static TEXTS: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(?s)'(\\.|[^'\\])*'|
 /// The names of the filters in an expression.
 static FILTERS: LazyLock<Regex> = LazyLock::new(|| pattern(r"\|\s*(\w+)"));
 
+/// The largest edit distance at which a name is suggested.
+const HINT_DISTANCE_MAX: usize = 2;
+/// How much of a template or an expression a message quotes.
+const QUOTED_MAX: usize = 100;
+
 type Error = minijinja::Error;
 
 /// A text with `{{ expressions }}` and `{% statements %}`.
@@ -97,7 +102,7 @@ impl Template {
         let Some(environment) = &self.compiled else { return Ok(self.source.to_string()) };
         let template = environment.get_template(ONLY).expect("it was added when it was compiled");
         template.render(scope.item()).map_err(|error| {
-            let missing = scope.missing_field(self.variables.0.clone());
+            let missing = scope.missing_field(self.variables.paths.clone());
             describe("template", &self.source, &error, missing)
         })
     }
@@ -254,9 +259,9 @@ impl Expression {
         let field = |path: &String| {
             let (first, rest) = path.split_once('.')?;
             let field = rest.split('.').next()?;
-            (first == name).then(|| field.to_string())
+            if first == name { Some(field.to_string()) } else { None }
         };
-        self.variables.0.iter().filter_map(field).collect()
+        self.variables.paths.iter().filter_map(field).collect()
     }
 
     /// Returns the value for a map of names. A missing field or an undefined name is an error.
@@ -267,7 +272,7 @@ impl Expression {
     /// Returns the value. A missing field or an undefined name is an error.
     pub fn evaluate(&self, scope: &Scope) -> Result<Value, String> {
         let value = self.item(scope.item()).map_err(|error| {
-            let missing = scope.missing_field(self.variables.0.clone());
+            let missing = scope.missing_field(self.variables.paths.clone());
             describe("expression", &self.source, &error, missing)
         })?;
         serde_json::to_value(&value).map_err(|error| format!("`{}`: {error}", self.source))
@@ -276,7 +281,7 @@ impl Expression {
     /// Says which field of `node` or `kept` the expression uses that does not exist. Such an
     /// expression would never hold.
     pub fn problem(&self, scope: &Scope) -> Option<String> {
-        let mut used = self.variables.0.clone();
+        let mut used = self.variables.paths.clone();
         used.retain(|path| path.starts_with("node.") || path.starts_with("kept."));
         let missing = scope.missing_field(used)?;
         Some(format!("the expression `{}`: {missing}", self.source))
@@ -423,7 +428,8 @@ fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Res
 /// Suggests the name that was probably intended, if there is one.
 pub fn hint(name: &str, names: &[&str]) -> String {
     let distance = |known: &&&str| strsim::damerau_levenshtein(known, name);
-    let near = names.iter().min_by_key(distance).filter(|known| distance(known) <= 2);
+    let near =
+        names.iter().min_by_key(distance).filter(|known| distance(known) <= HINT_DISTANCE_MAX);
     near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"))
 }
 
@@ -449,7 +455,7 @@ fn about(what: &str, source: &str, reason: &str) -> String {
 
 /// Long texts (whole configuration files) are named by their beginning.
 fn beginning(source: &str) -> String {
-    faultline_base::sanitize::shortened(source.trim_end(), 100)
+    faultline_base::sanitize::shortened(source.trim_end(), QUOTED_MAX)
 }
 
 #[cfg(test)]

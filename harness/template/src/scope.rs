@@ -112,8 +112,8 @@ impl Scope {
         serde_json::to_value(self.0.get(name)?).ok()
     }
 
-    /// Formats the response to a request in short.
-    pub fn response(&self) -> String {
+    /// Summarizes the response to a request in one short text.
+    pub fn summary(&self) -> String {
         let parts = ["status", "exit", "errors", "text", "output"].into_iter();
         let short = |text: &str| faultline_base::sanitize::shortened_within(text.trim(), 300);
         let parts = parts.filter_map(|name| Some(format!("{name} {}", short(&self.shown(name)?))));

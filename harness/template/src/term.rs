@@ -93,8 +93,8 @@ impl Compiler<'_> {
         let mut at = 0;
         let mut copied = tokens.first().map_or(0, |first| first.start);
         while at < tokens.len() {
-            let Some((path, rest)) = path(&tokens[at..]).filter(|_| self.is_variable(tokens, at))
-            else {
+            let found = if self.is_variable(tokens, at) { path(&tokens[at..]) } else { None };
+            let Some((path, rest)) = found else {
                 at += 1;
                 continue;
             };
@@ -110,6 +110,7 @@ impl Compiler<'_> {
             copied = tokens[at - 1].range().end;
         }
         code += &self.source[copied..tokens.last().map_or(0, |last| last.range().end)];
+
         let strict = equality::rewritten(&equality::with_strict_order(&code));
         let expression = Expression::of_code(&ENVIRONMENT, self.source, &strict)?;
         if arguments.is_empty() {
@@ -148,7 +149,10 @@ fn allows_absence(next: &[&str]) -> bool {
 /// Splits off a leading path such as `a.b[0]['c d']`.
 fn path<'t, 's>(tokens: &'t [Token<'s>]) -> Option<(Vec<String>, &'t [Token<'s>])> {
     let (first, mut rest) = tokens.split_first()?;
-    let mut path = Vec::from_iter((first.text != RECORD).then(|| first.text.to_string()));
+    let mut path = Vec::new();
+    if first.text != RECORD {
+        path.push(first.text.to_string());
+    }
     loop {
         let (name, length) = match rest.iter().take(3).map(|it| it.text).collect::<Vec<_>>()[..] {
             [".", _, "("] => break,

@@ -47,8 +47,10 @@ impl Draft {
             let any = |text: &str| text.replace(": leader", ": any").replace(": follower", ": any");
             self.faults = self.faults.iter().map(|fault| any(fault)).collect();
         }
-        let registers = file.clients.get(&ObjectKind::Register).filter(|_| self.kind == "register");
-        if registers.is_some_and(|clients| !clients.performs("cas")) {
+        if self.kind == "register"
+            && let Some(clients) = file.clients.get(&ObjectKind::Register)
+            && !clients.performs("cas")
+        {
             self.mix = Some("{ read: 1, write: 1 }");
         }
     }

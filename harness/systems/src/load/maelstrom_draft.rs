@@ -18,13 +18,16 @@ const OPERATIONS_BY_KEY: f64 = 50.0;
 /// The same for logs, which must grow long enough for polls to need several pages.
 const OPERATIONS_BY_LOG: f64 = 500.0;
 /// The least and the most keys, unless the command line says.
-const KEYS: (f64, f64) = (8.0, 1_000.0);
+const KEYS_MIN: f64 = 8.0;
+const KEYS_MAX: f64 = 1_000.0;
 /// With a limit on the writes of a key: the keys in use at a time, unless the command line says,
 /// and the most that a workload can have.
 const ACTIVE_KEYS: u32 = 4;
 const ROTATED_KEYS_MAX: f64 = 100_000.0;
 /// How long a fault lasts, unless the command line says, in seconds.
 const NEMESIS_SECONDS_MAX: f64 = 10.0;
+/// The smallest cluster that is partitioned into a ring of majorities.
+const RING_NODES_MIN: u32 = 5;
 
 /// The arguments of `faultline maelstrom`.
 #[derive(Clone, Debug)]
@@ -167,13 +170,16 @@ impl MaelstromDraft {
         };
         let is_transactional = matches!(self.workload, TxnListAppend | TxnRwRegister);
         let mut work = vec![("kind", json!(kind))];
-        match self.writes_per_key.filter(|_| is_transactional || self.workload == Kafka) {
-            Some(writes) => work.extend(self.rotated_keys(writes)),
-            None => work.push(("keys", json!(keys))),
+        let can_rotate_keys = is_transactional || self.workload == Kafka;
+        if can_rotate_keys && let Some(writes) = self.writes_per_key {
+            work.extend(self.rotated_keys(writes));
+        } else {
+            work.push(("keys", json!(keys)));
         }
         work.extend(option);
-        let consistency = self.consistency.as_ref().filter(|_| is_transactional);
-        work.extend(consistency.map(|model| ("consistency", json!(model))));
+        if is_transactional && let Some(model) = &self.consistency {
+            work.push(("consistency", json!(model)));
+        }
         work
     }
 
@@ -182,11 +188,10 @@ impl MaelstromDraft {
     }
 
     fn keys(&self) -> u32 {
-        let (least, most) = KEYS;
         let operations = self.rate * f64::from(self.seconds);
         let is_log = self.workload == MaelstromWorkload::Kafka;
         let by_key = if is_log { OPERATIONS_BY_LOG } else { OPERATIONS_BY_KEY };
-        let keys = (operations / by_key).clamp(least, most) as u32;
+        let keys = (operations / by_key).clamp(KEYS_MIN, KEYS_MAX) as u32;
         self.keys.unwrap_or(keys)
     }
 
@@ -216,13 +221,15 @@ impl MaelstromDraft {
         let short = (seconds / 4.0).min(NEMESIS_SECONDS_MAX);
         let interval = self.nemesis_seconds.unwrap_or(short);
         let lasts = Duration::from_millis((interval.min(seconds / 2.0) * 1e3) as u64);
+        let every = duration_words(2 * lasts);
+        let lasts = duration_words(lasts);
+
         let rule = |nemesis: &Nemesis| {
             let faults: String = nemesis
                 .faults(self.nodes)
                 .iter()
                 .map(|fault| format!("      - {fault}\n"))
                 .collect();
-            let [every, lasts] = [2 * lasts, lasts].map(duration_words);
             format!("  - every: {every}\n    for: {lasts}\n    one_of:\n{faults}")
         };
         format!("faults:\n{}", self.nemesis.iter().map(rule).collect::<String>())
@@ -232,10 +239,14 @@ impl MaelstromDraft {
         // In Maelstrom every echo must be returned. It has no fault but partitions.
         let needs_all = self.workload == MaelstromWorkload::Echo
             && self.nemesis.iter().all(|nemesis| *nemesis == Nemesis::Partition);
-        let share = self.availability.or_else(|| needs_all.then_some(1.0));
+        let fraction = match self.availability {
+            Some(fraction) => fraction,
+            None if needs_all => 1.0,
+            None => return String::new(),
+        };
         // Without rounding, 0.55 would ask for more than 55 %.
-        let percent = share.map(|share| (share * 1e11).round() / 1e9);
-        percent.map_or_else(String::new, |least| format!("expect: {{ availability: {least}% }}\n"))
+        let percent = (fraction * 1e11).round() / 1e9;
+        format!("expect: {{ availability: {percent}% }}\n")
     }
 }
 
@@ -255,12 +266,14 @@ impl Nemesis {
 
     /// Returns the faults, one of which is injected at a time.
     fn faults(self, nodes: u32) -> Vec<&'static str> {
-        let ring = (nodes >= 5).then_some("partition: { shape: majorities-ring }");
         match self {
-            Self::Partition => ["partition: { shape: halves }", "partition: { shape: one }"]
-                .into_iter()
-                .chain(ring)
-                .collect(),
+            Self::Partition => {
+                let mut faults = vec!["partition: { shape: halves }", "partition: { shape: one }"];
+                if nodes >= RING_NODES_MIN {
+                    faults.push("partition: { shape: majorities-ring }");
+                }
+                faults
+            }
             Self::Kill => vec!["kill: { node: any }"],
             Self::Pause => vec!["pause: { node: any }"],
             Self::Duplicate => vec!["packets: { duplicate: 10% }"],

@@ -84,13 +84,17 @@ pub fn load_recorded(
 ) -> Result<Workload, Diagnostics> {
     let text = yaml::read(path, "workload")?;
     let system = system.map(Into::into);
-    // They become a part of the text, from which `shrink` and `bundle` write their workloads.
+
+    // Settings become a part of the text, from which `shrink` and `bundle` write their workloads.
     let generator = info.generator.unwrap_or(1);
-    let settings = [
-        (generator != latest_generator()).then(|| format!("clients.generator={generator}")),
-        (!info.images.is_empty()).then(|| format!("system.images={}", json!(info.images))),
-    ];
-    let settings = settings.iter().flatten().map(|text| Setting::parse(text));
+    let mut settings = Vec::new();
+    if generator != latest_generator() {
+        settings.push(format!("clients.generator={generator}"));
+    }
+    if !info.images.is_empty() {
+        settings.push(format!("system.images={}", json!(info.images)));
+    }
+    let settings = settings.iter().map(|text| Setting::parse(text));
     let settings = settings.collect::<Result<_, _>>().map_err(|message| {
         Diagnostics::new(path, &text, vec![Diagnostic { place: None, message }])
     })?;
@@ -98,9 +102,10 @@ pub fn load_recorded(
         Source { system, settings, is_recorded: true, ..Source::new(path, &text, dir) };
     let workload = parse_all(source.clone(), None)?;
     let Some(suite) = workload.workload.suite() else { return Ok(workload) };
+
     // So does the place of the commands: the copies of the run, if the originals are gone.
-    let copies = path.with_file_name(COPIES).canonicalize().ok();
-    let copies = copies.filter(|_| !suite.directory().is_dir());
+    let has_originals = suite.directory().is_dir();
+    let copies = if has_originals { None } else { path.with_file_name(COPIES).canonicalize().ok() };
     let directory = json!(copies.as_deref().unwrap_or_else(|| suite.directory()).to_string_lossy());
     source.settings.extend(Setting::parse(&format!("workload.directory={directory}")));
     parse_all(source, None)
@@ -124,12 +129,13 @@ pub fn unused_nodes(workload: &Workload) -> Option<String> {
     let file = SystemFile::of(system).filter(|file| file.has_fixed_roles())?;
     let nodes = layout.nodes.len();
     let voters = layout.voters().len();
-    (![0, nodes, voters].contains(&(system.nodes as usize))).then(|| {
-        format!(
-            "`nodes: {}` has no effect: the roles of {} have {nodes} nodes, of which {voters} vote",
-            system.nodes, file.name
-        )
-    })
+    if [0, nodes, voters].contains(&(system.nodes as usize)) {
+        return None;
+    }
+    Some(format!(
+        "`nodes: {}` has no effect: the roles of {} have {nodes} nodes, of which {voters} vote",
+        system.nodes, file.name
+    ))
 }
 
 /// Returns the workload with the values that a seed draws.
@@ -202,6 +208,8 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     if workload.name.is_empty() {
         workload.name = name_of(path);
     }
+
+    // Read the files that the workload names.
     workload.system.facts = describe(&workload.system, directory, system.as_deref())?;
     if let Some(file) = SystemFile::of(&workload.system) {
         let known = secrets::declared();
@@ -224,6 +232,8 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         workload.workload.kind = ObjectKind::Custom(object.name);
         workload.workload.custom = Some(Arc::new(object));
     }
+
+    // Fill in the values that depend on them.
     if workload.system.nodes == 0 && workload.system.is_existing_cluster() {
         workload.system.nodes = workload.system.node_names().len() as u32;
     }
@@ -232,19 +242,24 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     }
     workload.drawn = parsed.drawn;
     suite::complete(&mut workload, &parsed.map, directory);
+
     let mut problems = validate(&workload, &parsed.map);
     if problems.is_empty() && !is_recorded {
         problems.extend(suite::file_error(&workload, &parsed.map));
     }
-    if let (Some(first), false) = (problems.first_mut(), workload.drawn.is_empty()) {
+    if !workload.drawn.is_empty()
+        && let Some(first) = problems.first_mut()
+    {
         first.message += &format!(" (with the values chosen by seed {seed})");
     }
-    problems.extend(workload.drawn.iter().filter_map(|drawn| {
+    for drawn in &workload.drawn {
         let key = words(&drawn.path);
-        let message = format!("`{key}` cannot use `draw`: it must be known before the run");
-        let place = Some(parsed.map.at(&drawn.path).place);
-        NEVER_DRAWN.contains(&key.as_str()).then_some(Diagnostic { place, message })
-    }));
+        if NEVER_DRAWN.contains(&key.as_str()) {
+            let message = format!("`{key}` cannot use `draw`: it must be known before the run");
+            let place = Some(parsed.map.at(&drawn.path).place);
+            problems.push(Diagnostic { place, message });
+        }
+    }
     if problems.is_empty() {
         Ok(workload)
     } else {

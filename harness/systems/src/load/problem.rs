@@ -30,7 +30,10 @@ pub fn object(
             }
         }
     }
-    (!problems.is_empty()).then(|| Diagnostics::new(path, &text, problems))
+    if problems.is_empty() {
+        return None;
+    }
+    Some(Diagnostics::new(path, &text, problems))
 }
 
 #[cfg(test)]

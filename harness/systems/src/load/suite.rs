@@ -16,10 +16,11 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Merges the keys of both files, and sets the defaults. `here` is the directory of the workload.
 pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
-    let file = SystemFile::of(&workload.system);
-    let Some(file) = file.filter(|_| workload.workload.kind == ObjectKind::Commands) else {
+    if workload.workload.kind != ObjectKind::Commands {
         return;
-    };
+    }
+    let Some(file) = SystemFile::of(&workload.system) else { return };
+
     let base = file.commands.clone().unwrap_or_default();
     let mut suite = Suite::merged(workload.workload.clone(), here, base, &file.directory);
     suite.directory =

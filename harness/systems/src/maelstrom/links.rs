@@ -102,7 +102,10 @@ impl MaelstromLinks {
     /// Sends a node a request that belongs to its start, past all faults. None if it does not run.
     pub(super) fn instruct(&self, node: &str, body: Value) -> Option<Sent> {
         let mut state = self.lock();
-        state.inboxes.is_connected(node).then(|| self.instruct_by(&mut state, node, body))
+        if !state.inboxes.is_connected(node) {
+            return None;
+        }
+        Some(self.instruct_by(&mut state, node, body))
     }
 
     fn instruct_by(&self, state: &mut State, node: &str, body: Value) -> Sent {

@@ -70,19 +70,7 @@ impl Maelstrom {
         program: &Arc<MaelstromProgram>,
         links: MaelstromLinks,
     ) -> anyhow::Result<Self> {
-        let path = program_path(program).with_context(|| {
-            let MaelstromProgram { program, directory: dir, .. } = &**program;
-            match program.contains('/') {
-                true if dir.join(program).exists() => {
-                    format!("`{program}` is not executable: run `chmod +x` on it")
-                }
-                true => format!("there is no file `{program}`"),
-                false => format!(
-                    "cannot find `{program}` on the PATH; for a file next to the workload, write \
-                     `./{program}`"
-                ),
-            }
-        })?;
+        let path = program_path(program).with_context(|| why_not_found(program))?;
         let kind = setup.workload.workload.kind;
         Ok(Self {
             program: program.clone(),
@@ -136,6 +124,21 @@ impl Maelstrom {
 /// Finds the program that runs as a node.
 pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
     find_program(&program.program, Some(&program.directory))
+}
+
+/// Explains why [`program_path`] finds nothing.
+fn why_not_found(program: &MaelstromProgram) -> String {
+    let MaelstromProgram { program, directory, .. } = program;
+    if !program.contains('/') {
+        format!(
+            "cannot find `{program}` on the PATH; for a file next to the workload, write \
+             `./{program}`"
+        )
+    } else if directory.join(program).exists() {
+        format!("`{program}` is not executable: run `chmod +x` on it")
+    } else {
+        format!("there is no file `{program}`")
+    }
 }
 
 #[async_trait]

@@ -123,7 +123,9 @@ impl Network {
         match self.mesh.offer(ends, item, now, &Some(message.clone())) {
             Ok(how) => how.times,
             Err(gone) => {
-                self.lost.extend((gone == Gone::Lost).then(|| message.clone()));
+                if gone == Gone::Lost {
+                    self.lost.push(message.clone());
+                }
                 0
             }
         }

@@ -29,13 +29,16 @@ pub(super) fn check(
         return Err(format!("`{name}` has no field `{field}`"));
     }
     for (field, value) in response.as_object().into_iter().flatten() {
-        let expected = match result {
-            Some((result, expected)) if result == field => expected,
-            _ if field == "msg_id" => Type::Integer,
-            _ if COMMON.contains(&field.as_str()) => Type::Any,
-            _ => {
-                return Err(format!("`{name}` must not have the field `{}`", shortened(field, 40)));
-            }
+        let expected = if let Some((result, expected)) = result
+            && result == field
+        {
+            expected
+        } else if field == "msg_id" {
+            Type::Integer
+        } else if COMMON.contains(&field.as_str()) {
+            Type::Any
+        } else {
+            return Err(format!("`{name}` must not have the field `{}`", shortened(field, 40)));
         };
         if let Some(expected) = expected.mismatch(value) {
             return Err(format!("`{field}` of `{name}` is {}, not {expected}", shown(value)));

@@ -14,21 +14,25 @@ pub(super) fn neighbours(topology: Topology, nodes: &[String]) -> BTreeMap<&Stri
 
 /// Whether two of so many nodes are neighbours. Their numbers begin at 0.
 fn are_near(topology: Topology, nodes: usize, one: usize, other: usize) -> bool {
+    if one == other {
+        return false;
+    }
     let low = one.min(other);
     let high = one.max(other);
-    let is_child = |children| high > 0 && (high - 1) / children == low;
-    low != high
-        && match topology {
-            Topology::Line => high - low == 1,
-            Topology::Grid => {
-                let side = (1..).find(|side| side * side >= nodes).expect("there is a square");
-                high - low == side || high - low == 1 && !high.is_multiple_of(side)
-            }
-            Topology::Tree => is_child(2),
-            Topology::Tree3 => is_child(3),
-            Topology::Tree4 => is_child(4),
-            Topology::Total => true,
+    let is_child = |children| (high - 1) / children == low;
+    match topology {
+        Topology::Line => high - low == 1,
+        Topology::Grid => {
+            let side = (1..).find(|side| side * side >= nodes).expect("there is a square");
+            let is_below = high - low == side;
+            let is_beside = high - low == 1 && !high.is_multiple_of(side);
+            is_below || is_beside
         }
+        Topology::Tree => is_child(2),
+        Topology::Tree3 => is_child(3),
+        Topology::Tree4 => is_child(4),
+        Topology::Total => true,
+    }
 }
 
 #[cfg(test)]

@@ -107,6 +107,7 @@ impl Raft {
             arguments.push(format!("--{name}"));
             arguments.push(value);
         };
+
         flag("id", name.to_string());
         flag("listen", listen.to_string());
         for peer in program.names.iter().filter(|peer| *peer != name) {
@@ -121,17 +122,21 @@ impl Raft {
         for node in &program.names {
             flag("advertise", format!("{node}={}", entrance(&*self.links, CLIENTS, node)));
         }
+
         flag("data-dir", program.directory.data(name).display().to_string());
         flag("certs", program.directory.certs().display().to_string());
         flag("trace", program.directory.trace(name, incarnation).display().to_string());
         flag("incarnation", incarnation.to_string());
         flag("seed", node_seed(program.seed, name, incarnation).to_string());
         flag("epoch", program.epoch.to_string());
+
         if let Some(timeout) = program.election_timeout {
             flag("election-timeout", timeout.as_millis().to_string());
         }
         // The fixed first timeout applies to the start of the run. A restarted node draws its own.
-        if let Some(at) = program.first_election_at.filter(|_| incarnation == 1) {
+        if incarnation == 1
+            && let Some(at) = program.first_election_at
+        {
             flag("first-election-at", at.to_string());
         }
         if let Some(entries) = program.snapshot_entries {

@@ -1,6 +1,6 @@
-//! The reference node: the reference node, or any binary that follows its contract
-//! (`docs/node.md`). Nothing outside this directory knows the crate `node`, apart from the
-//! simulation, the benchmark and the subcommands that are about nodes.
+//! Runs the reference node, or any binary that follows its contract (`docs/node.md`). Nothing
+//! outside this directory knows the crate `node`, apart from the simulation, the benchmark and the
+//! subcommands that are about nodes.
 
 pub mod arguments;
 pub mod calls;
@@ -71,9 +71,12 @@ impl Raft {
         if let Some(network) = links.relays() {
             network.set_address(CLIENTS, (Ipv4Addr::LOCALHOST, client.port()?).into());
         }
-        let relay = match links.relays().filter(|_| setup.workload.needs_messages()) {
-            Some(network) => Some(message_relay(setup, &names, network)?),
-            None => None,
+
+        let relay = match links.relays() {
+            Some(network) if setup.workload.needs_messages() => {
+                Some(message_relay(setup, &names, network)?)
+            }
+            _ => None,
         };
         let address = |name: &String| (name.clone(), entrance(&**links, CLIENTS, name));
         Ok(Self {

@@ -78,7 +78,8 @@ pub(super) fn request(operation: &Operation) -> StoreRequest {
         Action::Acquire(owner) => Command::Acquire { key, owner },
         Action::Release(owner) => Command::Release { key, owner },
         Action::Transfer { from, to, amount } => {
-            let [from, to] = [from, to].map(|account| account_key(&key, account));
+            let from = account_key(&key, from);
+            let to = account_key(&key, to);
             Command::Transfer { from, to, amount }
         }
         Action::FillAccounts { accounts, balance } => {
@@ -182,10 +183,12 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
         Refusal::Insufficient => matches!(operation.action, Action::Transfer { .. }),
         _ => true,
     };
-    match is_possible {
-        true if refusal == Refusal::Mismatch => Outcome::mismatch(operation),
-        true => Outcome { ending: Ending::Answered, ..outcome }.because(Cause::State),
-        false => Outcome { event_type: EventType::Info, ..outcome },
+    if !is_possible {
+        Outcome { event_type: EventType::Info, ..outcome }
+    } else if refusal == Refusal::Mismatch {
+        Outcome::mismatch(operation)
+    } else {
+        Outcome { ending: Ending::Answered, ..outcome }.because(Cause::State)
     }
 }
 
@@ -242,6 +245,9 @@ fn balances_of(accounts: u32, balances: &[Option<Object>]) -> Option<Value> {
 
 /// Returns the steps of a transaction with the results of its reads.
 fn steps_with(steps: &[Micro], seen: &[Option<Object>]) -> Option<Value> {
+    if steps.len() != seen.len() {
+        return None;
+    }
     let step = |(step, object): (&Micro, &Option<Object>)| {
         let mut value = step.value();
         if let (Micro::Read { .. }, Some(object)) = (step, object) {
@@ -249,7 +255,7 @@ fn steps_with(steps: &[Micro], seen: &[Option<Object>]) -> Option<Value> {
         }
         value
     };
-    (steps.len() == seen.len()).then(|| steps.iter().zip(seen).map(step).collect())
+    Some(steps.iter().zip(seen).map(step).collect())
 }
 
 #[cfg(test)]

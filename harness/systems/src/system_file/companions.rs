@@ -72,7 +72,8 @@ impl SystemFile {
         }
         for (path, reason) in self.declared_paths(system) {
             let has_part = omitted.keys().any(|name| Path::new(name).starts_with(&path));
-            let is_covered = is_below(&path) && (has_part || to.join(&path).exists());
+            let is_copied_or_named = || has_part || to.join(&path).exists();
+            let is_covered = is_below(&path) && is_copied_or_named();
             if !is_covered || reason == Omission::Image {
                 omitted.insert(text_of(&path), reason);
             }
@@ -101,6 +102,7 @@ impl SystemFile {
         files.filter_map(|file| Some(plain(file.strip_prefix(directory).ok()?))).collect()
     }
 
+    /// Copies the files that the workload needs from a directory. Returns those that it omits.
     fn copy(
         &self,
         workload: &Workload,
@@ -118,11 +120,13 @@ impl SystemFile {
         for (count, name) in (0..).zip(self.companions(&workload.system, text, from)) {
             let original = from.join(&name);
             let copy = to.join(&name);
-            let surplus = (count >= FILES_MAX + omitted.len()).then_some(Omission::Absent);
+            let is_over_limit = count >= FILES_MAX + omitted.len();
             if original.is_dir() {
                 std::fs::create_dir_all(copy)?;
-            } else if let Some(reason) = filter.omission(from, &name).or(surplus) {
+            } else if let Some(reason) = filter.omission(from, &name) {
                 omitted.insert(text_of(&name), reason);
+            } else if is_over_limit {
+                omitted.insert(text_of(&name), Omission::Absent);
             } else {
                 std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
                 std::fs::copy(original, copy)?;
@@ -139,12 +143,20 @@ impl SystemFile {
         let mut open = Vec::from_iter(paths);
         let mut files = Vec::new();
         // More than can be copied, so that a bundle names some of the rest as missing.
-        while let Some(path) = open.pop().filter(|_| files.len() < 2 * FILES_MAX) {
-            let entries = path.read_dir().ok().filter(|_| !path.is_symlink());
-            match entries.map(|it| Vec::from_iter(it.flatten().map(|entry| entry.path()))) {
-                Some(entries) if entries.is_empty() => files.push(path),
-                Some(entries) => open.extend(entries),
-                None => files.extend(path.is_file().then_some(path)),
+        while files.len() < 2 * FILES_MAX
+            && let Some(path) = open.pop()
+        {
+            if !path.is_symlink()
+                && let Ok(entries) = path.read_dir()
+            {
+                let entries = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
+                if entries.is_empty() {
+                    files.push(path);
+                } else {
+                    open.extend(entries);
+                }
+            } else if path.is_file() {
+                files.push(path);
             }
         }
         files
@@ -157,7 +169,11 @@ impl SystemFile {
         let files = files.filter_map(|it| it.file());
         let mut paths: Vec<_> = files.map(|file| (plain(file), Omission::Secret)).collect();
         for (number, (spec, scope)) in self.node_scopes(system).into_iter().enumerate() {
-            for spec in spec.into_iter().chain(self.setup_programs().filter(|_| number == 0)) {
+            let mut specs = Vec::from_iter(spec);
+            if number == 0 {
+                specs.extend(self.setup_programs());
+            }
+            for spec in specs {
                 let mounts = spec.mounts.values().flat_map(|source| source.render(&scope));
                 let mounts = mounts.filter(|source| !source.starts_with(OWN));
                 paths.extend(mounts.map(|source| (plain(Path::new(&source)), Omission::Mount)));
@@ -174,7 +190,8 @@ impl SystemFile {
         let layout = system.layout();
         let mut nodes = topology::nodes(&layout, |name| Some(name.into()));
         for node in &mut nodes {
-            (node["data"], node["files"]) = (OWN.into(), OWN.into());
+            node["data"] = OWN.into();
+            node["files"] = OWN.into();
         }
         let mut scopes = Vec::new();
         for (own, name) in layout.nodes.iter().enumerate() {
@@ -228,6 +245,7 @@ fn strings(value: &Value) -> Vec<&str> {
     }
 }
 
+/// Whether a relative path stays below the directory in which it begins.
 fn is_below(path: &Path) -> bool {
     !path.as_os_str().is_empty()
         && path.components().all(|part| matches!(part, Component::Normal(_)))

@@ -88,10 +88,13 @@ impl Blueprint<'_> {
                 targets.push(target);
             }
         }
+
         let data = PathBuf::from(self.node("data"));
         let bind = |target: &PathBuf| {
-            let within = target.strip_prefix("/").ok().filter(|_| targets.len() > 1);
-            let source = within.map_or_else(|| data.clone(), |path| data.join(path));
+            let source = match target.strip_prefix("/") {
+                Ok(within) if targets.len() > 1 => data.join(within),
+                _ => data.clone(),
+            };
             Bind { source, target: target.clone(), is_writable: true }
         };
         Ok(targets.iter().map(bind).collect())
@@ -137,7 +140,9 @@ impl Blueprint<'_> {
                 binds.push(bind);
             }
         }
-        binds.extend(here.is_dir().then(|| bind(here.into(), HERE)));
+        if here.is_dir() {
+            binds.push(bind(here.into(), HERE));
+        }
         for (target, source) in &self.spec.mounts {
             let source = source.render(self.scope).map_err(anyhow::Error::msg)?;
             binds.push(bind(here.join(source), target));

@@ -78,7 +78,11 @@ impl CrashMessage {
 
     /// Returns the message that begins with a line, if one does.
     pub(super) fn begin(line: &str) -> Option<Self> {
-        let found = FIRST_LINE.captures(line).filter(|_| !FRAME.is_match(line))?;
+        let found = FIRST_LINE.captures(line)?;
+        if FRAME.is_match(line) {
+            return None;
+        }
+
         let text = &line[found.get(0)?.start()..];
         let class = found.name("uncaught").or_else(|| found.name("java"));
         let (signature, awaits) = match class {

@@ -234,8 +234,10 @@ pub(super) struct LogRules {
 
 impl SystemFacts for SystemFile {
     fn existing_nodes(&self) -> Option<Vec<String>> {
-        self.is_existing_cluster()
-            .then(|| self.nodes.iter().map(|node| node.name.clone()).collect())
+        if !self.is_existing_cluster() {
+            return None;
+        }
+        Some(self.nodes.iter().map(|node| node.name.clone()).collect())
     }
 
     fn roles(&self, count: u32) -> Vec<Role> {
@@ -353,7 +355,7 @@ impl SystemFile {
         version: Option<&str>,
     ) -> Option<String> {
         let file = Self { with: self.written_values(chosen, version), ..self.clone() };
-        dry_run::first_mistake(&file, kind)
+        dry_run::first_error(&file, kind)
     }
 
     /// Whether the file says who leads.

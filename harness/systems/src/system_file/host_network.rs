@@ -139,7 +139,7 @@ impl HostNetwork {
 impl SystemFile {
     /// Returns a key that asks for something that only namespaces provide.
     pub fn key_that_needs_namespaces(&self, system: &SystemSection) -> Option<&'static str> {
-        let nodes = self.node_specs().into_iter().map(|it| it.1);
+        let nodes = self.node_specs().into_iter().map(|(_, node)| node);
         let programs = Vec::from_iter(nodes.chain(self.setup_programs()));
         let keys = [
             ("image", programs.iter().any(|it| it.image.is_some())),

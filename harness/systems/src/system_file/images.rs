@@ -10,12 +10,19 @@ use faultline_spec::workload::SystemSection;
 
 use super::file::{NodeSpec, SystemFile};
 
-/// The directory of the system file, the reference, and the digest that the workload demands.
-type Wanted = (PathBuf, String, Option<String>);
+/// Identifies an image that a workload needs.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ImageKey {
+    /// The directory of the system file, in which relative paths begin.
+    directory: PathBuf,
+    reference: String,
+    /// The digest that the workload demands, if any.
+    digest: Option<String>,
+}
 
 /// The images that this process has loaded, or why it could not. So a tag means one image in all of
 /// its runs, and no run needs the network.
-static LOADED: Mutex<BTreeMap<Wanted, Result<Image, String>>> = Mutex::new(BTreeMap::new());
+static LOADED: Mutex<BTreeMap<ImageKey, Result<Image, String>>> = Mutex::new(BTreeMap::new());
 
 /// Loads the images of a system, and returns their digests by reference.
 pub fn image_digests(system: &SystemSection) -> anyhow::Result<BTreeMap<String, String>> {
@@ -23,16 +30,21 @@ pub fn image_digests(system: &SystemSection) -> anyhow::Result<BTreeMap<String, 
     let mut digests = BTreeMap::new();
     let mut add = |spec, version| {
         let scope = Scope::default().with("with", file.values(&system.with, version));
-        let loaded = load(file, &system.images, spec, &scope)?;
-        digests.extend(loaded.map(|(reference, image)| (reference, image.digest)));
+        if let Some((reference, image)) = load(file, &system.images, spec, &scope)? {
+            digests.insert(reference, image.digest);
+        }
         anyhow::Ok(())
     };
+
     for name in system.node_names() {
         let node = file.node_of(system, &name);
         for spec in node.into_iter().chain(file.setup_programs()) {
             add(spec, system.version_of(&name))?;
         }
-        if let (Some(spec), Some(next)) = (node, system.next_version()) {
+        // An upgrade may start the node from another image.
+        if let Some(spec) = node
+            && let Some(next) = system.next_version()
+        {
             add(spec, Some(next))?;
         }
     }
@@ -49,14 +61,25 @@ pub(super) fn load(
     let Some(reference) = &spec.image else { return Ok(None) };
     let reference = reference.render(scope).map_err(anyhow::Error::msg)?;
     let digest = pins.get(&reference);
-    let wanted = (file.directory.clone(), reference.clone(), digest.cloned());
+    let key = ImageKey {
+        directory: file.directory.clone(),
+        reference: reference.clone(),
+        digest: digest.cloned(),
+    };
+
     let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
-    let image = loaded.entry(wanted).or_insert_with(|| {
-        let image = Cache::open().and_then(|cache| match digest {
-            Some(digest) => cache.get_exactly(&reference, &file.directory, digest),
-            None => cache.get(&reference, &file.directory),
-        });
-        image.map_err(|error| format!("{error:#}"))
-    });
-    Ok(Some((reference, image.clone().map_err(anyhow::Error::msg)?)))
+    let result = loaded
+        .entry(key)
+        .or_insert_with(|| fetch(file, &reference, digest).map_err(|error| format!("{error:#}")));
+    let image = result.clone().map_err(anyhow::Error::msg)?;
+    Ok(Some((reference, image)))
+}
+
+/// Gets an image through the cache on disk. With a digest, it must be exactly that image.
+fn fetch(file: &SystemFile, reference: &str, digest: Option<&String>) -> anyhow::Result<Image> {
+    let cache = Cache::open()?;
+    match digest {
+        Some(digest) => cache.get_exactly(reference, &file.directory, digest),
+        None => cache.get(reference, &file.directory),
+    }
 }

@@ -219,10 +219,10 @@ impl Installation<'_> {
     /// Returns the user of the host to run as. Only root can become another user.
     fn host_user(&self) -> anyhow::Result<Option<User>> {
         // An ordinary user is good enough: such systems only refuse root.
-        let Some(name) = self.spec.user.as_ref().filter(|_| rustix::process::geteuid().is_root())
-        else {
+        if !rustix::process::geteuid().is_root() {
             return Ok(None);
-        };
+        }
+        let Some(name) = &self.spec.user else { return Ok(None) };
         let user = User::find(name).with_context(|| format!("the system runs as user {name}"))?;
         if let Some(directory) =
             user.barred_from(&std::path::absolute(self.directory.file("data"))?)

@@ -19,8 +19,11 @@ pub(crate) struct KeyLeaderRules {
 
 impl KeyLeaderRules {
     pub(super) fn error(&self) -> Option<String> {
+        if self.log.has_named_group("key") {
+            return None;
+        }
         let message = r"the pattern needs a group that captures the key, such as `(?<key>k\d+)`";
-        (!self.log.has_named_group("key")).then(|| message.into())
+        Some(message.into())
     }
 }
 

@@ -42,26 +42,37 @@ impl LogMatches {
         for open in &mut self.open {
             open.message.extend(text);
         }
+
         if let Some(pattern) = pattern {
             self.count += 1;
             let line = NodeLine::default().pattern(pattern).line(&shortened(text, LINE_CHARS_MAX));
+            let is_within_limit = self.count <= MATCHES_MAX;
             let recorded =
-                (self.count <= MATCHES_MAX).then(|| record(Note::LogMatch, line.clone()));
-            let message = CrashMessage::begin(text);
-            self.open.extend(message.map(|message| OpenMatch { line, recorded, message }));
+                if is_within_limit { Some(record(Note::LogMatch, line.clone())) } else { None };
+            if let Some(message) = CrashMessage::begin(text) {
+                self.open.push(OpenMatch { line, recorded, message });
+            }
         }
+
         for OpenMatch { line, recorded, message } in
             self.open.extract_if(.., |it| it.message.is_complete())
         {
-            let [signature, text] =
-                [message.signature, message.text].map(|it| shortened(&it, LINE_CHARS_MAX));
+            let signature = shortened(&message.signature, LINE_CHARS_MAX);
+            let text = shortened(&message.text, LINE_CHARS_MAX);
             // A frequent exception must not hide a rare one.
-            let is_new =
-                self.signatures.len() < MATCHES_MAX && self.signatures.insert(signature.clone());
-            if let Some(time) = recorded.or_else(|| is_new.then(|| record(Note::LogMatch, line))) {
-                let line = NodeLine::default().matched_ns(time).what(&signature).line(&text);
-                record(Note::CrashMessage, line);
+            let has_room = self.signatures.len() < MATCHES_MAX;
+            let is_new = has_room && !self.signatures.contains(&signature);
+            if is_new {
+                self.signatures.insert(signature.clone());
             }
+
+            let time = match recorded {
+                Some(time) => time,
+                None if is_new => record(Note::LogMatch, line),
+                None => continue,
+            };
+            let line = NodeLine::default().matched_ns(time).what(&signature).line(&text);
+            record(Note::CrashMessage, line);
         }
     }
 }

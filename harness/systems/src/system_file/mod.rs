@@ -122,6 +122,7 @@ impl SystemFromFile {
         let launcher = Launcher::new(setup.spawner.clone());
         let nodes = Arc::new(Nodes::new(setup, file, links, &launcher)?);
         let suite = InstalledSuite::find(setup, &nodes)?;
+
         let logs = setup.directory.path().join("logs");
         let context = ClientContext {
             kind,
@@ -132,14 +133,19 @@ impl SystemFromFile {
             bounds: <_>::default(),
             failed_starts: Default::default(),
         };
-        for (client, scope) in context.scopes.values().filter_map(|scope| Some((client?, scope))) {
-            let scope = keep::made_up(scope, file.kept_names());
-            client.check(&scope).map_err(anyhow::Error::msg).context("in the system file")?;
+        if let Some(client) = client {
+            for scope in context.scopes.values() {
+                let scope = keep::made_up(scope, file.kept_names());
+                client.check(&scope).map_err(anyhow::Error::msg).context("in the system file")?;
+            }
         }
+
         let output = Output::new(file, setup.recorder.clone());
-        let commands = file
-            .is_existing_cluster()
-            .then(|| FaultCommands::new(file.clone(), nodes.scopes(), context.launcher.clone()));
+        let commands = if file.is_existing_cluster() {
+            Some(FaultCommands::new(file.clone(), nodes.scopes(), context.launcher.clone()))
+        } else {
+            None
+        };
         let runbook = file.recover.as_ref().map(|rules| Runbook::new(rules, &nodes));
         let is_prepared = setup.is_prepared;
         let own_keys = own_keys::ending_of(setup);
@@ -187,7 +193,10 @@ impl System for SystemFromFile {
     }
 
     fn start_order(&self) -> Option<Vec<(String, Vec<String>)>> {
-        (!self.file.is_existing_cluster()).then(|| self.file.start_order(&self.section))
+        if self.file.is_existing_cluster() {
+            return None;
+        }
+        Some(self.file.start_order(&self.section))
     }
 
     fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
@@ -339,7 +348,7 @@ impl System for SystemFromFile {
     fn last_logged_leader(&self) -> Option<String> {
         let Leadership::Sources(sources) = &self.file.leader else { return None };
         let are_logs = sources.iter().all(|source| matches!(source.request, Request::Log(_)));
-        self.output.last_leader().filter(|_| are_logs)
+        if are_logs { self.output.last_leader() } else { None }
     }
 
     fn started(&self, node: &str) -> Option<Duration> {
@@ -359,8 +368,8 @@ impl System for SystemFromFile {
                 let limit =
                     source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
                 let response = self.requester().ask(&source.request, scope, limit).await;
-                let response = response
-                    .map_or_else(|error| error.to_string(), |description| description.response());
+                let response =
+                    response.map_or_else(|error| error.to_string(), |response| response.summary());
                 words.push(format!("{node} responded: {response}"));
             }
         }

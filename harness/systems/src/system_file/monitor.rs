@@ -31,6 +31,7 @@ impl Monitor for SystemFileMonitor {
         if !self.file.may_lead(&self.node) {
             return Some(status);
         }
+
         let mut has_responded = false;
         for source in sources {
             let mut since = None;
@@ -54,7 +55,9 @@ impl Monitor for SystemFileMonitor {
                 (leads, term, source.request.kind())
             };
             has_responded = true;
-            if leads && (!status.leads || term > status.term) {
+
+            let is_newest_claim = !status.leads || term > status.term;
+            if leads && is_newest_claim {
                 status.leads = true;
                 status.term = term;
                 status.source = Some(name);
@@ -68,7 +71,7 @@ impl Monitor for SystemFileMonitor {
         let digest = self.file.digest.as_ref().ok_or("the system has no `digest`")?;
         let response = self.requester.ask_for(&digest.request, &self.scope, limit, true).await;
         let response = response.map_err(|error| error.to_string())?;
-        let lacks = |key| format!("no `{key}` in the response: {}", response.response());
+        let lacks = |key| format!("no `{key}` in the response: {}", response.summary());
         let value = match response::evaluate(&digest.rules.value, &response)? {
             Value::Null => return Err(lacks("value")),
             Value::String(text) => text,

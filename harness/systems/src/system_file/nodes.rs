@@ -155,12 +155,16 @@ impl Nodes {
         let site = node.install(self.namespaces.get(start.node).cloned(), start.memory.cloned())?;
         let site = self.with_sdk(site, start.node)?;
         self.launcher.sites().insert(start.node.into(), site.clone());
-        for command in spec.initialize.iter().filter(|_| is_first) {
-            self.run("initialize", &site, command, &scope).await?;
+
+        if is_first {
+            for command in &spec.initialize {
+                self.run("initialize", &site, command, &scope).await?;
+            }
         }
         for command in &spec.before_start {
             self.run("before_start", &site, command, &scope).await?;
         }
+
         let mut launch = node.launch(&site)?;
         if let Some(sdk) = &self.sdk {
             launch.configuration.extend(sdk.directories());
@@ -264,7 +268,7 @@ impl Nodes {
     pub(super) fn data_owners(&self, node: &str) -> Vec<String> {
         let sources = self.spec(node).into_iter().flat_map(|spec| spec.shared.values());
         let sources = sources.filter_map(|source| source.render(self.own.get(node)?).ok());
-        sources.filter_map(|source| Some(source.split_once(':')?.0.into())).collect()
+        sources.filter_map(|source| source.split_once(':').map(|(owner, _)| owner.into())).collect()
     }
 
     /// Returns where the host has a path in the `data` of a node.
@@ -328,7 +332,8 @@ impl Nodes {
         let Some(spec) = self.spec(node) else { return Ok(()) };
         let needs_switch = spec.image.is_some() || !spec.aliases.is_empty();
         ensure!(!needs_switch || self.namespaces.contains_key(node), NEEDS_SWITCH);
-        let [original, next] = [false, true].map(|upgraded| self.first_scope(node, upgraded));
+        let original = self.first_scope(node, false);
+        let next = self.first_scope(node, true);
         let original = self.installation(node, spec, &original)?;
         original.check()?;
         if self.system.next_version().is_some() {

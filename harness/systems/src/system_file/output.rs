@@ -65,8 +65,12 @@ impl Output {
         {
             self.set_ready(node, incarnation);
         }
+
         let Leadership::Sources(sources) = &self.file.leader else { return };
-        for source in sources.iter().filter(|_| self.file.may_lead(node)) {
+        if !self.file.may_lead(node) {
+            return;
+        }
+        for source in sources {
             if let Request::Log(pattern) = &source.request
                 && pattern.matches(line)
             {

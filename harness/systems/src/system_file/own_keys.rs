@@ -11,9 +11,12 @@ use crate::{Client, Outcome, Setup};
 
 /// Returns what the names of objects end in, if the cluster has those of earlier runs.
 pub(super) fn ending_of(setup: &Setup<'_>) -> Option<String> {
+    if !setup.workload.system.is_existing_cluster() {
+        return None;
+    }
     // Names of runs are unique in their directory only.
-    let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
-    setup.workload.system.is_existing_cluster().then(|| ending(&run()))
+    let run = format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
+    Some(ending(&run))
 }
 
 /// Returns the keys of the workload as the system sees them.

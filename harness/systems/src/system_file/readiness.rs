@@ -176,7 +176,7 @@ impl Prober {
         let scope = self.nodes.ready_scope(node, incarnation);
         let why = match send(requester, ready, &scope).await {
             Ok(it) if response::is_ready(ready.rules.when.as_ref(), &it) => return Ok(it),
-            Ok(response) => response.response(),
+            Ok(response) => response.summary(),
             Err(error) => error.to_string(),
         };
         Err(format!("{}: {why}", asked(&ready.request, &scope)))

@@ -169,19 +169,21 @@ pub struct HookRules {
 impl HookRules {
     /// Whether a response means that it was done. Without `when`, any does that is no error.
     pub(super) fn hold(&self, response: &Scope) -> bool {
-        self.when
-            .as_ref()
-            .map_or_else(|| !response::is_error(response), |when| when.holds(response))
+        match &self.when {
+            Some(when) => when.holds(response),
+            None => !response::is_error(response),
+        }
     }
 
     /// Returns the response as evidence, or says that it means something else.
     pub(super) fn evaluate(&self, response: &Scope) -> Result<String, String> {
-        match self.hold(response) {
-            true => Ok(response.response()),
-            false if self.when.is_none() => {
-                Err(format!("the response is an error: {}", response.response()))
-            }
-            false => Err(format!("`when` does not hold for the response {}", response.response())),
+        let summary = response.summary();
+        if self.hold(response) {
+            Ok(summary)
+        } else if self.when.is_none() {
+            Err(format!("the response is an error: {summary}"))
+        } else {
+            Err(format!("`when` does not hold for the response {summary}"))
         }
     }
 }

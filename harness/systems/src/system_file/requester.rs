@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use faultline_http::NoResponse::{NoAnswer, NotSent, TimedOut};
 use faultline_http::{self as http, HttpClient, within};
-pub(crate) use faultline_http::{ANSWER_BYTES_MAX, NoResponse, Received};
+pub(crate) use faultline_http::{NoResponse, RESPONSE_BYTES_MAX, Received};
 use faultline_os::container::ENTER_FAILED;
 pub(super) use faultline_spec::template::NODE_ADDRESS;
 use faultline_spec::template::{Scope, arguments};
@@ -61,8 +61,12 @@ impl Requester {
         needs_body: bool,
     ) -> Result<Scope, NoResponse> {
         let mut longest = self.receive(request, scope, Instant::now() + limit, false).await?;
+        if !needs_body {
+            return Ok(longest.scope);
+        }
+
         for repetition in 0..=REPETITIONS_MAX {
-            let Some(body) = longest.unframed.as_ref().filter(|_| needs_body) else { break };
+            let Some(body) = &longest.unframed else { break };
             let bytes = body.len();
             if repetition == REPETITIONS_MAX || self.polled.as_ref() == Some(body) {
                 self.polled = longest.unframed;
@@ -196,14 +200,14 @@ async fn ping(address: &str) -> std::io::Result<()> {
     stream.read(&mut [0]).await.map(drop)
 }
 
-/// Reads to the end. More than [`ANSWER_BYTES_MAX`] is an error.
+/// Reads to the end. More than [`RESPONSE_BYTES_MAX`] is an error.
 async fn read(source: Option<impl AsyncRead + Unpin>) -> Result<String, String> {
     let mut bytes = Vec::new();
     let Some(source) = source else { return Ok(String::new()) };
-    let mut limited = source.take(ANSWER_BYTES_MAX as u64 + 1);
+    let mut limited = source.take(RESPONSE_BYTES_MAX as u64 + 1);
     limited.read_to_end(&mut bytes).await.map_err(|error| error.to_string())?;
-    if bytes.len() > ANSWER_BYTES_MAX {
-        return Err(format!("the response is longer than {ANSWER_BYTES_MAX} bytes"));
+    if bytes.len() > RESPONSE_BYTES_MAX {
+        return Err(format!("the response is longer than {RESPONSE_BYTES_MAX} bytes"));
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -28,7 +28,7 @@ pub(super) fn evaluate(expression: &Expression, response: &Scope) -> Result<Valu
     if applies(expression, response) {
         expression.evaluate(response)
     } else {
-        Err(format!("the response is an error: {}", response.response()))
+        Err(format!("the response is an error: {}", response.summary()))
     }
 }
 

@@ -141,7 +141,7 @@ impl Runbook {
         let Asked { request, rules } = &self.rules.position;
         let read = |response: &Scope| {
             let position = response::evaluate(&rules.value, response).and_then(integers);
-            position.map_err(|why| format!("{why} ({})", response.response()))
+            position.map_err(|why| format!("{why} ({})", response.summary()))
         };
         retry(&self.launcher, request, &self.scopes[node], self.rules.within, true, read).await
     }

@@ -92,7 +92,8 @@ impl Secret {
     /// `all` has the same variable in another file.
     pub fn unique_variable(&self, all: &BTreeSet<Self>) -> Option<&str> {
         let is_rival = |other: &Self| other != self && other.variable() == self.variable();
-        self.variable().filter(|_| self.file().is_none() || !all.iter().any(is_rival))
+        let is_ambiguous = self.file().is_some() && all.iter().any(is_rival);
+        if is_ambiguous { None } else { self.variable() }
     }
 
     /// Returns its value. A binary or long file has none: nodes can only read it themselves.
@@ -172,10 +173,15 @@ impl SystemFile {
         let serving = system.layout().serving();
         let version = serving.first().and_then(|node| system.version_of(node));
         let values = Value::from_iter(self.written_values(&system.with, version));
-        let mut found =
-            Vec::from_iter(leaves("with", &values).into_iter().filter_map(|(name, it)| {
-                Some((name, Secret::parse(it)?.read(&self.directory).ok()??))
-            }));
+        let mut found = Vec::new();
+        for (name, leaf) in leaves("with", &values) {
+            if let Some(secret) = Secret::parse(leaf)
+                && let Ok(Some(value)) = secret.read(&self.directory)
+            {
+                found.push((name, value));
+            }
+        }
+
         let configuration = without_literals(&self.text);
         found
             .retain(|(_, value)| Pattern::whole(value).is_some() && !configuration.contains(value));
@@ -213,9 +219,12 @@ impl SystemFile {
         let mut values = self.written_values(&system.with, version);
         for value in values.values_mut().flat_map(references) {
             let text = Secret::parse(value).context(SHAPE)?.read(&self.directory)?;
-            let number =
-                text.as_ref().filter(|_| value["number"] == true).and_then(|it| it.parse().ok());
-            *value = number.map_or_else(|| text.into(), Value::Number);
+            let is_number = value["number"] == true;
+            let number = text.as_ref().and_then(|text| text.parse().ok());
+            *value = match number {
+                Some(number) if is_number => Value::Number(number),
+                _ => text.into(),
+            };
         }
         Ok(values)
     }

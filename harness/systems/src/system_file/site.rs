@@ -33,7 +33,8 @@ impl Site {
         let mut words = Vec::new();
         for template in command {
             let word = template.render(&scope)?;
-            if !word.is_empty() || template.source().is_empty() && self.base.container.is_some() {
+            let keeps_empty = template.source().is_empty() && self.base.container.is_some();
+            if !word.is_empty() || keeps_empty {
                 words.push(word);
             }
         }

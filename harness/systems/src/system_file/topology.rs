@@ -45,7 +45,8 @@ pub(super) fn nodes(layout: &Layout, address: impl Fn(&str) -> Option<String>) -
         let mut node = json!({ "name": name, "number": number, "address": address(name) });
         for role in &layout.roles {
             if let Some(index) = role.nodes.iter().position(|known| known == name) {
-                (node["role"], node["index"]) = (json!(role.name), json!(index));
+                node["role"] = json!(role.name);
+                node["index"] = json!(index);
             }
         }
         node

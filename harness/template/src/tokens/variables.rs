@@ -11,12 +11,14 @@ use crate::tokens::{Token, tokens};
 
 /// Each variable with the attributes that follow it, such as `state.balance`.
 #[derive(Debug, Default)]
-pub(crate) struct Variables(pub(crate) HashSet<String>);
+pub(crate) struct Variables {
+    pub(crate) paths: HashSet<String>,
+}
 
 impl Variables {
     pub(crate) fn of_expression(source: &str) -> Result<Self, minijinja::Error> {
         let compiled = ENVIRONMENT.compile_expression_owned(without_slices(source))?;
-        Ok(Self(compiled.undeclared_variables(true)))
+        Ok(Self { paths: compiled.undeclared_variables(true) })
     }
 
     pub(crate) fn of_template(source: &str) -> Result<Self, minijinja::Error> {
@@ -28,12 +30,12 @@ impl Variables {
             text += &without_slices(&source[code]);
         }
         text += &source[copied..];
-        Ok(Self(ENVIRONMENT.template_from_str(&text)?.undeclared_variables(true)))
+        Ok(Self { paths: ENVIRONMENT.template_from_str(&text)?.undeclared_variables(true) })
     }
 
     /// Lists the variables without their attributes.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().filter_map(|path| path.split('.').next())
+        self.paths.iter().filter_map(|path| path.split('.').next())
     }
 }
 
@@ -69,7 +71,7 @@ mod tests {
     use super::*;
 
     fn sorted(variables: Variables) -> String {
-        Vec::from_iter(std::collections::BTreeSet::from_iter(variables.0)).join(" ")
+        Vec::from_iter(std::collections::BTreeSet::from_iter(variables.paths)).join(" ")
     }
 
     #[test]

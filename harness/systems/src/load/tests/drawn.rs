@@ -46,11 +46,11 @@ fn setting_reaches_every_mapping_that_can_be_drawn() {
 
 #[test]
 fn some_drawn_object_must_show_what_a_run_must_notice() {
-    let text = |mistake: &str| {
+    let text = |mutant: &str| {
         format!(
             "system: {{ kind: raft, nodes: 3 }}\nclients: {{ count: 3, rate: 10/s }}\nworkload:\n  \
              draw: [{{ kind: lock, keys: 1 }}, {{ kind: counter, keys: 1 }}]\nfaults: none\n\
-             duration: 5s\nexpect: {{ notices: {{ {mistake}: 95% }} }}"
+             duration: 5s\nexpect: {{ notices: {{ {mutant}: 95% }} }}"
         )
     };
     let workload = read(&text("lost_write")).unwrap();

@@ -14,6 +14,7 @@ impl Validation<'_> {
         let all = [selection.named(), selection.skipped()].concat();
         let twice = (1..all.len()).any(|place| all[..place].contains(&all[place]));
         self.require(!twice, &path!["checks"], "a check is named twice");
+
         for (place, check) in selection.named().iter().enumerate() {
             match selection {
                 Selection::Only(_) => self.named_check(&path!["checks", place], *check),
@@ -43,10 +44,12 @@ impl Validation<'_> {
     fn may_skip(&self, check: Check) -> bool {
         let workload = self.workload;
         let is_of_objects = !check.checks_nodes() && check != Check::Availability;
-        workload.default_checks().contains(&check)
-            || workload.default_optional_checks().contains(&check)
-            || !workload.system.has_replicas() && check.compares_nodes()
-            || workload.system.protocol().is_some() && raft::OF_MESSAGES.contains(&check.name())
-            || workload.draws_objects() && is_of_objects
+        let is_default = workload.default_checks().contains(&check)
+            || workload.default_optional_checks().contains(&check);
+        let lacks_replicas = check.compares_nodes() && !workload.system.has_replicas();
+        let reads_messages =
+            workload.system.protocol().is_some() && raft::OF_MESSAGES.contains(&check.name());
+        let depends_on_seed = workload.draws_objects() && is_of_objects;
+        is_default || lacks_replicas || reads_messages || depends_on_seed
     }
 }

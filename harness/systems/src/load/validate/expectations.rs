@@ -167,7 +167,8 @@ impl Validation<'_> {
         for (operation, limits) in &expect.latency_max {
             let error = match limits.limits().map(|(_, limit)| limit).min() {
                 None => Some("no limit is set: write `{ p99: 5ms }`"),
-                Some(least) => least.is_zero().then_some(zero),
+                Some(least) if least.is_zero() => Some(zero),
+                Some(_) => None,
             };
             self.limit_of_operation("latency_max", operation, error);
         }

@@ -16,8 +16,8 @@ const CLIENTS_MAX: u32 = 1_000;
 const RUNS_MAX: u32 = 10_000;
 /// The longest run with faults.
 const DAY: Duration = Duration::from_secs(24 * 3_600);
-/// The maximum of `retry_for`, because an unanswered operation can delay the end of a run this
-/// long.
+/// The maximum of `retry_for`, because an operation without a response can delay the end of a run
+/// this long.
 const RETRY_FOR_MAX: Duration = Duration::from_secs(30);
 
 /// Returns all errors, in the order of the file.
@@ -98,18 +98,19 @@ impl Validation<'_> {
 
     fn name(&mut self) {
         let name = &self.workload.name;
-        let good = !name.is_empty() && !name.starts_with('.') && name.chars().all(is_plain);
+        let is_valid = !name.is_empty() && !name.starts_with('.') && name.chars().all(is_plain);
         let message = format!(
             "invalid workload name `{name}`: use letters, digits, `-`, `_` and `.` (`name` \
              defaults to the file name)"
         );
-        self.require(good, &path!["name"], message);
+        self.require(is_valid, &path!["name"], message);
         // The name of the run directory adds time and seed, and must still be a valid file name.
         self.require(name.len() <= 200, &path!["name"], "a name has at most 200 characters");
     }
 
     fn nodes(&mut self) {
-        let (system, path) = (&self.workload.system, path!["system", "nodes"]);
+        let system = &self.workload.system;
+        let path = path!["system", "nodes"];
         let roles = system.facts.as_ref().map(|file| file.roles(system.nodes));
         let Some(roles) = roles.filter(|roles| !roles.is_empty()) else {
             let most = if system.maelstrom.is_some() { SMALL_NODES_MAX } else { NODES_MAX };

@@ -118,9 +118,13 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
             "the reference node never reuses a node name: use `members: { replace: …, by: … }`"
         }
         (Fault::Replace(_), Custom(file)) => {
-            let message =
-                "define how to remove and add nodes under `members` in the system file of";
-            return (!file.changes_members()).then(|| format!("{message} {}", file.name));
+            if file.changes_members() {
+                return None;
+            }
+            return Some(format!(
+                "define how to remove and add nodes under `members` in the system file of {}",
+                file.name
+            ));
         }
     };
     Some(message.into())
@@ -147,8 +151,9 @@ impl Validation<'_> {
     /// Refuses to observe requests where they cannot be seen.
     pub(super) fn requests_are_visible(&mut self) {
         let system = &self.workload.system;
-        let why_not = without_tcp(Platform::of(system), system.links);
-        if let Some(message) = why_not.filter(|_| system.observe_requests) {
+        if system.observe_requests
+            && let Some(message) = without_tcp(Platform::of(system), system.links)
+        {
             self.require(false, &["system".into(), "observe_requests".into()], message);
         }
     }
@@ -165,7 +170,9 @@ impl Validation<'_> {
     /// Refuses an event that the system does not report.
     pub(super) fn observable(&mut self, path: &[Segment], trigger: &Trigger) {
         let system = &self.workload.system;
-        if let Some(message) = unobservable(trigger).filter(|_| system.maelstrom.is_some()) {
+        if system.maelstrom.is_some()
+            && let Some(message) = unobservable(trigger)
+        {
             self.require(false, &extended(path, [trigger.key().into()]), message);
         }
         let Some(file) = SystemFile::of(system) else { return };
@@ -219,12 +226,14 @@ fn unknown_role(needs: NeededRoles, platform: Platform<'_>) -> Option<String> {
     let NeededRoles { leader, candidate } = needs;
     match platform {
         Reference | Simulation => None,
-        Maelstrom => (leader || candidate)
-            .then(|| "Maelstrom programs do not report a leader: use node names or `any`".into()),
-        Custom(file) | Existing(file) if leader && !file.reports_leader() => Some(no_leader(file)),
-        Custom(file) | Existing(file) => {
-            candidate.then(|| format!("{} does not report candidates", file.name))
+        Maelstrom if leader || candidate => {
+            Some("Maelstrom programs do not report a leader: use node names or `any`".into())
         }
+        Custom(file) | Existing(file) if leader && !file.reports_leader() => Some(no_leader(file)),
+        Custom(file) | Existing(file) if candidate => {
+            Some(format!("{} does not report candidates", file.name))
+        }
+        Maelstrom | Custom(_) | Existing(_) => None,
     }
 }
 
@@ -246,6 +255,7 @@ fn without_tcp(platform: Platform<'_>, links: Option<LinkKind>) -> Option<&'stat
     })
 }
 
+/// Returns why the links of a platform cannot have a packet fault, if so.
 fn of_packets(
     packets: &Packets,
     platform: Platform<'_>,
@@ -253,6 +263,8 @@ fn of_packets(
 ) -> Option<&'static str> {
     let Packets { corrupt, undetected, mtu, ecn, rebind, port, .. } = *packets;
     let needs_relay = rebind || ecn.is_some();
+    let corrupts = corrupt > 0.0 || undetected;
+    let needs_packets = corrupts || mtu.is_some() || needs_relay;
     Some(match (platform, links) {
         (Simulation, _) if rebind || port.is_some() => "a simulated node has no port",
         (Maelstrom, _) if port.is_some() => "Maelstrom programs have no ports",
@@ -265,7 +277,7 @@ fn of_packets(
             "a simulated link carries messages, not packets, and has no MTU"
         }
         (Simulation, _) if ecn.is_some() => "a simulated link has no ECN marks",
-        (Maelstrom, _) if corrupt > 0.0 || undetected || mtu.is_some() || needs_relay => {
+        (Maelstrom, _) if needs_packets => {
             "Maelstrom messages can be dropped, delayed, duplicated or reordered, but not \
              corrupted: `corrupt`, `mtu`, `ecn` and `rebind` need packets"
         }
@@ -287,34 +299,42 @@ fn only_delays(packets: &Packets) -> bool {
 
 fn unknown_hook(file: &SystemFile, hook: &str) -> Option<String> {
     let known: Vec<_> = file.hooks.keys().map(String::as_str).collect();
-    let message = || format!("{} has no hook `{hook}`{}", file.name, suggest(hook, &known));
-    (!known.contains(&hook)).then(message)
+    if known.contains(&hook) {
+        return None;
+    }
+    Some(format!("{} has no hook `{hook}`{}", file.name, suggest(hook, &known)))
 }
 
 /// Refuses what cannot happen to the messages of a protocol.
 fn of_protocol(protocol: Protocol, messages: &Messages) -> Option<String> {
-    let message = match protocol.has_only_requests() {
-        true if messages.duplicate > 0.0 => "they cannot be duplicated",
-        true if messages.reorder > 0.0 => "they cannot be reordered; use `delay` instead",
-        false if messages.duplicate > 0.0 => {
-            let kind = messages.kinds.iter().find(|kind| protocol.is_request(**kind))?;
-            return Some(format!(
-                "a copy of `{kind}` would be a new request: `duplicate` other message types"
-            ));
-        }
-        _ => return None,
-    };
-    Some(format!("this protocol sends requests sequentially: {message}"))
+    if protocol.has_only_requests() {
+        let message = if messages.duplicate > 0.0 {
+            "they cannot be duplicated"
+        } else if messages.reorder > 0.0 {
+            "they cannot be reordered; use `delay` instead"
+        } else {
+            return None;
+        };
+        return Some(format!("this protocol sends requests sequentially: {message}"));
+    }
+
+    if messages.duplicate > 0.0 {
+        let kind = messages.kinds.iter().find(|kind| protocol.is_request(**kind))?;
+        return Some(format!(
+            "a copy of `{kind}` would be a new request: `duplicate` other message types"
+        ));
+    }
+    None
 }
 
+/// Returns why the messages between the nodes of a system cannot be decoded.
 pub(super) fn unreadable(file: &SystemFile) -> String {
-    let reason = match file.links.read {
-        _ if file.is_existing_cluster() => "it is an existing cluster",
-        Some(_) => "that needs the switch, not `links: proxy` or `loopback`",
-        None => {
-            "its system file names no protocol (`links: { read: etcd-raft }` or \
-             `hashicorp-raft`)"
-        }
+    let reason = if file.is_existing_cluster() {
+        "it is an existing cluster"
+    } else if file.links.read.is_some() {
+        "that needs the switch, not `links: proxy` or `loopback`"
+    } else {
+        "its system file names no protocol (`links: { read: etcd-raft }` or `hashicorp-raft`)"
     };
     format!("cannot decode the messages between nodes of {}: {reason}", file.name)
 }
@@ -368,17 +388,20 @@ fn of_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
 /// Refuses what a command cannot know of a partition.
 fn of_partition(partition: &Partition, names_others: bool) -> Option<String> {
     let Partition { mode, flapping, follow, clients, cut, .. } = partition;
-    if *mode != Mode::Drop || flapping.is_some() || *follow {
+    let needs_own_links = *mode != Mode::Drop || flapping.is_some() || *follow;
+    if needs_own_links {
         return Some("`mode`, `flapping` and `follow` need links that Faultline controls".into());
     }
     let isolates = matches!(cut, Cut::Isolate(_)) && partition.direction() == Direction::Both;
-    match names_others {
-        true if *clients => Some("the hook's command can partition only nodes, not clients".into()),
-        false if !isolates => Some(
+    if names_others && *clients {
+        return Some("the hook's command can partition only nodes, not clients".into());
+    }
+    if !names_others && !isolates {
+        return Some(
             "a command that does not use `others` partitions a node from all peers, so it \
              supports only `isolate`"
                 .into(),
-        ),
-        _ => None,
+        );
     }
+    None
 }

@@ -110,14 +110,15 @@ impl Validation<'_> {
         if file.is_existing_cluster() {
             self.running(file);
         }
-        let ports = system.links != Some(LinkKind::Proxy)
-            || !file.is_existing_cluster()
-                && file.node_specs().iter().all(|(_, it)| !it.ports.is_empty());
+
+        let uses_proxy = system.links == Some(LinkKind::Proxy);
+        let has_ports = !file.is_existing_cluster()
+            && file.node_specs().iter().all(|(_, node)| !node.ports.is_empty());
         let message = format!(
             "`links: proxy` needs `ports` under `node` in the system file of {}",
             file.name
         );
-        self.require(ports, &path!["system", "links"], message);
+        self.require(!uses_proxy || has_ports, &path!["system", "links"], message);
         if let Some(message) = file.unknown_target(&system.layout()) {
             self.require(false, &path!["system"], message);
         }
@@ -125,12 +126,14 @@ impl Validation<'_> {
         let message = "`links: proxy` and `loopback` have other addresses in every run, so they \
              cannot start from a prepared cluster (`prepare` in the system file)";
         self.require(!has_new_addresses, &path!["system", "links"], message);
+
         let names: Vec<_> = file.with.keys().map(String::as_str).collect();
         for name in system.with.keys().filter(|name| !file.with.contains_key(*name)) {
             let place = self.map.at(&path!["system", "with"]).key(name);
             let message = format!("{} has no value `{name}`{}", file.name, suggest(name, &names));
             self.problems.push(Diagnostic { place, message });
         }
+
         let versions: Vec<_> = file.versions.keys().map(String::as_str).collect();
         let chosen = system.versions.values().map(|version| ("versions", version));
         let chosen = chosen.chain(system.version.as_ref().map(|version| ("version", version)));
@@ -205,9 +208,10 @@ impl Validation<'_> {
     /// Requires the system file to say how each operation of the workload is performed.
     fn operations(&mut self, file: &SystemFile) {
         let Work { kind, custom, commits, .. } = &self.workload.workload;
-        let (kind, path) = match custom {
-            None => (*kind, path!["workload", "kind"]),
-            Some(_) => (*kind, path!["workload", "object"]),
+        let kind = *kind;
+        let path = match custom {
+            None => path!["workload", "kind"],
+            Some(_) => path!["workload", "object"],
         };
         if kind.is_custom() && ObjectKind::named(kind.name()).is_some() {
             let message = format!(
@@ -232,11 +236,12 @@ impl Validation<'_> {
             !file.is_existing_cluster(),
             "scans of an existing cluster would see other runs' keys",
         );
+
         let weighed = self.workload.workload.functions().into_iter();
         let drawn = weighed.filter(|(_, weight)| *weight > 0).map(|(name, _)| name);
-        let drawn = drawn.filter(|name| !COMMITS.contains(name));
         // `adapter` explains what sessions need.
-        let drawn = drawn.filter(|_| !self.workload.workload.has_sessions());
+        let has_sessions = self.workload.workload.has_sessions();
+        let drawn = drawn.filter(|name| !has_sessions && !COMMITS.contains(name));
         let first = preparations(self.workload).into_iter().map(|operation| operation.f());
         let last = final_steps(self.workload).into_iter().map(|step| step.operation.f());
         if let Some(name) = drawn.chain(first).chain(last).find(|name| !clients.performs(name)) {
@@ -248,6 +253,7 @@ impl Validation<'_> {
             );
             self.require(false, &path, message);
         }
+
         // Whatever the weights are, the final reads poll, and consumers commit after that.
         let can_commit = COMMITS.iter().all(|name| clients.performs(name));
         let message = format!(
@@ -256,7 +262,7 @@ impl Validation<'_> {
             file.name
         );
         self.require(!commits || can_commit, &path!["workload", "commits"], message);
-        if let Some(message) = custom.as_ref().and_then(|object| clients.mistake(object)) {
+        if let Some(message) = custom.as_ref().and_then(|object| clients.missing_result(object)) {
             self.require(false, &path, format!("{}: {message}", file.name));
         }
     }

@@ -32,7 +32,7 @@ struct Replicated {
 }
 
 impl LastWriteWinsStore {
-    pub(super) fn carry_out(
+    pub(super) fn execute(
         &mut self,
         request: &Request,
         random: &mut Random,

@@ -11,7 +11,7 @@ use super::store::{Refusal, Request};
 pub(super) struct LinearizableStore(BTreeMap<String, Value>);
 
 impl LinearizableStore {
-    pub(super) fn carry_out(&mut self, request: &Request) -> Result<Value, Refusal> {
+    pub(super) fn execute(&mut self, request: &Request) -> Result<Value, Refusal> {
         let value = request.apply(self.0.get(&request.key))?;
         self.0.insert(request.key.clone(), value.clone());
         Ok(value)

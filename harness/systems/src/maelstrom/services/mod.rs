@@ -46,7 +46,7 @@ impl Services {
         client: &str,
         body: &Map<String, Value>,
     ) -> Value {
-        let mut response = match self.carry_out(service, client, body) {
+        let mut response = match self.execute(service, client, body) {
             Ok(response) => response,
             Err(refusal) => refusal.body(),
         };
@@ -54,7 +54,7 @@ impl Services {
         response
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         service: &str,
         client: &str,
@@ -65,9 +65,9 @@ impl Services {
         }
         let request = Request::read(body)?;
         let value = match service {
-            "lin-kv" => self.linearizable.carry_out(&request),
-            "seq-kv" => self.sequential.carry_out(client, &request, &mut self.random),
-            _ => self.last_write_wins.carry_out(&request, &mut self.random),
+            "lin-kv" => self.linearizable.execute(&request),
+            "seq-kv" => self.sequential.execute(client, &request, &mut self.random),
+            _ => self.last_write_wins.execute(&request, &mut self.random),
         };
         Ok(request.response(value?))
     }

@@ -25,7 +25,7 @@ pub(super) struct SequentialStore {
 }
 
 impl SequentialStore {
-    pub(super) fn carry_out(
+    pub(super) fn execute(
         &mut self,
         client: &str,
         request: &Request,

@@ -1,5 +1,5 @@
-//! A client that speaks through an adapter: a program that reads requests and writes answers, both
-//! one JSON message a line, with Maelstrom's message bodies and error codes.
+//! A client that speaks through an adapter: a program that reads requests and writes responses,
+//! both one JSON message a line, with Maelstrom's message bodies and error codes.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::super::program::Running;
-use super::super::requester::{ANSWER_BYTES_MAX, NODE_ADDRESS};
+use super::super::requester::{NODE_ADDRESS, RESPONSE_BYTES_MAX};
 use super::ClientContext;
 use super::bodies::{classify, request};
 use crate::{Client, Outcome};
@@ -33,6 +33,8 @@ const LINE_BYTES_MAX: u64 = 1024 * 1024;
 const LOG_BYTES_MAX: u64 = 1024 * 1024;
 /// How long an adapter may take to respond to `init`. Virtual machines start slowly.
 const START_LIMIT: Duration = Duration::from_secs(30);
+/// How much of the output of an adapter an error quotes.
+const QUOTED_MAX: usize = 200;
 
 /// The command of a client adapter.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -138,11 +140,11 @@ impl AdapterClient {
         let starting = self.starting.entry(node.to_string()).or_insert_with(|| {
             let spec = self.spec.clone();
             let context = self.context.clone();
-            let ends = (self.name.clone(), node.to_string());
+            let ends = Ends { client: self.name.clone(), node: node.to_string() };
             AbortOnDropHandle::new(tokio::spawn(async move {
                 let start = context
                     .failed_starts
-                    .start(&ends.1, Adapter::start(&spec, &context, ends.clone()));
+                    .start(&ends.node, Adapter::start(&spec, &context, ends.clone()));
                 let started = timeout(START_LIMIT, start).await;
                 started.unwrap_or_else(|_| Err("the adapter did not respond to `init`".into()))
             }))
@@ -198,14 +200,20 @@ impl Client for AdapterClient {
     }
 }
 
+/// The source and the destination of the messages to an adapter.
+#[derive(Clone, Debug)]
+struct Ends {
+    client: String,
+    node: String,
+}
+
 /// A running adapter.
 #[derive(Debug)]
 struct Adapter {
     program: Running,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
-    /// The client and the node, as source and destination of messages.
-    ends: (String, String),
+    ends: Ends,
     last_id: u64,
     log: AbortOnDropHandle<()>,
     /// The last line that it printed to its standard error.
@@ -217,12 +225,12 @@ impl Adapter {
     async fn start(
         spec: &AdapterSpec,
         context: &ClientContext,
-        ends: (String, String),
+        ends: Ends,
     ) -> Result<Self, String> {
-        let scope = &context.scopes[&ends.1];
+        let scope = &context.scopes[&ends.node];
         let mut adapter = Self::spawn(spec, scope, context, ends)?;
         let nodes: Vec<_> = context.scopes.keys().collect();
-        let node_id = &adapter.ends.0;
+        let node_id = &adapter.ends.client;
         let target = NODE_ADDRESS.render(scope)?;
         let init =
             json!({ "type": "init", "node_id": node_id, "node_ids": nodes, "target": target });
@@ -242,7 +250,7 @@ impl Adapter {
         spec: &AdapterSpec,
         scope: &Scope,
         context: &ClientContext,
-        ends: (String, String),
+        ends: Ends,
     ) -> Result<Self, String> {
         let mut program = context.launcher.start(&spec.command(scope)?, scope.text("here"))?;
         let pipes = (program.stdin.take(), program.stdout.take(), program.stderr.take());
@@ -250,7 +258,7 @@ impl Adapter {
             return Err("the adapter has no pipes".into());
         };
         let last_words = Arc::new(Mutex::new(String::new()));
-        let log = context.logs.join(format!("bridge-{}-{}.log", ends.0, ends.1));
+        let log = context.logs.join(format!("bridge-{}-{}.log", ends.client, ends.node));
         let log = AbortOnDropHandle::new(tokio::spawn(follow(
             errors,
             log,
@@ -273,12 +281,12 @@ impl Adapter {
         for (mut body, response) in bodies.into_iter().zip(responses) {
             self.last_id += 1;
             body["msg_id"] = json!(self.last_id);
-            let message = json!({ "src": self.ends.0, "dest": self.ends.1, "body": body });
+            let message = json!({ "src": self.ends.client, "dest": self.ends.node, "body": body });
             lines += &format!("{message}\n");
             open.insert(self.last_id, response);
         }
         if self.input.write_all(lines.as_bytes()).await.is_err() {
-            return Err(self.epitaph().await);
+            return Err(self.describe_exit().await);
         }
         while let Some(&oldest) = open.keys().next() {
             let (line, mut message) = self.receive().await?;
@@ -298,12 +306,12 @@ impl Adapter {
     /// Returns the next line, and the message in it.
     async fn receive(&mut self) -> Result<(String, Value), String> {
         let mut line = Vec::new();
-        let mut limited = (&mut self.output).take(ANSWER_BYTES_MAX as u64);
+        let mut limited = (&mut self.output).take(RESPONSE_BYTES_MAX as u64);
         let read = limited.read_until(b'\n', &mut line).await.map_err(|error| error.to_string())?;
         let line = String::from_utf8_lossy(&line);
         match serde_json::from_str::<Value>(&line) {
             Ok(message) => Ok((line.into_owned(), message)),
-            Err(_) if read == 0 => Err(self.epitaph().await),
+            Err(_) if read == 0 => Err(self.describe_exit().await),
             Err(error) => Err(format!(
                 "the adapter printed {}, which is not a JSON message ({error}); print other things to \
                  standard error",
@@ -313,7 +321,7 @@ impl Adapter {
     }
 
     /// Says how the adapter ended.
-    async fn epitaph(&mut self) -> String {
+    async fn describe_exit(&mut self) -> String {
         let status = self.program.ended().await;
         let _ = (&mut self.log).await;
         let status = status.map_or_else(String::new, |status| format!(" ({status})"));
@@ -327,7 +335,7 @@ impl Adapter {
 }
 
 fn quoted(text: &str) -> String {
-    format!("`{}`", shortened(text.trim(), 200))
+    format!("`{}`", shortened(text.trim(), QUOTED_MAX))
 }
 
 /// Copies what an adapter prints to its standard error into a log, and keeps the last line.
@@ -338,7 +346,8 @@ async fn follow(errors: ChildStderr, log: PathBuf, epoch: u64, last_words: Arc<M
     while let Ok(1..) = (&mut errors).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await {
         let text = String::from_utf8_lossy(&line);
         if !text.trim().is_empty() {
-            *last_words.lock().expect("no thread panics with it") = shortened(text.trim(), 200);
+            *last_words.lock().expect("no thread panics with it") =
+                shortened(text.trim(), QUOTED_MAX);
         }
         // Earlier adapters wrote to the same log.
         file = file.or_else(|| LogWriter::append(&log, epoch, LOG_BYTES_MAX).ok());

@@ -159,19 +159,21 @@ impl ClientSpec {
         };
         let mut of_kind: Vec<_> = kind.examples().iter().map(Operation::f).collect();
         of_kind.dedup();
+        let Some(name) = operations.keys().find(|name| !of_kind.contains(name)) else {
+            return Ok(());
+        };
+
         let of_broker = ObjectKind::Broker.examples();
-        match operations.keys().find(|name| !of_kind.contains(name)) {
-            Some(name) => Err(format!(
-                "`{}` has no operation `{name}`; it has {}{}",
-                kind.name(),
-                of_kind.join(", "),
-                match of_broker.iter().any(|operation| operation.f() == *name) {
-                    true => " (queues whose consumers acknowledge messages are a `broker`)",
-                    false => "",
-                }
-            )),
-            None => Ok(()),
-        }
+        let hint = if of_broker.iter().any(|operation| operation.f() == *name) {
+            " (queues whose consumers acknowledge messages are a `broker`)"
+        } else {
+            ""
+        };
+        Err(format!(
+            "`{}` has no operation `{name}`; it has {}{hint}",
+            kind.name(),
+            of_kind.join(", ")
+        ))
     }
 
     /// Whether clients can perform an operation, by its name in the history.
@@ -191,7 +193,7 @@ impl ClientSpec {
     }
 
     /// Returns the first operation of a custom object whose result is needed and not provided.
-    pub fn mistake(&self, object: &ObjectFile) -> Option<String> {
+    pub fn missing_result(&self, object: &ObjectFile) -> Option<String> {
         let Self::Requests(requests) = self else { return None };
         let is_silent = |f: &&str| {
             let rules = asked(requests, f).map(|asked| &asked.rules);
@@ -323,8 +325,8 @@ impl<'de> Visitor<'de> for KindsVisitor {
             let known = ObjectKind::named(&name);
             let kind = known.unwrap_or_else(|| ObjectKind::Custom(lasting(&name)));
             let spec = map.next_value_seed(SpecOf(kind))?;
-            if let Some(meant) = misspelt_kind(&name, &spec) {
-                let message = format!("unknown field `{name}`, expected `{meant}`");
+            if let Some(intended) = misspelt_kind(&name, &spec) {
+                let message = format!("unknown field `{name}`, expected `{intended}`");
                 return Err(A::Error::custom(message));
             }
             kinds.insert(kind, spec);
@@ -337,11 +339,12 @@ impl<'de> Visitor<'de> for KindsVisitor {
 /// other name is that of an object that a file describes.
 fn misspelt_kind(name: &str, spec: &ClientSpec) -> Option<String> {
     // A built-in name is nearest to itself, and so contains the intended name.
-    let meant = nearest(name, ObjectKind::BUILT_IN.iter().map(|kind| kind.name()))?;
-    let is_meant = !name.contains(meant)
-        && matches!(spec, ClientSpec::Requests(_))
-        && spec.offers(ObjectKind::named(meant)?).is_ok();
-    is_meant.then(|| meant.to_string())
+    let intended = nearest(name, ObjectKind::BUILT_IN.iter().map(|kind| kind.name()))?;
+    if name.contains(intended) || !matches!(spec, ClientSpec::Requests(_)) {
+        return None;
+    }
+    let has_its_operations = spec.offers(ObjectKind::named(intended)?).is_ok();
+    has_its_operations.then(|| intended.to_string())
 }
 
 /// Reads how clients use one of the built-in kinds of objects.
@@ -370,20 +373,23 @@ impl<'de> Visitor<'de> for SpecOf {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ClientSpec, A::Error> {
+        let Self(kind) = self;
         let mut adapter = None;
         let mut operations = BTreeMap::new();
         while let Some(key) = map.next_key::<String>()? {
-            let is_custom = self.0.is_custom();
-            let known = KEYS.into_iter().find(|known| *known == key);
-            let known = known.or_else(|| is_custom.then(|| lasting(&key)));
-            match known.ok_or_else(|| A::Error::unknown_field(&key, &KEYS))? {
+            let name = match KEYS.into_iter().find(|known| *known == key) {
+                Some(known) => known,
+                None if kind.is_custom() => lasting(&key),
+                None => return Err(A::Error::unknown_field(&key, &KEYS)),
+            };
+            match name {
                 "stdio" => adapter = Some(ClientSpec::Adapter(Arc::new(map.next_value()?))),
                 "redis" => adapter = Some(ClientSpec::Redis(Arc::new(map.next_value()?))),
                 "postgres" => adapter = Some(ClientSpec::Postgres(map.next_value()?)),
                 "mysql" => adapter = Some(ClientSpec::Mysql(Arc::new(map.next_value()?))),
-                name => {
+                _ => {
                     let asked: Asked<Rules> = map.next_value()?;
-                    asked.rules.check(self.0, name).map_err(A::Error::custom)?;
+                    asked.rules.check(kind, name).map_err(A::Error::custom)?;
                     operations.insert(name, asked);
                 }
             }

@@ -151,7 +151,7 @@ impl Rules {
         let reported = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
         let reported =
             reported.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
-        reported.unwrap_or_else(|| scope.response())
+        reported.unwrap_or_else(|| scope.summary())
     }
 }
 

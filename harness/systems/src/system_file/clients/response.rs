@@ -10,6 +10,9 @@ use serde_json::{Map, Value, json};
 
 use crate::Outcome;
 
+/// How much of an unexpected value an error quotes.
+const QUOTED_MAX: usize = 200;
+
 /// Whether the history records what an operation returned. A lease may have no token.
 pub(super) fn returns_value(kind: ObjectKind, operation: &str) -> bool {
     let operations = [
@@ -77,7 +80,7 @@ pub(super) fn succeeded(operation: &Operation, returned: Value) -> Outcome {
     match completion(operation, &returned) {
         Some(value) => Outcome::ok(value),
         None => {
-            let returned = faultline_base::sanitize::shortened(&returned.to_string(), 200);
+            let returned = faultline_base::sanitize::shortened(&returned.to_string(), QUOTED_MAX);
             let error = format!("a value that does not fit `{}`: {returned}", operation.f());
             Outcome::not_understood(operation, error)
         }
@@ -131,9 +134,10 @@ fn completion(operation: &Operation, returned: &Value) -> Option<Value> {
         Action::Receive(_) => delivery(returned),
         Action::Dequeue => integer(returned),
         Action::Generate => identifier(returned),
-        Action::Send(value) => is_offset(returned).then(|| json!([returned, value])),
+        Action::Send(value) if is_offset(returned) => Some(json!([returned, value])),
+        Action::Committed if returned.is_null() || is_offset(returned) => Some(returned.clone()),
+        Action::Send(_) | Action::Committed => None,
         Action::Poll { .. } => entries(returned),
-        Action::Committed => (returned.is_null() || is_offset(returned)).then(|| returned.clone()),
         Action::ReadAccounts(accounts) => balances(*accounts, returned),
         Action::Transaction(steps) => transaction(steps, returned),
         Action::Session(SessionAction::Poll) => Some(json!([polled(returned)?])),
@@ -147,11 +151,17 @@ fn integer(value: &Value) -> Option<Value> {
 }
 
 fn identifier(value: &Value) -> Option<Value> {
-    (value.is_i64() || value.is_string()).then(|| value.clone())
+    let is_identifier = value.is_i64() || value.is_string();
+    is_identifier.then(|| value.clone())
 }
 
 fn list(value: &Value) -> Option<Value> {
-    value.as_array()?.iter().all(Value::is_i64).then(|| value.clone())
+    let has_only_integers = value.as_array()?.iter().all(Value::is_i64);
+    has_only_integers.then(|| value.clone())
+}
+
+fn is_integer_or_null(value: &Value) -> bool {
+    value.is_i64() || value.is_null()
 }
 
 /// Whether a value is an offset: a number, or an ID of Redis Streams such as `1526919030474-55`.
@@ -166,71 +176,87 @@ fn is_offset(value: &Value) -> bool {
 /// Returns entries, each with its offset. A change feed has null for what was deleted.
 fn entries(returned: &Value) -> Option<Value> {
     let is_entry = |entry: &Value| match entry.as_array().map(Vec::as_slice) {
-        Some([offset, value]) => is_offset(offset) && (value.is_i64() || value.is_null()),
+        Some([offset, value]) => is_offset(offset) && is_integer_or_null(value),
         _ => false,
     };
-    returned.as_array()?.iter().all(is_entry).then(|| returned.clone())
+    let has_only_entries = returned.as_array()?.iter().all(is_entry);
+    has_only_entries.then(|| returned.clone())
 }
 
 /// Returns the step of a poll with its entries by key. Go writes null for what is empty.
 fn polled(by_key: &Value) -> Option<Value> {
     let mut by_key = if by_key.is_null() { Map::new() } else { by_key.as_object()?.clone() };
     by_key.retain(|_, of_key| !of_key.is_null());
-    by_key.values().all(|of_key| entries(of_key).is_some()).then(|| json!(["poll", by_key]))
+    let has_only_entries = by_key.values().all(|of_key| entries(of_key).is_some());
+    has_only_entries.then(|| json!(["poll", by_key]))
 }
 
 /// Returns the steps of a transaction on streams with their results. They must be the same steps.
 fn stream_steps(steps: &[StreamStep], returned: &Value) -> Option<Value> {
     let returned = returned.as_array().filter(|returned| returned.len() == steps.len())?;
-    let step = |(step, returned): (&StreamStep, &Value)| match step {
+    steps.iter().zip(returned).map(|(step, returned)| stream_step(step, returned)).collect()
+}
+
+/// Returns one step on streams with its result, or None if another step was returned.
+fn stream_step(step: &StreamStep, returned: &Value) -> Option<Value> {
+    match step {
         StreamStep::Send { key, value } => {
-            let offset = Some(&returned[2][0]).filter(|offset| is_offset(offset))?;
-            Some(json!(["send", key, [offset, value]])).filter(|sent| sent == returned)
+            let offset = &returned[2][0];
+            let sent = json!(["send", key, [offset, value]]);
+            let is_same_step = is_offset(offset) && sent == *returned;
+            is_same_step.then_some(sent)
         }
-        StreamStep::Poll => polled(returned.get(1).filter(|_| returned[0] == "poll")?),
-    };
-    steps.iter().zip(returned).map(step).collect()
+        StreamStep::Poll if returned[0] == "poll" => polled(returned.get(1)?),
+        StreamStep::Poll => None,
+    }
 }
 
 /// Returns a delivery: its id and the message.
 fn delivery(returned: &Value) -> Option<Value> {
     let [id, message] = returned.as_array()?.as_slice() else { return None };
     let is_id = id.is_string() || id.is_i64() || id.is_u64();
-    (is_id && message.is_i64()).then(|| returned.clone())
+    let is_delivery = is_id && message.is_i64();
+    is_delivery.then(|| returned.clone())
 }
 
 /// Returns the balance of every account. One that is missing is null.
 fn balances(accounts: u32, returned: &Value) -> Option<Value> {
     let returned = returned.as_object()?;
-    let balance = |account: u32| {
-        let balance = returned.get(&account.to_string()).unwrap_or(&Value::Null);
-        (balance.is_i64() || balance.is_null()).then(|| (account.to_string(), balance.clone()))
-    };
-    let balances: BTreeMap<_, _> = (0..accounts).map(balance).collect::<Option<_>>()?;
-    let is_known = |account: &String| balances.contains_key(account);
-    returned.keys().all(is_known).then(|| json!(balances))
+    let mut balances = BTreeMap::new();
+    for account in 0..accounts {
+        let account = account.to_string();
+        let balance = returned.get(&account).unwrap_or(&Value::Null);
+        if !is_integer_or_null(balance) {
+            return None;
+        }
+        balances.insert(account, balance.clone());
+    }
+    let has_only_known_accounts = returned.keys().all(|account| balances.contains_key(account));
+    has_only_known_accounts.then(|| json!(balances))
 }
 
 /// Returns the steps with the results of their reads. They must be the same steps.
 fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
     let returned = returned.as_array().filter(|returned| returned.len() == steps.len())?;
-    let step = |(step, returned): (&Micro, &Value)| {
-        let mut value = step.value();
-        let returned = returned.as_array()?;
-        let [f, key, result] = returned.as_slice() else { return None };
-        if *f != value[0] || *key != value[1] {
-            return None;
-        }
-        if matches!(step, Micro::Read { .. }) && !result.is_null() {
-            value[2] = integer(result).or_else(|| list(result))?;
-        }
-        if matches!(step, Micro::Scan(_)) {
-            let row = |row: &Value| Some(json!([row[0].as_str()?, row[1].as_i64()?]));
-            value[2] = result.as_array()?.iter().map(row).collect::<Option<_>>()?;
-        }
-        Some(value)
-    };
-    steps.iter().zip(returned).map(step).collect()
+    steps.iter().zip(returned).map(|(step, returned)| transaction_step(step, returned)).collect()
+}
+
+/// Returns one step with the result of its read, or None if another step was returned.
+fn transaction_step(step: &Micro, returned: &Value) -> Option<Value> {
+    let mut value = step.value();
+    let returned = returned.as_array()?;
+    let [f, key, result] = returned.as_slice() else { return None };
+    if *f != value[0] || *key != value[1] {
+        return None;
+    }
+    if matches!(step, Micro::Read { .. }) && !result.is_null() {
+        value[2] = integer(result).or_else(|| list(result))?;
+    }
+    if matches!(step, Micro::Scan(_)) {
+        let row = |row: &Value| Some(json!([row[0].as_str()?, row[1].as_i64()?]));
+        value[2] = result.as_array()?.iter().map(row).collect::<Option<_>>()?;
+    }
+    Some(value)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
-use super::super::requester::ANSWER_BYTES_MAX;
+use super::super::requester::RESPONSE_BYTES_MAX;
 
 /// A connection, and what was received over it and not yet parsed.
 #[derive(Debug)]
@@ -59,8 +59,8 @@ impl Wire {
             {
                 return Ok(response);
             }
-            if self.received.len() > ANSWER_BYTES_MAX {
-                return Err(format!("the response is longer than {ANSWER_BYTES_MAX} bytes"));
+            if self.received.len() > RESPONSE_BYTES_MAX {
+                return Err(format!("the response is longer than {RESPONSE_BYTES_MAX} bytes"));
             }
             let read = self.stream.read_buf(&mut self.received).await;
             if read.map_err(|error| error.to_string())? == 0 {

@@ -76,6 +76,8 @@ pub fn command_inputs(program: &str, arguments: &[String], directory: &Path) -> 
 
 fn is_program(path: &Path) -> bool {
     let is_script = path.extension().is_some_and(|end| SCRIPTS.iter().any(|it| end == *it));
-    let is_executable = |file: &std::fs::Metadata| file.permissions().mode() & 0o111 != 0;
-    path.metadata().is_ok_and(|file| file.is_file() && (is_script || is_executable(&file)))
+    let Ok(file) = path.metadata() else { return false };
+    let is_executable = file.permissions().mode() & 0o111 != 0;
+    let can_run = is_script || is_executable;
+    file.is_file() && can_run
 }

@@ -47,11 +47,14 @@ impl Omission {
 pub fn is_private(path: &Path, content: &[u8]) -> Option<Omission> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_program = content.starts_with(b"\x7fELF") || content.starts_with(b"#!");
-    match std::str::from_utf8(content).ok().filter(|text| !text.contains('\0')) {
-        None => (!is_program).then_some(Omission::Binary),
-        Some(text) if has_private_key(text) || name.ends_with(".key") => Some(Omission::PrivateKey),
-        Some(_) => [".env", ".netrc", ".pgpass"].contains(&&*name).then_some(Omission::Secret),
+    let Some(text) = std::str::from_utf8(content).ok().filter(|text| !text.contains('\0')) else {
+        return if is_program { None } else { Some(Omission::Binary) };
+    };
+    if has_private_key(text) || name.ends_with(".key") {
+        return Some(Omission::PrivateKey);
     }
+    let holds_credentials = [".env", ".netrc", ".pgpass"].contains(&&*name);
+    holds_credentials.then_some(Omission::Secret)
 }
 
 /// Knows the secrets of a system.
@@ -76,6 +79,7 @@ impl Filter {
         Self { values: values.filter_map(|value| Pattern::whole(&value)).collect(), ..self }
     }
 
+    /// Returns why a file must not be copied, if so.
     pub(super) fn omission(&self, directory: &Path, name: &Path) -> Option<Omission> {
         let path = directory.join(name);
         if self.files.iter().any(|file| directory.join(file) == path) {
@@ -85,12 +89,15 @@ impl Filter {
         if !is_small {
             return Some(Omission::Absent);
         }
-        match std::fs::read(&path).ok() {
-            None => Some(Omission::Absent),
-            Some(bytes) if bytes == self.system_file.as_bytes() => None,
-            Some(bytes) if self.values.iter().any(|it| it.is_in(&bytes)) => Some(Omission::Secret),
-            Some(bytes) => is_private(name, &bytes),
+
+        let Ok(bytes) = std::fs::read(&path) else { return Some(Omission::Absent) };
+        if bytes == self.system_file.as_bytes() {
+            return None;
         }
+        if self.values.iter().any(|value| value.is_in(&bytes)) {
+            return Some(Omission::Secret);
+        }
+        is_private(name, &bytes)
     }
 }
 

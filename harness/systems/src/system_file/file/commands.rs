@@ -23,8 +23,8 @@ impl SystemFile {
         let words = suite.listed().flat_map(|(key, words)| words.iter().map(move |it| (key, it)));
         let values = suite.environment.iter().flatten().map(|(_, value)| ("environment", value));
         let all = words.chain(values).chain(suite.template.iter().map(|it| ("template", it)));
-        let wrong = all.filter_map(|(key, template)| Some((key, template.render(&scope).err()?)));
-        wrong.chain(suite.problems()).collect()
+        let errors = all.filter_map(|(key, template)| Some((key, template.render(&scope).err()?)));
+        errors.chain(suite.problems()).collect()
     }
 
     /// Returns the files in the directories below `base` that the commands of this file or of a
@@ -43,9 +43,12 @@ impl SystemFile {
             name.file_name().is_some()
                 && name.components().all(|it| matches!(it, Component::Normal(_)))
         };
+
         let mut open: Vec<_> = names.filter(is_below).map(|name| base.join(name)).collect();
         let mut files = Vec::new();
-        while let Some(path) = open.pop().filter(|_| files.len() < FILES_MAX) {
+        while files.len() < FILES_MAX
+            && let Some(path) = open.pop()
+        {
             if is_hidden(&path) {
                 continue;
             }
@@ -68,10 +71,11 @@ impl SystemFile {
     ) -> Vec<PathBuf> {
         let run = run.canonicalize().unwrap_or_default();
         let is_stored = |path: &Path| {
-            let is_yaml =
-                path.is_file() && path.extension().is_some_and(|it| it == "yaml" || it == "yml");
-            is_yaml && read_text(path, 1).is_ok_and(|it| it == self.text || it == workload.text)
+            let is_yaml = path.extension().is_some_and(|it| it == "yaml" || it == "yml");
+            let is_own_text = |text: String| text == self.text || text == workload.text;
+            is_yaml && path.is_file() && read_text(path, 1).is_ok_and(is_own_text)
         };
+
         let mut open = vec![PathBuf::new()];
         let mut unnamed = Vec::new();
         while let Some(directory) = open.pop() {

@@ -13,7 +13,7 @@ use super::super::{Secret, keep, topology};
 use super::{Asked, ExistingNode, Leadership, ReadyRules, Request, SystemFile};
 
 /// Returns what is wrong, with the path of the key that it stands under.
-pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
+pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     let scope = scope(file);
     let start = |bootstraps: bool| {
         json!({
@@ -21,6 +21,7 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
             "rejoins": "",
         })
     };
+
     let mut tried = Vec::new();
     for (path, node) in file.node_specs() {
         let own = before_setup(&scope_of(file, path.get(1).copied()));
@@ -33,6 +34,7 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
         tried.push((vec!["roles", role.name.as_str(), "ready"], result));
     }
     tried.extend(file.ready.iter().map(|ready| (vec!["ready"], try_ready(ready, &scope))));
+
     let mut ask = |path: &'static str, request, rules: &[&Option<Expression>], scope: &Scope| {
         tried.push((vec![path], try_asked(request, rules, scope)));
     };
@@ -47,6 +49,7 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     if let Some(members) = &file.members {
         members.requests().for_each(|request| ask("members", request, &[], &scope));
     }
+
     let of_steps = with_fields(&scope, json!({ "incarnation": 1 })).with("keys", ["k0"]);
     let of_steps = file.try_steps(&of_steps);
     tried.extend(of_steps.into_iter().map(|result| (vec!["setup"], result)));
@@ -57,8 +60,8 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     for (name, hook) in &file.hooks {
         tried.push((vec!["hooks", name], hook.try_out(&scope)));
     }
-    for (check, promise) in &file.promises {
-        tried.push((vec!["promises", check.name()], promise.render(&scope).map(drop)));
+    for (check, guarantee) in &file.promises {
+        tried.push((vec!["promises", check.name()], guarantee.render(&scope).map(drop)));
     }
     for (key, message) in file.commands.iter().flat_map(|suite| file.suite_errors(suite)) {
         tried.push((vec!["commands", key], Err(message)));
@@ -69,18 +72,23 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
         }
     }
     tried.extend(file.with.iter().map(|(name, value)| (vec!["with", name], Secret::check(value))));
-    let mistakes = tried.into_iter().filter_map(|(path, result)| Some((path, result.err()?)));
+
+    let errors = tried.into_iter().filter_map(|(path, result)| Some((path, result.err()?)));
     // Only a run knows whether a secret is a valid URL, for example.
-    mistakes.filter(|(_, message)| !message.contains(MASK)).collect()
+    errors.filter(|(_, message)| !message.contains(MASK)).collect()
 }
 
 /// Returns the first error. For a kind of object, the settings of its clients count as well.
-pub(super) fn first_mistake(file: &SystemFile, kind: Option<ObjectKind>) -> Option<String> {
-    let mistake = mistakes(file).into_iter().next().map(|(_, message)| message);
+pub(super) fn first_error(file: &SystemFile, kind: Option<ObjectKind>) -> Option<String> {
+    if let Some((_, message)) = errors(file).into_iter().next() {
+        return Some(message);
+    }
     // What has no value is reported when a run begins.
-    let is_known = file.with.values().all(|value| !value.is_null());
-    let client = kind.and_then(|kind| file.clients.get(&kind)).filter(|_| is_known);
-    mistake.or_else(|| client.and_then(|client| client.check(&scope(file)).err()))
+    if file.with.values().any(Value::is_null) {
+        return None;
+    }
+    let client = file.clients.get(&kind?)?;
+    client.check(&scope(file)).err()
 }
 
 fn try_ready(ready: &Asked<ReadyRules>, scope: &Scope) -> Result<(), String> {

@@ -13,6 +13,9 @@ use super::super::hooks::{CommandHook, Hook};
 use super::super::request::Request;
 use super::{Leadership, SystemFile};
 
+/// The longest name of a node.
+const NAME_BYTES_MAX: usize = 63;
+
 /// A node of an existing cluster. Templates see all of its values.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
@@ -59,7 +62,7 @@ impl ExistingNode {
                 && text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
         };
         let Self { name, address, .. } = self;
-        if !is_plain(name, "-_.") || name.len() > 63 {
+        if !is_plain(name, "-_.") || name.len() > NAME_BYTES_MAX {
             return Some(format!(
                 "invalid node name `{name}`: use letters, digits, `-`, `_` and `.`"
             ));
@@ -69,8 +72,12 @@ impl ExistingNode {
                 "`{name}` is reserved for a role in fault targets: give the node another name"
             ));
         }
-        let message = format!("invalid address `{address}`: expected a host name or an IP address");
-        (!is_plain(address, "-_.:%")).then_some(message)
+        if !is_plain(address, "-_.:%") {
+            return Some(format!(
+                "invalid address `{address}`: expected a host name or an IP address"
+            ));
+        }
+        None
     }
 }
 
@@ -93,62 +100,69 @@ impl SystemFile {
             return self.problems_with_started();
         }
         let mut found = Vec::new();
-        let mut object = |key, message: &str| found.push((vec![key], message.to_string()));
+        let mut refuse = |key, message: &str| found.push((vec![key], message.to_string()));
         if self.node.is_some() {
-            object(
+            refuse(
                 "node",
                 "`nodes` (an existing cluster) and `node` (how to start one) cannot be combined: \
                  remove one of them",
             );
         }
         if self.nodes.len() > NODES_MAX as usize {
-            object("nodes", &format!("a cluster has 1 to {NODES_MAX} nodes"));
+            refuse("nodes", &format!("a cluster has 1 to {NODES_MAX} nodes"));
         }
         let names: BTreeSet<_> = self.nodes.iter().map(|node| &node.name).collect();
         if names.len() < self.nodes.len() {
-            object("nodes", "two nodes have the same name");
+            refuse("nodes", "two nodes have the same name");
         }
-        self.nodes.iter().filter_map(ExistingNode::problem).for_each(|why| object("nodes", &why));
+        self.nodes.iter().filter_map(ExistingNode::problem).for_each(|why| refuse("nodes", &why));
+
         let unread = "cannot read the logs of an existing cluster: use http, tcp or command";
         if self.ready_sections().any(|ready| matches!(ready.request, Request::Log(_))) {
-            object("ready", unread);
+            refuse("ready", unread);
         }
         if self.ready_sections().any(|ready| ready.rules.delay.is_some()) {
-            object("ready", "`delay` applies only to nodes that Faultline starts");
+            refuse("ready", "`delay` applies only to nodes that Faultline starts");
         }
         if let Leadership::Sources(sources) = &self.leader
             && sources.iter().any(|source| matches!(source.request, Request::Log(_)))
         {
-            object("leader", unread);
+            refuse("leader", unread);
         }
         if !self.logs.convict.is_empty() {
-            object("logs", "cannot read the logs of an existing cluster");
+            refuse("logs", "cannot read the logs of an existing cluster");
         }
         for (key, is_set) in
             [("prepare", self.prepare.is_some()), ("recover", self.recover.is_some())]
         {
             if is_set {
-                object(key, &format!("`{key}` applies only to nodes that Faultline starts"));
+                refuse(key, &format!("`{key}` applies only to nodes that Faultline starts"));
             }
         }
         if self.members.is_some() {
             let message = "`members` is for `replace`, which starts nodes: for an existing \
                  cluster, write hooks with `begin` and `end`";
-            object("members", message);
+            refuse("members", message);
         }
         found
     }
 
     /// The same for nodes that the harness starts.
     fn problems_with_started(&self) -> Vec<(Vec<&str>, String)> {
-        let with_commands = self.hooks.iter().filter(|(_, hook)| hook.commands().is_some());
-        let message = "`begin` and `end` apply only to an existing cluster (`nodes`): here a \
-             hook must be a request";
-        let hooks = with_commands.map(|(name, _)| (vec!["hooks", name], message.to_string()));
-        let message = "set `node` to define how to start a node, `roles` for several kinds of \
-             nodes, or `nodes` to list an existing cluster";
-        let node = self.node_specs().is_empty().then(|| (vec![], message.to_string()));
-        hooks.chain(node).collect()
+        let mut found: Vec<(Vec<&str>, String)> = Vec::new();
+        for (name, hook) in &self.hooks {
+            if hook.commands().is_some() {
+                let message = "`begin` and `end` apply only to an existing cluster (`nodes`): here \
+                               a hook must be a request";
+                found.push((vec!["hooks", name.as_str()], message.to_string()));
+            }
+        }
+        if self.node_specs().is_empty() {
+            let message = "set `node` to define how to start a node, `roles` for several kinds of \
+                           nodes, or `nodes` to list an existing cluster";
+            found.push((Vec::new(), message.to_string()));
+        }
+        found
     }
 }
 

@@ -87,8 +87,11 @@ impl NodeSpec {
     pub(super) fn problems(&self) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         let mut refuse = |is_wrong: bool, key, message: &str| {
-            found.extend(is_wrong.then(|| (key, format!("`{key}` {message}"))));
+            if is_wrong {
+                found.push((key, format!("`{key}` {message}")));
+            }
         };
+
         let is_image = self.image.is_some();
         refuse(!is_image && self.program.is_none(), "program", "is missing: set it, or `image`");
         refuse(!is_image && self.data.is_some(), "data", "needs `image`: use `node.data`");
@@ -98,6 +101,7 @@ impl NodeSpec {
         refuse(!is_image && self.hostname.is_some(), "hostname", "needs `image`: use `aliases`");
         let message = "does not apply to an image, whose digest is recorded";
         refuse(is_image && self.version.is_some(), "version", message);
+
         let is_relative = |path: &String| !path.starts_with('/') || path.contains("{{");
         let message = "takes absolute paths within the image, without templates";
         refuse(self.data.iter().flatten().any(is_relative), "data", message);
@@ -107,6 +111,7 @@ impl NodeSpec {
         let is_replaced = self.data.iter().flatten().any(|path| self.replaces(path));
         refuse(is_replaced, "data", "has a path that is also in `tmpfs` or `shared`");
         refuse(self.before_start.iter().any(Vec::is_empty), "before_start", "has an empty command");
+
         let is_plain = |name: &String| {
             !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
         };
@@ -124,8 +129,8 @@ impl NodeSpec {
 
     /// Finds the errors in a section that runs once, and so has fewer keys.
     pub(crate) fn try_out_once(&self, scope: &Scope) -> Result<(), String> {
-        let lengths = [self.initialize.len(), self.before_start.len(), self.sidecars.len()];
-        if lengths != [0; 3] || !self.aliases.is_empty() {
+        let has_commands = !self.initialize.is_empty() || !self.before_start.is_empty();
+        if has_commands || !self.sidecars.is_empty() || !self.aliases.is_empty() {
             return Err(
                 "`run` takes no `initialize`, `before_start`, `sidecars` or `aliases`".into()
             );
@@ -133,8 +138,10 @@ impl NodeSpec {
         if self.restart != RestartPolicy::No {
             return Err("`run` takes no `restart`".into());
         }
-        let problem = self.problems().into_iter().next();
-        problem.map_or_else(|| self.try_out(scope), |(_, message)| Err(message))
+        if let Some((_, message)) = self.problems().into_iter().next() {
+            return Err(message);
+        }
+        self.try_out(scope)
     }
 
     /// Fills in the templates, to find errors.
@@ -208,11 +215,14 @@ impl Default for StopSpec {
 impl StopSpec {
     /// Returns the signal, for an image that asks for this one by name or number.
     pub(crate) fn signal(&self, of_image: Option<&str>) -> Result<Signal, String> {
-        let (None, Some(name)) = (self.signal, of_image) else {
-            return Ok(self.signal.unwrap_or(Signal::TERM));
+        if let Some(signal) = self.signal {
+            return Ok(signal);
+        }
+        let Some(name) = of_image else { return Ok(Signal::TERM) };
+        let found = match name.parse() {
+            Ok(number) => Signal::from_named_raw(number),
+            Err(_) => stop_signal(name).map(|(_, signal)| signal),
         };
-        let found =
-            name.parse().map_or_else(|_| Some(stop_signal(name)?.1), Signal::from_named_raw);
         found.ok_or_else(|| {
             format!("the image's stop signal {name} is not supported: set `stop.signal`")
         })
@@ -220,7 +230,7 @@ impl StopSpec {
 }
 
 fn signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signal>, D::Error> {
-    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| STOP_SIGNALS.map(|it| it.0).into());
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| STOP_SIGNALS.map(|(name, _)| name).into());
     let name = String::deserialize(deserializer)?;
     let unknown = || serde::de::Error::unknown_variant(name.trim_start_matches("SIG"), &NAMES);
     stop_signal(&name).map(|(_, signal)| Some(signal)).ok_or_else(unknown)

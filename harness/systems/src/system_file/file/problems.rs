@@ -25,7 +25,7 @@ impl SystemFile {
         let mut problems: Vec<_> = sections.concat().into_iter().map(placed).collect();
         // Templates see the nodes of the roles, so these must be valid first.
         if self.roles.is_empty() || self.problems_with_roles().is_empty() {
-            for (path, message) in dry_run::mistakes(self) {
+            for (path, message) in dry_run::errors(self) {
                 let place = Some(at(&path).of_quoted(&self.text, &message));
                 problems.push(Diagnostic { place, message });
             }
@@ -72,8 +72,11 @@ impl SystemFile {
             found.push((vec!["links", "port"], PORT_ZERO.into()));
         }
         for (path, node) in self.node_specs() {
-            let zero = node.ports.contains(&0).then(|| ("ports", PORT_ZERO.into()));
-            for (key, message) in node.problems().into_iter().chain(zero) {
+            let mut problems = node.problems();
+            if node.ports.contains(&0) {
+                problems.push(("ports", PORT_ZERO.into()));
+            }
+            for (key, message) in problems {
                 found.push(([&path[..], &[key]].concat(), message));
             }
         }
@@ -99,8 +102,11 @@ impl SystemFile {
         let lacks_condition = |source: &Asked<LeaderRules>| {
             !matches!(source.request, Request::Log(_)) && source.rules.leads.is_none()
         };
+        if !sources.iter().any(lacks_condition) {
+            return None;
+        }
         let message = "set `leads` to the condition under which the response means that the node \
                        is the leader";
-        sources.iter().any(lacks_condition).then(|| (vec!["leader"], message.into()))
+        Some((vec!["leader"], message.into()))
     }
 }

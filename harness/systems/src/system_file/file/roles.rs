@@ -130,7 +130,9 @@ impl SystemFile {
         let mut add = |node: &NodeSpec, names: Vec<String>, mut after: Vec<String>| {
             for name in names {
                 order.push((name.clone(), after.clone()));
-                after.extend((node.start == StartOrder::InOrder).then_some(name));
+                if node.start == StartOrder::InOrder {
+                    after.push(name);
+                }
             }
         };
         if let Some(node) = &self.node {

@@ -59,11 +59,11 @@ impl SystemFile {
 
     /// Returns the kinds of workload that the file has clients or commands for.
     pub fn client_names(&self) -> Vec<&str> {
-        self.clients
-            .keys()
-            .map(|kind| kind.name())
-            .chain(self.has_commands().then_some("commands"))
-            .collect()
+        let mut names: Vec<&str> = self.clients.keys().map(|kind| kind.name()).collect();
+        if self.has_commands() {
+            names.push("commands");
+        }
+        names
     }
 
     /// Whether the client for a kind of workload is a program of the user, and not built in.
@@ -115,8 +115,10 @@ impl SystemFile {
         if !self.with.contains_key(name) {
             return Some(format!("`{name}` has no default in `with`"));
         }
+        if values.is_empty() {
+            return Some("list at least one value".into());
+        }
         let chosen = |value: &Value| BTreeMap::from([(name.to_string(), value.clone())]);
-        let invalid = values.iter().find_map(|value| self.problem(None, &chosen(value), None));
-        invalid.or_else(|| values.is_empty().then(|| "list at least one value".into()))
+        values.iter().find_map(|value| self.problem(None, &chosen(value), None))
     }
 }

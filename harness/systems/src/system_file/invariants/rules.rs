@@ -113,7 +113,8 @@ impl Invariant {
     }
 
     fn validate(&self, scope: &Scope, sees_restarts: bool) -> Result<(), String> {
-        match self.rule()?.0 {
+        let (rule, _) = self.rule()?;
+        match rule {
             Rule::Holds if self.per.is_some() => {
                 Err("`per` applies only to `never_decreases` and `agree`".into())
             }
@@ -132,10 +133,11 @@ fn validate_name(name: &str) -> Result<(), String> {
     let is_valid = name.starts_with(char::is_alphabetic)
         && name.chars().all(|c| c.is_alphabetic() || "-_".contains(c))
         && name.chars().count() <= NAME_CHARS_MAX;
-    is_valid.then_some(()).ok_or_else(|| {
-        format!(
-            "the name of an invariant begins with a letter, and has up to {NAME_CHARS_MAX} letters, \
-             `-` and `_`, but no digits"
-        )
-    })
+    if is_valid {
+        return Ok(());
+    }
+    Err(format!(
+        "the name of an invariant begins with a letter, and has up to {NAME_CHARS_MAX} letters, \
+         `-` and `_`, but no digits"
+    ))
 }

@@ -49,10 +49,11 @@ impl Sampler {
         let status = file.status.clone()?;
         let trackers = status.rules.invariants.iter().map(|(name, it)| Tracker::new(name, it));
         let trackers = Mutex::new(trackers.collect());
-        let output = (!file.is_existing_cluster()).then(|| output.clone());
+        let output = if file.is_existing_cluster() { None } else { Some(output.clone()) };
         let pause = status.pause(least_pause);
         let shared =
             Arc::new(Shared { status, pause, trackers, output, recorder: recorder.clone() });
+
         let nodes = || context.scopes.iter().filter(|(node, _)| file.may_lead(node));
         let polls = nodes().map(|(node, scope)| {
             let peers = nodes().filter(|(peer, _)| *peer != node);
@@ -79,8 +80,8 @@ impl Sampler {
 }
 
 impl Shared {
-    /// Has one request in flight, whose connection a timeout closes, so samples cannot overtake
-    /// each other.
+    /// Samples one node until the task is stopped. It has one request in flight, whose connection a
+    /// timeout closes, so samples cannot overtake each other.
     async fn poll(
         self: Arc<Self>,
         node: String,

@@ -26,8 +26,9 @@ impl StatusLog {
 
     pub(super) fn responded(&mut self, response: &Scope) {
         let changes = self.changes.to(response);
-        let is_back = std::mem::take(&mut self.is_silent).then(|| "responds again".into());
-        self.write(is_back.into_iter().chain(changes));
+        let was_silent = std::mem::take(&mut self.is_silent);
+        let notice = was_silent.then(|| "responds again".into());
+        self.write(notice.into_iter().chain(changes));
     }
 
     pub(super) fn failed(&mut self, error: &str) {
@@ -40,6 +41,10 @@ impl StatusLog {
         let text = String::from_iter(
             lines.into_iter().map(|it| shortened(&without_literals(&it), LINE_CHARS_MAX) + "\n"),
         );
-        self.file.iter_mut().filter(|_| !text.is_empty()).for_each(|it| it.write(text.as_bytes()));
+        if !text.is_empty()
+            && let Some(file) = &mut self.file
+        {
+            file.write(text.as_bytes());
+        }
     }
 }

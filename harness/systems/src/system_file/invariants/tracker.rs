@@ -47,10 +47,16 @@ pub(super) struct Tracker {
 impl Tracker {
     pub(super) fn new(name: &str, invariant: &Invariant) -> Self {
         let uses_peer = invariant.expressions().any(|it| it.uses("peer"));
-        let (totals, last, first, groups, violated) = Default::default();
-        let name = name.into();
-        let invariant = invariant.clone();
-        Self { name, totals, invariant, uses_peer, last, first, groups, violated }
+        Self {
+            name: name.into(),
+            totals: Totals::default(),
+            invariant: invariant.clone(),
+            uses_peer,
+            last: BTreeMap::new(),
+            first: BTreeMap::new(),
+            groups: VecDeque::new(),
+            violated: BTreeSet::new(),
+        }
     }
 
     /// Returns the new counterexamples. The responses of a node must come in the order in which it
@@ -58,10 +64,11 @@ impl Tracker {
     pub(super) fn observe(&mut self, response: &Response<'_>) -> Vec<Counterexample> {
         let is_expected = |when| !response::is_unexpected_error(when, &response.scope);
         if response::is_error(&response.scope) && !self.invariant.when.iter().any(is_expected) {
-            self.unanswered(&response.scope.response());
+            self.unanswered(&response.scope.summary());
             return Vec::new();
         }
         self.totals.nodes.insert(response.node.into());
+
         let with_peer = |peer: &Value| {
             (peer["name"].as_str().map(String::from), response.scope.clone().with("peer", peer))
         };
@@ -70,14 +77,18 @@ impl Tracker {
         } else {
             vec![(None, response.scope.clone())]
         };
-        let evaluate = |(peer, scope)| {
-            self.evaluate(response, peer, &scope).unwrap_or_else(|error| {
-                self.totals.errors += 1;
-                self.totals.error = Some(shortened(&error, TEXT_CHARS_MAX));
-                None
-            })
-        };
-        cases.into_iter().filter_map(evaluate).collect()
+
+        let mut counterexamples = Vec::new();
+        for (peer, scope) in cases {
+            match self.evaluate(response, peer, &scope) {
+                Ok(found) => counterexamples.extend(found),
+                Err(error) => {
+                    self.totals.errors += 1;
+                    self.totals.error = Some(shortened(&error, TEXT_CHARS_MAX));
+                }
+            }
+        }
+        counterexamples
     }
 
     /// Notes why a request failed. Faults cause that, so it matters only if none succeeds.
@@ -85,6 +96,8 @@ impl Tracker {
         self.totals.unanswered = Some(shortened(error, TEXT_CHARS_MAX));
     }
 
+    /// Compares a response with the earlier samples. Returns a counterexample if it is the first
+    /// one for this peer.
     fn evaluate(
         &mut self,
         response: &Response<'_>,
@@ -108,16 +121,22 @@ impl Tracker {
             (Rule::Agree, Some(earlier)) => !is_same(&sample.value, &earlier.value),
         };
         self.totals.evaluations += 1;
-        if !is_violated || !self.violated.insert(peer.clone()) {
+        if !is_violated {
             return Ok(None);
         }
+        let is_first_violation = self.violated.insert(peer.clone());
+        if !is_first_violation {
+            return Ok(None);
+        }
+
+        let (_, expression) = self.invariant.rule()?;
         let text = scope.text("text").or_else(|| scope.text("output")).unwrap_or_default();
         let mut found = Counterexample::default();
         found.name = self.name.clone();
         found.peer = peer;
         found.earlier = earlier;
         found.sample = sample;
-        found.expression = self.invariant.rule()?.1.source().into();
+        found.expression = expression.source().into();
         found.response = shortened(text, TEXT_CHARS_MAX);
         Ok(Some(found))
     }
@@ -137,7 +156,8 @@ impl Tracker {
         let mut sample = Sample::default();
         sample.node = response.node.into();
         sample.incarnation = response.incarnation;
-        (sample.time, sample.value) = (response.time, operand(rule, expression, scope)?);
+        sample.time = response.time;
+        sample.value = operand(rule, expression, scope)?;
         let per = self.invariant.per.as_ref();
         sample.per = per.map(|per| operand(Rule::Agree, per, scope)).transpose()?;
         Ok(Some((rule, sample)))
@@ -165,11 +185,15 @@ impl Tracker {
 /// Evaluates an expression to a value of the type that a rule compares.
 fn operand(rule: Rule, expression: &Expression, scope: &Scope) -> Result<Value, String> {
     let value = expression.evaluate(scope)?;
+    let source = expression.source();
+    if value.to_string().len() > VALUE_BYTES_MAX {
+        return Err(format!("`{source}` is longer than {VALUE_BYTES_MAX} bytes"));
+    }
+    if is_incomplete(&value) {
+        return Err(format!("`{source}` lacks a value: {value}"));
+    }
+
     let error = match (rule, &value) {
-        _ if value.to_string().len() > VALUE_BYTES_MAX => {
-            format!("is longer than {VALUE_BYTES_MAX} bytes")
-        }
-        _ if is_incomplete(&value) => format!("lacks a value: {value}"),
         (Rule::NeverDecreases, Value::String(text)) if let Ok(number) = text.parse::<Number>() => {
             return Ok(number.into());
         }
@@ -180,7 +204,7 @@ fn operand(rule: Rule, expression: &Expression, scope: &Scope) -> Result<Value, 
         }
         _ => return Ok(value),
     };
-    Err(format!("`{}` {error}", expression.source()))
+    Err(format!("`{source}` {error}"))
 }
 
 /// A missing field within a list evaluates to none, which would merge different groups.
@@ -196,9 +220,12 @@ fn orders_other_types(condition: &Expression, scope: &Scope) -> bool {
     let is_false = |none: i64| {
         condition.evaluate(&scope.clone().with("body", as_numbers(&body, none))) == Ok(false.into())
     };
-    condition.source().contains(['<', '>'])
-        && !condition.source().contains("none")
-        && !(is_false(i64::MIN) && is_false(i64::MAX))
+    let source = condition.source();
+    if !source.contains(['<', '>']) || source.contains("none") {
+        return false;
+    }
+    let stays_false = is_false(i64::MIN) && is_false(i64::MAX);
+    !stays_false
 }
 
 fn as_numbers(value: &Value, none: i64) -> Value {
@@ -214,8 +241,11 @@ fn as_numbers(value: &Value, none: i64) -> Value {
 }
 
 fn is_same(one: &Value, other: &Value) -> bool {
-    one == other
-        || one.is_number() && other.is_number() && !is_less(one, other) && !is_less(other, one)
+    if one == other {
+        return true;
+    }
+    let are_numbers = one.is_number() && other.is_number();
+    are_numbers && !is_less(one, other) && !is_less(other, one)
 }
 
 fn is_less(one: &Value, other: &Value) -> bool {

@@ -119,8 +119,9 @@ fn add(
 /// rest is shuffled, so the first final command that may run is a random one.
 pub(super) fn choose(mut commands: Vec<Command>, random: &mut Random) -> Vec<Command> {
     random.shuffle(&mut commands);
-    let [first, driver] =
-        ["first", "driver"].map(|f| commands.iter().find(|it| it.prefix.f() == f).cloned());
+    let find = |f: &str| commands.iter().find(|command| command.prefix.f() == f).cloned();
+    let first = find("first");
+    let driver = find("driver");
     let singleton = driver.filter(|driver| driver.prefix == Prefix::Singleton);
     commands.retain(|command| match command.prefix {
         Prefix::First | Prefix::Singleton => false,

@@ -84,6 +84,8 @@ impl Collector {
 
     fn note(&self, collected: &mut Collected, file: u64, record: Record) {
         let is_full = collected.text_bytes > TEXT_MIB_MAX << 20;
+        let is_first_violation =
+            |state: State| state == State::Violated && !self.violated.is_cancelled();
         let source = collected.source(file);
         match record {
             Record::Setup => self.set_up.cancel(),
@@ -94,9 +96,7 @@ impl Collector {
                 self.prevent_pass(collected, problem);
             }
             // The first violation is always recorded.
-            Record::Assertion(it)
-                if is_full && (it.state != State::Violated || self.violated.is_cancelled()) =>
-            {
+            Record::Assertion(it) if is_full && !is_first_violation(it.state) => {
                 self.prevent_pass(
                     collected,
                     format!("assertions have over {TEXT_MIB_MAX} MiB of text"),

@@ -72,7 +72,7 @@ impl Data {
     /// Lists the files that are new or have changed since a listing.
     pub fn changed_since(&self, earlier: &Listing) -> Vec<PathBuf> {
         let files = self.list().into_iter();
-        files.filter(|(path, it)| earlier.get(path) != Some(it)).map(|it| it.0).collect()
+        files.filter(|(path, it)| earlier.get(path) != Some(it)).map(|(path, _)| path).collect()
     }
 
     /// Covers the data of stopped nodes with a copy. None without a mount namespace.

@@ -55,18 +55,16 @@ pub struct InstalledSuite {
 impl InstalledSuite {
     /// Finds the commands of the workload, if it has any.
     pub(super) fn find(setup: &Setup<'_>, nodes: &Nodes) -> anyhow::Result<Option<Arc<Self>>> {
-        let Some((spec, sdk)) = setup.workload.workload.suite().zip(nodes.sdk()) else {
-            return Ok(None);
-        };
+        let Some(spec) = setup.workload.workload.suite() else { return Ok(None) };
+        let Some(sdk) = nodes.sdk() else { return Ok(None) };
+
         let layout = nodes.layout();
         let on = spec.on.iter().flat_map(Names::as_slice);
         let on: Vec<_> = on.flat_map(|name| select(name, &layout)).collect();
+        // The setup record of a prepared cluster was written when it was prepared.
+        let await_setup = if setup.is_prepared { None } else { spec.await_setup };
         let mut suite = Self {
-            // The record was written when the cluster was prepared.
-            spec: Suite {
-                await_setup: spec.await_setup.filter(|_| !setup.is_prepared),
-                ..spec.clone()
-            },
+            spec: Suite { await_setup, ..spec.clone() },
             commands: catalog::listed(spec, &on),
             sdk,
             spawner: setup.spawner.clone(),
@@ -75,6 +73,7 @@ impl InstalledSuite {
             scopes: nodes.scopes(),
             serving: layout.serving(),
         };
+
         if let Some(path) = &spec.template {
             let images = nodes.images(if on.is_empty() { &layout.nodes } else { &on })?;
             suite.choose_template(path, &images, &on, setup.seed).map_err(Error::msg)?;
@@ -135,9 +134,10 @@ impl InstalledSuite {
         outline.has_ok_output = self.spec.ok_output.is_some();
         outline.requires_all =
             matches!(&self.spec.require, Some(Names::One(word)) if word == "all");
-        let required = self.spec.require.iter().filter(|_| !outline.requires_all);
-        outline.required =
-            required.flat_map(Names::as_slice).map(|it| records::message(it)).collect();
+        if !outline.requires_all {
+            let required = self.spec.require.iter().flat_map(Names::as_slice);
+            outline.required = required.map(|name| records::message(name)).collect();
+        }
         outline
     }
 
@@ -151,7 +151,9 @@ impl InstalledSuite {
         let mut directories: Vec<PathBuf> = Vec::new();
         for node in nodes {
             match self.launcher.sites().get(node).and_then(|it| it.base.container.as_ref()) {
-                Some(it) => directories.extend(it.volumes.iter().map(|it| it.source.clone())),
+                Some(container) => {
+                    directories.extend(container.volumes.iter().map(|it| it.source.clone()))
+                }
                 None => directories.push(field(&self.scopes[node], "data").into()),
             }
         }
@@ -177,6 +179,7 @@ impl InstalledSuite {
         program.environment.extend(self.variables(&scope, client)?);
         let directory = self.spec.directory();
         mount(&mut program, directory, Path::new(DIRECTORY));
+
         program.path = match &command.origin {
             Origin::Image(template) => template.join(&command.name),
             Origin::Host(template) => {
@@ -193,6 +196,7 @@ impl InstalledSuite {
                 locate(&render(&words[0])?, &program, directory)?
             }
         };
+
         // Templates keep state in their working directory, which the next run must not find.
         program.directory.get_or_insert_with(|| {
             match (&command.origin, &program.container, node) {
@@ -261,10 +265,11 @@ pub(crate) fn template_error(directory: &Path) -> Option<String> {
 /// Names a program that commands would look for in vain on the PATH of the harness.
 fn missing_program(suite: &Suite) -> Option<&str> {
     let sets_path = suite.environment.iter().any(|variables| variables.contains_key("PATH"));
+    if suite.on.is_some() || sets_path {
+        return None;
+    }
     let mut names = suite.listed().filter_map(|(_, words)| words.first().map(Template::source));
-    let missing =
-        names.find(|name| !name.contains(['/', '{']) && find_program(name, None).is_none());
-    missing.filter(|_| suite.on.is_none() && !sets_path)
+    names.find(|name| !name.contains(['/', '{']) && find_program(name, None).is_none())
 }
 
 /// Makes a directory of the host visible to a program, and returns where it sees it.
@@ -289,10 +294,12 @@ fn locate(name: &str, program: &Program, directory: &Path) -> Result<PathBuf, St
     }
 }
 
+/// Returns a field of `node`, or an empty string.
 fn field(scope: &Scope, name: &str) -> String {
     scope.value("node").unwrap_or_default()[name].as_str().unwrap_or_default().into()
 }
 
+/// Whether the output of a program reports that a file does not exist.
 fn is_called_missing(file: &str, output: &str) -> bool {
     let mut lines = output.lines().filter(|line| line.contains(file)).map(str::to_lowercase);
     lines.any(|line| line.contains("no such file") || line.contains("directory not found"))

@@ -11,6 +11,10 @@ const RECORD_BYTES_MAX: usize = 4 << 20;
 /// The most characters that are kept of a message or a location, and of details.
 const TEXT_MAX: usize = 500;
 const DETAILS_MAX: usize = 1_800;
+/// An incomplete record of more bytes is parsed again only if it may have ended.
+const LONG_RECORD_BYTES: usize = 64 * 1024;
+/// A shorter piece that begins with an indentation is taken for an inner line of a record.
+const INNER_LINE_BYTES_MAX: usize = 1024;
 const ASSERT: &str = "antithesis_assert";
 
 /// A JSON string, or a number that only Python or C++ writes.
@@ -48,15 +52,18 @@ impl Parser {
         let mut records = Vec::new();
         let mut rest = self.pending.trim_ascii_start();
         // Parsing a long record again for each of its pieces would take quadratic time.
-        let is_indented_line = bytes.len() < 1024 && bytes.starts_with(b"  ");
+        let is_indented_line = bytes.len() < INNER_LINE_BYTES_MAX && bytes.starts_with(b"  ");
         let is_within_line = !bytes.contains(&b'\n') && !bytes.ends_with(b"}}");
-        let is_inner = rest.len() > 64 * 1024 && (is_indented_line || is_within_line);
-        if !is_inner && (bytes.contains(&b'\n') || bytes.contains(&b'}')) {
+        let is_inner = is_indented_line || is_within_line;
+        let continues_long_record = rest.len() > LONG_RECORD_BYTES && is_inner;
+        let has_terminator = bytes.contains(&b'\n') || bytes.contains(&b'}');
+        if has_terminator && !continues_long_record {
             while let Some((record, length)) = first(rest) {
                 records.push(record);
                 rest = rest[length..].trim_ascii_start();
             }
         }
+
         self.pending.drain(..self.pending.len() - rest.len());
         if self.pending.len() > RECORD_BYTES_MAX {
             self.pending.clear();
@@ -115,11 +122,13 @@ fn record(value: &Value) -> Record {
         None if value["antithesis_setup"]["status"] == "complete" => Some(Record::Setup),
         // As the SDK for TypeScript writes it.
         None if value["antithesis_setup"] == "complete" => Some(Record::Setup),
-        None => value.is_object().then_some(Record::Other),
+        None if value.is_object() => Some(Record::Other),
+        None => None,
     };
     read.unwrap_or_else(|| Record::Unreadable(message(&value.to_string())))
 }
 
+/// Reads the fields of an assertion. Returns None if they are malformed.
 fn assertion(fields: &Value) -> Option<Record> {
     let must_hit = fields["must_hit"].as_bool();
     let by_condition = |yes, no| fields["condition"].as_bool().map(|it| if it { yes } else { no });
@@ -134,12 +143,13 @@ fn assertion(fields: &Value) -> Option<Record> {
         ("reachability", Some(false)) => ("Unreachable", Some(State::Violated)),
         _ => return None,
     };
+    let is_hit = fields["hit"].as_bool()?;
+    if !is_hit && must_hit == Some(false) {
+        return Some(Record::Other);
+    }
+
     let mut assertion = Assertion::default();
-    assertion.state = match fields["hit"].as_bool()? {
-        true => when_hit?,
-        false if must_hit == Some(false) => return Some(Record::Other),
-        false => State::Declared,
-    };
+    assertion.state = if is_hit { when_hit? } else { State::Declared };
     assertion.kind = kind.into();
     assertion.message = message(fields["message"].as_str().or_else(|| fields["id"].as_str())?);
     assertion.location = message(&location(&fields["location"]));

@@ -106,7 +106,7 @@ impl Files {
                 (None, false) => {}
                 (None, true) => {
                     let path = path.display();
-                    let known = PREFIXES.map(|it| it.0).join(", ");
+                    let known = PREFIXES.map(|(name, _)| name).join(", ");
                     return Err(format!(
                         "{path} would never run: begin its name with {known} or helper_"
                     ));

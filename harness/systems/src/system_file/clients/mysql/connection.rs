@@ -11,7 +11,7 @@ use mysql_common::packets::{
 };
 use mysql_common::proto::codec::PacketCodec;
 
-use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 
@@ -49,7 +49,7 @@ impl Connection {
     pub(super) async fn connect(address: &str) -> Result<Self, Failure> {
         let wire = Wire::connect(address).await.map_err(Failure::Lost)?;
         let mut codec = PacketCodec::default();
-        codec.max_allowed_packet = ANSWER_BYTES_MAX;
+        codec.max_allowed_packet = RESPONSE_BYTES_MAX;
         Ok(Self { wire, codec })
     }
 
@@ -100,7 +100,7 @@ impl Connection {
     async fn until_end(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
         let mut packets = Vec::new();
         let mut bytes = 0;
-        while bytes <= ANSWER_BYTES_MAX {
+        while bytes <= RESPONSE_BYTES_MAX {
             let packet = self.receive().await?;
             // A row with a huge first column begins with the same byte.
             if packet.first() == Some(&END) && packet.len() < 9 {
@@ -109,7 +109,7 @@ impl Connection {
             bytes += packet.len() + 4; // With its header, so that empty packets count.
             packets.push(packet);
         }
-        Err(Failure::Lost(format!("the response is longer than {ANSWER_BYTES_MAX} bytes")))
+        Err(Failure::Lost(format!("the response is longer than {RESPONSE_BYTES_MAX} bytes")))
     }
 }
 

@@ -7,7 +7,7 @@ use mysql_common::io::ParseBuf;
 use mysql_common::packets::{AuthPlugin, AuthSwitchRequest, HandshakePacket, HandshakeResponse};
 use mysql_common::proto::MySerialize;
 
-use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::Failure;
 use super::connection::{CAPABILITIES, Connection, OK, malformed};
 
@@ -82,7 +82,7 @@ fn greet<'a>(greeting: &[u8], account: &'a Account) -> Result<(Exchange<'a>, Vec
         Some(plugin),
         capabilities(&greeting, account)?,
         None,
-        ANSWER_BYTES_MAX as u32,
+        RESPONSE_BYTES_MAX as u32,
     );
     let mut packet = Vec::new();
     response.serialize(&mut packet);
@@ -106,14 +106,16 @@ fn is_supported(plugin: &AuthPlugin<'_>) -> bool {
 
 impl<'a> Exchange<'a> {
     fn new(plugin: &AuthPlugin<'_>, account: &'a Account, nonce: Vec<u8>) -> Result<Self, Failure> {
-        match plugin.init().ok().filter(|_| is_supported(plugin)) {
-            Some(plugin) => Ok(Self { plugin, account, nonce }),
-            None => Err(Failure::Lost(format!(
-                "the server wants the authentication plugin {}; give the user \
-                 mysql_native_password or caching_sha2_password",
-                String::from_utf8_lossy(plugin.as_bytes())
-            ))),
+        if is_supported(plugin)
+            && let Ok(plugin) = plugin.init()
+        {
+            return Ok(Self { plugin, account, nonce });
         }
+        Err(Failure::Lost(format!(
+            "the server wants the authentication plugin {}; give the user mysql_native_password \
+             or caching_sha2_password",
+            String::from_utf8_lossy(plugin.as_bytes())
+        )))
     }
 
     fn respond(&mut self, challenge: &[u8]) -> Result<Response, Failure> {

@@ -117,7 +117,8 @@ pub(super) struct MysqlSession {
 impl Session for MysqlSession {
     type Spec = (Arc<MysqlSpec>, ObjectKind);
 
-    async fn open((spec, kind): &Self::Spec, scope: &Scope) -> Result<Self, String> {
+    async fn open(spec: &Self::Spec, scope: &Scope) -> Result<Self, String> {
+        let (spec, kind) = spec;
         let settings = spec.settings(scope)?;
         let address = format!("{}:{}", NODE_ADDRESS.render(scope)?, settings.port);
         let connection = connect(&address, &settings, *kind).await;

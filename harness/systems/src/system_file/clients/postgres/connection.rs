@@ -9,7 +9,7 @@ use faultline_http::Tls;
 use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Message};
 use postgres_protocol::message::frontend;
 
-use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::RESPONSE_BYTES_MAX;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 
@@ -115,8 +115,8 @@ impl Connection {
 fn parse(received: &mut BytesMut) -> Result<Option<Message>, String> {
     let header = Header::parse(received).map_err(|error| error.to_string())?;
     // The parser reserves as much memory as a message claims to need.
-    if header.is_some_and(|header| header.len() as usize > ANSWER_BYTES_MAX) {
-        return Err(format!("the response is longer than {ANSWER_BYTES_MAX} bytes"));
+    if header.is_some_and(|header| header.len() as usize > RESPONSE_BYTES_MAX) {
+        return Err(format!("the response is longer than {RESPONSE_BYTES_MAX} bytes"));
     }
     Message::parse(received).map_err(|error| error.to_string())
 }

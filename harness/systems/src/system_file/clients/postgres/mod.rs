@@ -118,7 +118,8 @@ pub(super) struct PostgresSession {
 impl Session for PostgresSession {
     type Spec = (PostgresSpec, ObjectKind);
 
-    async fn open((spec, kind): &Self::Spec, scope: &Scope) -> Result<Self, String> {
+    async fn open(spec: &Self::Spec, scope: &Scope) -> Result<Self, String> {
+        let (spec, kind) = spec;
         let address = format!("{}:{}", NODE_ADDRESS.render(scope)?, spec.port(scope)?);
         let account = spec.account(scope)?;
         let isolation = spec.isolation(scope)?;
@@ -149,7 +150,7 @@ impl Session for PostgresSession {
 
     async fn perform(&mut self, operation: &Operation, _: Instant) -> Result<Outcome, String> {
         self.is_committing = false;
-        match self.carry_out(operation).await {
+        match self.execute(operation).await {
             Ok(Returned(value)) => self.commit(operation, value).await,
             Ok(Forbidden(why)) => {
                 self.roll_back().await?;
@@ -193,7 +194,7 @@ impl PostgresSession {
     }
 
     /// Executes the statements of an operation in a new transaction.
-    async fn carry_out(&mut self, operation: &Operation) -> Result<Done, Failure> {
+    async fn execute(&mut self, operation: &Operation) -> Result<Done, Failure> {
         self.connection
             .query(&format!("begin isolation level {}; {SETTINGS}", self.isolation))
             .await?;

@@ -48,7 +48,7 @@ async fn settings_last_for_one_transaction_as_a_pooler_needs() {
     let has_lists = false;
     let mut session = PostgresSession { connection, isolation, has_lists, is_committing: false };
     session.connection.query(TABLES).await.unwrap();
-    session.carry_out(&Operation::on("k", Action::Write(1))).await.unwrap();
+    session.execute(&Operation::on("k", Action::Write(1))).await.unwrap();
     for expected in ["off", "on"] {
         let shown = session.connection.query("show enable_seqscan; commit").await.unwrap();
         assert_eq!(text(&shown), Some(expected));

@@ -58,13 +58,13 @@ fn only_a_read_returns_a_revision() {
 fn cas_must_use_the_revision() {
     let scope = Scope::default().with("node", json!({ "address": "127.0.0.1" }));
     let scope = scope.with("with", json!({ "port": 1 }));
-    let mistake = |yaml: &str| {
+    let error_in = |yaml: &str| {
         let spec: ClientSpec = serde_yaml::from_str(yaml).unwrap();
         let tried = spec.try_operations(ObjectKind::Register, &scope);
         tried.into_iter().find_map(|(_, result)| result.err())
     };
-    assert_eq!(mistake(BY_REVISION), None);
-    let unused = mistake(&BY_REVISION.replace("{{ revision }}", "0")).unwrap();
+    assert_eq!(error_in(BY_REVISION), None);
+    let unused = error_in(&BY_REVISION.replace("{{ revision }}", "0")).unwrap();
     assert!(unused.contains("never uses"), "{unused}");
 }
 

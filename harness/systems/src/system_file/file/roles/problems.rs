@@ -12,8 +12,10 @@ impl SystemFile {
     /// Returns what is wrong with `roles`, and says so if `ready` is missing.
     pub(in super::super) fn problems_with_roles(&self) -> Vec<Problem<'_>> {
         if self.roles.is_empty() {
-            let missing = self.ready.is_none().then(|| (vec![], "missing key `ready`".into()));
-            return missing.into_iter().collect();
+            if self.ready.is_none() {
+                return vec![(Vec::new(), "missing key `ready`".into())];
+            }
+            return Vec::new();
         }
         let whole = self.problems_with_all_roles().into_iter().map(|why| (vec!["roles"], why));
         let mut found: Vec<_> = whole.collect();

@@ -103,7 +103,7 @@ impl Cluster {
         let request = json!({ "http": { "method": method, "url": url, "json": body } });
         let request: Request = serde_json::from_value(request).unwrap();
         let response = self.requester().ask(&request, &self.scopes[0], LONG).await.unwrap();
-        assert_eq!(response.value("status"), Some(json!(200)), "{}", response.response());
+        assert_eq!(response.value("status"), Some(json!(200)), "{}", response.summary());
     }
 
     fn requester(&self) -> Requester {

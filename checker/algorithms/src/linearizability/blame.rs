@@ -37,8 +37,9 @@ pub(super) struct Blame<'a> {
 
 impl<'a> Blame<'a> {
     pub(super) fn new(history: &'a History, object: &'a Object<'a>, test: Test<'a>) -> Self {
-        let tests = Some(WORK_MAX / object.len()).filter(|tests| *tests >= TESTS_MIN);
-        Self { history, object, test, tests_left: tests.unwrap_or(0).into() }
+        let affordable = WORK_MAX / object.len();
+        let tests = if affordable >= TESTS_MIN { affordable } else { 0 };
+        Self { history, object, test, tests_left: tests.into() }
     }
 
     /// Accuses another operation of the core if the history shows that it is at fault, and names
@@ -50,7 +51,7 @@ impl<'a> Blame<'a> {
             *argument = better;
         }
         let near: Vec<_> = near.into_iter().filter(|place| *place != argument.culprit).collect();
-        for place in those_that(&near, |place| self.is_only_fault(place)) {
+        for place in passing(&near, |place| self.is_only_fault(place)) {
             let other = describe(self.view(place));
             argument.steps.push(format!("Or this result is the wrong one: {other}."));
             argument.shown.push(place);
@@ -66,19 +67,23 @@ impl<'a> Blame<'a> {
         }
     }
 
+    /// Builds an argument against one of `others`, if that is at fault and the accused is not.
     fn better_argument(&self, core: &[u32], old: &Argument, others: &[u32]) -> Option<Argument> {
         if others.is_empty() || self.is_only_fault(old.culprit)? {
             return None;
         }
-        if let Some(culprit) = those_that(others, |place| self.is_only_fault(place)).next() {
+        if let Some(culprit) = passing(others, |place| self.is_only_fault(place)).next() {
             let is_stale = self.may_lag(core, old, culprit) && self.is_first_fault(old.culprit)?;
+            if is_stale {
+                return None;
+            }
             let reason = "Without this result the object is linearizable.";
-            return (!is_stale).then(|| self.accuse(culprit, reason, old));
+            return Some(self.accuse(culprit, reason, old));
         }
         if old.kind != IMPOSSIBLE || self.is_first_fault(old.culprit)? {
             return None;
         }
-        let culprit = those_that(others, |place| self.is_first_fault(place)).next()?;
+        let culprit = passing(others, |place| self.is_first_fault(place)).next()?;
         Some(self.accuse(culprit, "Up to this result the object is linearizable.", old))
     }
 
@@ -163,8 +168,8 @@ impl<'a> Blame<'a> {
     }
 }
 
-/// Returns the operations that pass a test. Gives up at one for which it is unknown.
-fn those_that(places: &[u32], test: impl Fn(u32) -> Option<bool>) -> impl Iterator<Item = u32> {
+/// Returns the operations that pass a test. Stops at the first one whose result is unknown.
+fn passing(places: &[u32], test: impl Fn(u32) -> Option<bool>) -> impl Iterator<Item = u32> {
     let results = places.iter().map_while(move |place| Some((*place, test(*place)?)));
     results.filter_map(|(place, passes)| passes.then_some(place))
 }

@@ -65,7 +65,7 @@ impl<'a> Checker<'a> {
             Decision::Invalid(found) => {
                 Decision::Invalid(self.refute(object, *found, budget).into())
             }
-            Decision::Undecided(reason) => Decision::Undecided(reason),
+            Decision::Unknown(reason) => Decision::Unknown(reason),
         })
     }
 

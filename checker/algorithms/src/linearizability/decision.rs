@@ -14,7 +14,7 @@ pub(crate) enum Decision<R = Refutation> {
     /// Not linearizable.
     Invalid(Box<R>),
     /// Unknown: the limit that was reached, and how far the search came.
-    Undecided(String),
+    Unknown(String),
 }
 
 /// The proof that an object is not linearizable.

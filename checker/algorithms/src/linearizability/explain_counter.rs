@@ -23,10 +23,12 @@ impl SumBounds {
             let is_certain = add.outcome() == Outcome::Ok
                 && add.completed().is_some_and(|end| end < read.invoked());
             let is_possible = read.completed().is_none_or(|end| add.invoked() < end);
-            if is_certain || (is_possible && number < 0) {
+            let may_lower = is_possible && number < 0;
+            let may_raise = is_possible && number > 0;
+            if is_certain || may_lower {
                 bounds.least += number;
             }
-            if is_certain || (is_possible && number > 0) {
+            if is_certain || may_raise {
                 bounds.most += number;
             }
         }

@@ -55,13 +55,14 @@ impl Explainer<'_> {
         let token = self.culprit.value().as_i64()?;
         let before = earlier.value().as_i64()?;
         let has_completed = earlier.completed()? < self.culprit.invoked();
-        (has_completed && token <= before).then(|| {
-            format!(
-                "Each fencing token must be greater than all before it, but an earlier acquire had \
-                 returned {before}: {}.",
-                describe(earlier)
-            )
-        })
+        if !has_completed || token > before {
+            return None;
+        }
+        Some(format!(
+            "Each fencing token must be greater than all before it, but an earlier acquire had \
+             returned {before}: {}.",
+            describe(earlier)
+        ))
     }
 
     fn held_by(&self, holder: View<'_>) -> Vec<String> {

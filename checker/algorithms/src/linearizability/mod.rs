@@ -3,7 +3,7 @@
 //!
 //! Keys are independent objects, so each is checked alone, several in parallel.
 //! Registers and collections with unique values have fast algorithms (`register/`, `collections/`).
-//! Everything else is searched by its sequential specification (`search/`). `judge.rs` chooses
+//! Everything else is searched by its sequential specification (`search/`). `checker.rs` chooses
 //! among them, `blame.rs` finds the operation at fault, and `summary.rs` writes the report.
 //!
 //! An *info* operation may take effect at any time after its invocation, or never. Those that no
@@ -54,7 +54,8 @@ pub const NAME: &str = "linearizable";
 /// Checks every object of a history. The model must have all operations of the history. A history
 /// without a successful operation is never valid.
 pub fn check(history: &History, model: Model, limits: &Limits) -> CheckReport {
-    evaluate(history, model, limits, false).0.into()
+    let (report, _) = evaluate(history, model, limits, false);
+    report.into()
 }
 
 /// Checks every object of a history, and returns a proof for each.
@@ -130,7 +131,7 @@ fn decide_each(
             // A limit leaves only this object unknown. Another may still show a violation.
             Err(exhausted) => {
                 let name = key_name(history.values(), object.key, "the history");
-                Decision::Undecided(format!("{name}: {exhausted}"))
+                Decision::Unknown(format!("{name}: {exhausted}"))
             }
         };
         (object.key, decision)

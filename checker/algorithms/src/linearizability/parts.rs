@@ -53,6 +53,7 @@ pub(super) fn split(history: &History, model: Model, object: &Object<'_>) -> Opt
             }
         }
     }
+
     let mut numbers = FxHashMap::default();
     let mut parts: Vec<Vec<u32>> = vec![Vec::new()];
     for (place, operation) in object.iter() {
@@ -69,7 +70,7 @@ pub(super) fn split(history: &History, model: Model, object: &Object<'_>) -> Opt
             parts[part].push(place);
         }
     }
-    (parts.len() > 1).then_some(parts)
+    if parts.len() > 1 { Some(parts) } else { None }
 }
 
 /// Returns the keys of the steps of a transaction. None stands for one that is a list or a map, so

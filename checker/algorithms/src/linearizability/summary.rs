@@ -41,7 +41,7 @@ impl Summary {
                 self.proofs.push(ObjectProof { key, proof: Proof::Core(core) });
                 self.violations.push(violation);
             }
-            Decision::Undecided(reason) => self.unknown.push(reason),
+            Decision::Unknown(reason) => self.unknown.push(reason),
         }
     }
 

@@ -65,7 +65,8 @@ fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Place
         if !is_read && Some(operation.function) != add {
             return None;
         }
-        if outcome == Outcome::Fail || (is_read && outcome != Outcome::Ok) {
+        let is_read_without_result = is_read && outcome != Outcome::Ok;
+        if outcome == Outcome::Fail || is_read_without_result {
             continue;
         }
         let number = if is_read && value == ValueId::NIL {
@@ -74,14 +75,20 @@ fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Place
             history.values().as_integer(value)?
         };
         if !is_read && number == 0 {
-            nothing.extend((completed != NEVER).then_some((invoked, place)));
+            if completed != NEVER {
+                nothing.push((invoked, place));
+            }
             continue;
         }
-        if !is_read && (number < 0 || *unit.get_or_insert(number) != number) {
-            return None;
+        if !is_read {
+            let first_amount = *unit.get_or_insert(number);
+            if number < 0 || number != first_amount {
+                return None;
+            }
         }
         steps.push(Step { place, from: invoked, by: completed, read: is_read.then_some(number) });
     }
+
     let unit = unit.unwrap_or(1);
     for step in &mut steps {
         step.read = step.read.map(|read| if read % unit == 0 { read / unit } else { NEVER_READ });
@@ -197,14 +204,18 @@ fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Cont
         counted(begun.len(), "add"),
         if least == most { least.to_string() } else { format!("from {least} to {most}") },
     ));
+
     let (kind, mut core, shown) = match read.read {
         Some(count) if count >= 0 && conflict.is_passed => {
             let mut forced = conflict.forced_by.iter().rev().map(|number| steps[*number]);
             let earlier = forced.find(|earlier| earlier.by < read.from);
             let (core, earlier) = passed(count, &over, earlier);
-            lines.extend(earlier.map(|earlier| {
-                format!("An earlier read had returned more: {}.", describe_at(history, earlier))
-            }));
+            if let Some(earlier) = earlier {
+                lines.push(format!(
+                    "An earlier read had returned more: {}.",
+                    describe_at(history, earlier)
+                ));
+            }
             ("stale read".into(), core, Vec::from_iter(earlier))
         }
         _ => {

@@ -59,8 +59,16 @@ struct Read<'a> {
     elements: &'a [ValueId],
 }
 
-/// The sort key of an operation: level, whether it is a read, invocation, completion, place.
-type Placement = (u32, bool, u32, u32, u32);
+/// The sort key of an operation. The fields are compared in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Placement {
+    /// The level of an add, or the size of a read.
+    level: u32,
+    is_read: bool,
+    from: u32,
+    by: u32,
+    place: u32,
+}
 
 /// The reason why the collection is not linearizable.
 struct Conflict {
@@ -102,7 +110,8 @@ impl<'a> Whole<'a> {
             if !is_read && Some(operation.function) != add {
                 return None;
             }
-            if outcome == Outcome::Fail || (is_read && outcome != Outcome::Ok) {
+            let is_read_without_result = is_read && outcome != Outcome::Ok;
+            if outcome == Outcome::Fail || is_read_without_result {
                 continue;
             }
             if is_read {
@@ -188,22 +197,35 @@ impl<'a> Whole<'a> {
     /// Returns the order of all operations, if it respects real time.
     fn order(&self) -> Result<Vec<u32>, Conflict> {
         let adds = self.adds.iter().filter(|add| add.level != NEVER || add.by != NEVER);
-        let adds = adds.map(|add| (add.level, false, add.from, add.by, add.place));
-        let size = |read: &Read<'_>| read.elements.len() as u32;
-        let reads =
-            self.reads.iter().map(|read| (size(read), true, read.from, read.by, read.place));
+        let adds = adds.map(|&Add { place, from, by, level }| Placement {
+            level,
+            is_read: false,
+            from,
+            by,
+            place,
+        });
+        let reads = self.reads.iter().map(|&Read { place, from, by, elements }| Placement {
+            level: elements.len() as u32,
+            is_read: true,
+            from,
+            by,
+            place,
+        });
         let mut placements: Vec<Placement> = adds.chain(reads).collect();
         placements.sort_unstable();
+
         let mut latest: Option<Placement> = None;
         for placement in &placements {
-            if let Some(other) = latest.filter(|other| placement.3 < other.2) {
+            if let Some(other) = latest
+                && placement.by < other.from
+            {
                 return Err(self.too_late(other, *placement));
             }
-            if latest.is_none_or(|other| placement.2 > other.2) {
+            if latest.is_none_or(|other| placement.from > other.from) {
                 latest = Some(*placement);
             }
         }
-        Ok(placements.into_iter().map(|placement| placement.4).collect())
+        Ok(placements.into_iter().map(|placement| placement.place).collect())
     }
 }
 
@@ -259,35 +281,47 @@ impl<'a> Whole<'a> {
     /// Explains a conflict with real time: `first` precedes `second` in the order, but `second` had
     /// completed before `first` began.
     fn too_late(&self, first: Placement, second: Placement) -> Conflict {
-        let minimize = self.reads.partition_point(|read| (read.elements.len() as u32) < first.0);
-        let mut reads: Vec<_> =
-            self.reads.get(minimize).map(|read| read.place).into_iter().collect();
-        if first.1 {
-            reads = vec![first.4];
+        let mut reads = Vec::new();
+        if first.is_read {
+            reads.push(first.place);
+        } else {
+            let smallest =
+                self.reads.partition_point(|read| (read.elements.len() as u32) < first.level);
+            if let Some(read) = self.reads.get(smallest) {
+                reads.push(read.place);
+            }
         }
-        reads.extend(second.1.then_some(second.4));
-        let first_description = describe_at(self.history, first.4);
-        let second_description = describe_at(self.history, second.4);
-        let (kind, because) = match (first.1, second.1) {
+        if second.is_read {
+            reads.push(second.place);
+        }
+
+        let (kind, because) = match (first.is_read, second.is_read) {
             (false, false) => ("incompatible order", "but was read as the first of the two"),
             (false, true) => ("read from the future", "but had returned its element"),
             (true, false) => ("stale read", "but its element is missing"),
             (true, true) => ("stale read", "but returned more"),
         };
-        let earlier = second_description;
-        let later = first_description;
+        let earlier = describe_at(self.history, second.place);
         // The operation that lacks something comes first in the sentence.
-        let later = if first.1 { "this read began".into() } else { later };
-        let why = format!("{earlier}, had completed before {later}, {because}.");
-        let why = if (first.1, second.1) == (false, false) {
-            format!("{later} began only after {earlier}, {because}.")
+        let later = if first.is_read {
+            "this read began".into()
         } else {
-            why
+            describe_at(self.history, first.place)
         };
-        let culprit = if second.1 && !first.1 { second.4 } else { first.4 };
-        let culprit =
-            if first.1 || second.1 { culprit } else { reads.first().copied().unwrap_or(culprit) };
-        Conflict { kind, culprit, others: vec![first.4, second.4], reads, why }
+        let why = if first.is_read || second.is_read {
+            format!("{earlier}, had completed before {later}, {because}.")
+        } else {
+            format!("{later} began only after {earlier}, {because}.")
+        };
+
+        let culprit = if first.is_read {
+            first.place
+        } else if second.is_read {
+            second.place
+        } else {
+            reads.first().copied().unwrap_or(first.place)
+        };
+        Conflict { kind, culprit, others: vec![first.place, second.place], reads, why }
     }
 
     /// Adds the adds of all elements that the reads of the core contain. Without them the reads

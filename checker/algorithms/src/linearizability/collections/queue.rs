@@ -24,7 +24,7 @@ use super::queue_order::{self, is_added_before, is_front_before};
 const QUEUE: Names = Names { add: "enqueue", remove: "dequeue", peek: "peek" };
 
 /// Checks a queue. Returns nothing if values are not unique, or if dequeues with unknown outcome
-/// leave it unknown.
+/// leave the verdict unknown.
 pub(in crate::linearizability) fn queue(
     history: &History,
     object: &Object<'_>,
@@ -144,8 +144,8 @@ fn least_from_here(
 ) -> Vec<(u32, usize)> {
     let mut least = Vec::with_capacity(numbers.len());
     for (place, number) in numbers.enumerate().rev() {
-        let after = least.last().copied().unwrap_or((NEVER, place));
-        least.push(if number < after.0 { (number, place) } else { after });
+        let (later, later_place) = least.last().copied().unwrap_or((NEVER, place));
+        least.push(if number < later { (number, place) } else { (later, later_place) });
     }
     least.reverse();
     least
@@ -216,7 +216,8 @@ fn out_of_order(
     let mut shown = Vec::new();
     for (place, a) in members.iter().enumerate() {
         let b = members[(place + 1) % members.len()];
-        let [a_words, b_words] = [a, b].map(|element| describe_element(history, element.value));
+        let a_words = describe_element(history, a.value);
+        let b_words = describe_element(history, b.value);
         let (first, then, how) = if is_added_before(a, b) {
             (collection.proof_of_add(a), b.add, "was enqueued")
         } else {
@@ -224,7 +225,8 @@ fn out_of_order(
         };
         assert!(is_added_before(a, b) || is_front_before(a, b));
         shown.extend([first, then]);
-        steps.push(if b.is_left() && then == b.add && !is_added_before(a, b) {
+        let is_never_dequeued = b.is_left() && then == b.add;
+        steps.push(if is_never_dequeued && !is_added_before(a, b) {
             let first = describe_at(history, first);
             format!("{a_words} was at the front ({first}), but {b_words} was never dequeued.")
         } else {
@@ -233,6 +235,7 @@ fn out_of_order(
             format!("{a_words} {how} before {b_words}: {first}, had completed before {then}.")
         });
     }
+
     let is_lost = members.iter().any(|element| element.is_left());
     let kind = if is_lost { "lost value" } else { "out of order" };
     let last = members.iter().max_by_key(|element| element.first_end.min(NEVER - 1));

@@ -37,6 +37,11 @@ pub(super) fn is_front_before(a: &Element, b: &Element) -> bool {
     a.first_end < b.last_begin()
 }
 
+/// Whether one value precedes another in every order.
+fn must_precede(a: &Element, b: &Element) -> bool {
+    is_added_before(a, b) || is_front_before(a, b)
+}
+
 struct Sweep<'a> {
     elements: &'a [Element],
     /// The elements sorted by the completion of their add, by their first end and by their last
@@ -88,6 +93,7 @@ impl<'a> Sweep<'a> {
             self.pass(self.begun as u32);
             self.begun += 1;
         }
+
         let (head, second) = self.least_front();
         let end = |number: Option<u32>| number.map_or(NEVER, |n| elements[n as usize].first_end);
         let least = end(head);
@@ -97,6 +103,8 @@ impl<'a> Sweep<'a> {
             self.pass(number);
             self.front += 1;
         }
+
+        // The head must not wait for itself, so it is compared with the second smallest end.
         if let Some(head) = head {
             let element = &elements[head as usize];
             if self.passed[head as usize] < BOTH
@@ -106,6 +114,7 @@ impl<'a> Sweep<'a> {
                 self.ready.push(head);
             }
         }
+
         while let Some(number) = self.ready.pop() {
             if !std::mem::replace(&mut self.gone[number as usize], true) {
                 self.order.push(number);
@@ -143,9 +152,7 @@ impl<'a> Sweep<'a> {
             let mut candidates = [least_added, head, second].into_iter().flatten();
             candidates.find(|other| {
                 let other_element = &self.elements[*other as usize];
-                *other != number
-                    && (is_added_before(other_element, element)
-                        || is_front_before(other_element, element))
+                *other != number && must_precede(other_element, element)
             })
         };
         let mut path: Vec<u32> = head.into_iter().collect();
@@ -165,7 +172,7 @@ impl<'a> Sweep<'a> {
         let before = |a: u32, b: u32| {
             let a = &self.elements[a as usize];
             let b = &self.elements[b as usize];
-            is_added_before(a, b) || is_front_before(a, b)
+            must_precede(a, b)
         };
         let pairs = circle.iter().flat_map(|a| circle.iter().map(move |b| (*a, *b)));
         let mut pairs = pairs.filter(|(a, b)| a < b);

@@ -30,7 +30,7 @@ const STACK: Names = Names { add: "push", remove: "pop", peek: "peek" };
 const PEELED_FOR_CORE_MAX: usize = 4_000_000;
 
 /// Checks a stack. Returns nothing if values are not unique, or if pops with unknown outcome leave
-/// it unknown.
+/// the verdict unknown.
 pub(in crate::linearizability) fn stack(
     history: &History,
     object: &Object<'_>,
@@ -112,6 +112,8 @@ fn minimize(collection: &Collection<'_>, mut values: Vec<u32>) -> Vec<u32> {
         std::cmp::Reverse(element.last_begin() - element.added_by)
     };
     values.sort_by_cached_key(stay);
+
+    // Keep the shortest prefix that is stuck, among those whose length is a power of two.
     let mut few = 2;
     while few < values.len() {
         if is_stuck(&values[..few]) {
@@ -119,6 +121,8 @@ fn minimize(collection: &Collection<'_>, mut values: Vec<u32>) -> Vec<u32> {
         }
         few *= 2;
     }
+
+    // Remove ever smaller pieces, as long as the rest is stuck.
     let mut piece = values.len().div_ceil(2);
     loop {
         let mut start = 0;
@@ -147,9 +151,11 @@ fn wrong_nesting(collection: &Collection<'_>, values: &[u32]) -> Contradiction {
         let since = collection.proof_of_add(element);
         shown.extend([element.add, since]);
         let pushed = format!("{words} was pushed by {}", describe_at(history, element.add));
-        let seen = (since != element.add)
-            .then(|| format!(", was seen by {}", describe_at(history, since)));
-        let seen = seen.unwrap_or_default();
+        let seen = if since == element.add {
+            String::new()
+        } else {
+            format!(", was seen by {}", describe_at(history, since))
+        };
         steps.push(if element.is_left() {
             format!("{pushed}{seen}, and was never popped.")
         } else {
@@ -157,6 +163,7 @@ fn wrong_nesting(collection: &Collection<'_>, values: &[u32]) -> Contradiction {
             format!("{pushed}{seen}, and was popped by {}.", describe_at(history, element.remove))
         });
     }
+
     let pair = match members.as_slice() {
         [first, second] => popped_before(history, first, second),
         _ => None,
@@ -164,6 +171,7 @@ fn wrong_nesting(collection: &Collection<'_>, values: &[u32]) -> Contradiction {
     steps.push(pair.unwrap_or_else(|| {
         "Whichever of them lies at the bottom, another was above it while it was pushed, seen or popped.".into()
     }));
+
     let last = members.iter().filter(|element| element.first_end != NEVER);
     let last = last.max_by_key(|element| if element.is_left() { 0 } else { element.removed_by });
     let culprit = last.map_or(0, |element| {

@@ -16,7 +16,7 @@ fn checked(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
         Some(Decision::Invalid(found)) => {
             (Verdict::Invalid, found.argument.violation(&history, model).summary, found.core)
         }
-        Some(Decision::Undecided(_)) | None => (Verdict::Unknown, String::new(), vec![]),
+        Some(Decision::Unknown(_)) | None => (Verdict::Unknown, String::new(), vec![]),
     }
 }
 

@@ -50,7 +50,7 @@ pub(in crate::linearizability) fn mutex(
 }
 
 /// Checks a set. Returns nothing if an element was added twice and the adds may have changed
-/// nothing, or if reads of the whole set leave it unknown.
+/// nothing, or if reads of the whole set leave the verdict unknown.
 pub(in crate::linearizability) fn set(
     history: &History,
     object: &Object<'_>,
@@ -61,17 +61,17 @@ pub(in crate::linearizability) fn set(
         return list::growing_set(history, object, with_order);
     }
     let mut placements = Vec::new();
-    let mut open = !set.reads.is_empty();
+    let mut is_unproved = !set.reads.is_empty();
+    let suits_sweep = |action: &Action| {
+        action.is_change || action.by == NEVER || matches!(action.step, Step::Is(_))
+    };
     for (element, actions) in set.elements.iter().zip(set.by_element()?) {
         let checked = if actions.iter().filter(|action| action.step == Step::Add).count() <= 1 {
             single_add::evaluate(history, object, *element, &actions)
-        } else if actions
-            .iter()
-            .all(|a| a.is_change || a.by == NEVER || matches!(a.step, Step::Is(_)))
-        {
+        } else if actions.iter().all(suits_sweep) {
             sweep::sweep(history, &actions)
         } else {
-            open = true;
+            is_unproved = true;
             continue;
         };
         match checked {
@@ -82,7 +82,10 @@ pub(in crate::linearizability) fn set(
             }
         }
     }
-    (!open).then(|| Ok(with_order.then(|| in_order(placements))))
+    if is_unproved {
+        return None;
+    }
+    Some(Ok(with_order.then(|| in_order(placements))))
 }
 
 /// Merges the orders of all elements by time. The elements are independent of each other.
@@ -104,6 +107,11 @@ struct Set<'a> {
 
 impl<'a> Set<'a> {
     fn of(history: &'a History, object: &Object<'a>) -> Option<Self> {
+        // The positions of the functions in `names`.
+        const ADD: usize = 0;
+        const REMOVE: usize = 1;
+        const CONTAINS: usize = 2;
+        const READ: usize = 3;
         let names = ["add", "remove", "contains", "read"].map(|name| history.function(name));
         let mut set = Self {
             history,
@@ -115,10 +123,11 @@ impl<'a> Set<'a> {
         for (place, operation) in object.iter() {
             let kind = names.iter().position(|name| *name == Some(operation.function))?;
             let is_ok = operation.outcome == Outcome::Ok;
-            if operation.outcome == Outcome::Fail || (kind >= 2 && !is_ok) {
+            let is_read_without_result = matches!(kind, CONTAINS | READ) && !is_ok;
+            if operation.outcome == Outcome::Fail || is_read_without_result {
                 continue;
             }
-            if kind == 3 {
+            if kind == READ {
                 set.reads.push((place, operation));
                 continue;
             }
@@ -127,12 +136,12 @@ impl<'a> Set<'a> {
                 Some((element, ValueId::FALSE)) => (element, Some(false)),
                 _ => (operation.value, None),
             };
-            let result = result.filter(|_| is_ok);
+            let result = if is_ok { result } else { None };
             let step = match (kind, result) {
-                (0, Some(false)) => Step::Is(true),
-                (0, _) => Step::Add,
-                (1, Some(false)) => Step::Is(false),
-                (1, _) => Step::Remove,
+                (ADD, Some(false)) => Step::Is(true),
+                (ADD, _) => Step::Add,
+                (REMOVE, Some(false)) => Step::Is(false),
+                (REMOVE, _) => Step::Remove,
                 (_, result) => Step::Is(result?),
             };
             let is_change = result == Some(true) && step != Step::Is(true);

@@ -129,14 +129,14 @@ impl Register {
         let has_refuted = self.has_refuted;
         let seen = |value: Dense| if observed[value as usize] { value } else { UNOBSERVED };
         self.calls.retain_mut(|call| {
-            let left = match &mut call.step {
+            let is_relevant = match &mut call.step {
                 Step::Write(value) | Step::Cas(_, value) => {
                     *value = seen(*value);
                     *value != UNOBSERVED
                 }
                 Step::Is(_) | Step::IsNot(_) => true,
             };
-            left || call.completed != NEVER || has_refuted
+            is_relevant || call.is_certain() || has_refuted
         });
     }
 

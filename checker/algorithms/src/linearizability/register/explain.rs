@@ -43,7 +43,9 @@ pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Argument {
     {
         return argument;
     }
-    reason.steps.extend(possible.map(|possible| explainer.possible_values(core, &possible)));
+    if let Some(possible) = possible {
+        reason.steps.push(explainer.possible_values(core, &possible));
+    }
     explainer.argument(reason)
 }
 
@@ -98,7 +100,7 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let reason = explainer.argue();
-            (reason.kind == STALE_READ).then(|| explainer.argument(reason))
+            if reason.kind == STALE_READ { Some(explainer.argument(reason)) } else { None }
         })
     }
 
@@ -156,10 +158,13 @@ impl<'a> Explainer<'a> {
             steps.push(format!("The value was written by {}.", describe(writer)));
             shown.push(writer);
         }
-        if let Some(seen) = settled.filter(|seen| writer.is_some_and(|writer| writer != *seen)) {
+        if let Some(seen) = settled
+            && writer.is_some_and(|writer| writer != seen)
+        {
             steps.push(format!("It was read by {}.", describe(seen)));
             shown.push(seen);
         }
+
         let since = settled.and_then(|settled| settled.completed());
         let Some((proof, later)) = self.replacement(writer, since) else {
             let mut reason =
@@ -179,7 +184,9 @@ impl<'a> Explainer<'a> {
             self.culprit.f(),
             seconds(self.culprit.invoked_time())
         ));
-        let hint = (self.is_whole && self.is_missing_since(later)).then(|| {
+
+        let may_be_lost = self.is_whole && self.is_missing_since(later);
+        let hint = may_be_lost.then(|| {
             let write = describe_operation(later);
             format!("No operation after the acknowledged `{write}` observed it: it may be lost.")
         });
@@ -198,7 +205,8 @@ impl<'a> Explainer<'a> {
         let value = self.written(writer);
         let operations = self.operations.iter().copied();
         let proofs = operations.filter(|operation| {
-            (*operation == writer || self.saw(*operation, value)) && *operation != self.culprit
+            let is_proof = *operation == writer || self.saw(*operation, value);
+            is_proof && *operation != self.culprit
         });
         let completed = proofs.filter(|operation| operation.completed().is_some());
         completed.min_by_key(|operation| operation.completed())
@@ -225,26 +233,31 @@ impl<'a> Explainer<'a> {
         let proofs =
             self.operations.iter().copied().filter(|operation| operation.outcome() == Outcome::Ok);
         proofs.filter(before_culprit).filter(may_be_later).rev().find_map(|proof| {
-            let value = self.written(proof).or_else(|| self.observed(proof));
-            let value = value.filter(|_| !self.saw(self.culprit, value))?;
+            let value = self.written(proof).or_else(|| self.observed(proof))?;
+            if self.saw(self.culprit, Some(value)) {
+                return None;
+            }
             let change = self.writers(value).find(|change| change.outcome() != Outcome::Fail)?;
             let is_other = writer.is_none_or(|writer| writer.invoked() != change.invoked());
-            (is_other && is_later(&change)).then_some((proof, change))
+            if is_other && is_later(&change) { Some((proof, change)) } else { None }
         })
     }
 
     fn writers(&self, value: ValueId) -> impl Iterator<Item = View<'a>> {
         let explainer = *self;
-        let writes =
-            move |operation: &View<'_>| explainer.is(explainer.written(*operation), Some(value));
+        let writes = move |operation: &View<'_>| {
+            explainer.are_same(explainer.written(*operation), Some(value))
+        };
         self.operations.iter().copied().filter(writes)
     }
 
     /// Whether every operation that began after a write was acknowledged still observed the value
     /// that the culprit did.
     fn is_missing_since(&self, write: View<'_>) -> bool {
-        let acknowledged = write.completed().filter(|_| write.outcome() == Outcome::Ok);
-        let Some(acknowledged) = acknowledged else { return false };
+        if write.outcome() != Outcome::Ok {
+            return false;
+        }
+        let Some(acknowledged) = write.completed() else { return false };
         let later = self.operations.iter().filter(|operation| operation.invoked() > acknowledged);
         let mut observed = later.filter_map(|operation| self.observed(*operation));
         observed.all(|value| self.saw(self.culprit, Some(value)))
@@ -273,7 +286,9 @@ impl<'a> Explainer<'a> {
     fn observed(&self, operation: View<'_>) -> Option<ValueId> {
         match (self.function(operation), operation.outcome()) {
             (Function::Read, Outcome::Ok) => Some(operation.id()),
-            (Function::Cas, Outcome::Ok) => Some(self.history.values().pair(operation.id())?.0),
+            (Function::Cas, Outcome::Ok) => {
+                self.history.values().pair(operation.id()).map(|(old, _)| old)
+            }
             _ => None,
         }
     }
@@ -282,7 +297,7 @@ impl<'a> Explainer<'a> {
     fn written(&self, operation: View<'_>) -> Option<ValueId> {
         match self.function(operation) {
             Function::Write => Some(operation.id()),
-            Function::Cas => Some(self.history.values().pair(operation.id())?.1),
+            Function::Cas => self.history.values().pair(operation.id()).map(|(_, new)| new),
             _ => None,
         }
     }
@@ -292,10 +307,11 @@ impl<'a> Explainer<'a> {
     }
 
     fn saw(&self, operation: View<'_>, value: Option<ValueId>) -> bool {
-        self.is(self.observed(operation), value)
+        self.are_same(self.observed(operation), value)
     }
 
-    fn is(&self, a: Option<ValueId>, b: Option<ValueId>) -> bool {
+    /// Whether both values are known and equal.
+    fn are_same(&self, a: Option<ValueId>, b: Option<ValueId>) -> bool {
         a.zip(b).is_some_and(|(a, b)| self.history.values().same(a, b))
     }
 }

@@ -94,20 +94,23 @@ impl<'a> RegisterChecker<'a> {
         for object in (0..objects.len()).map(|number| objects.get(number)) {
             let Some(stale) = by_key.get(&object.key) else { continue };
             for read in stale {
-                if all.add_operation(self.history.view(read.operation as usize)) {
+                let is_first = all.add_operation(self.history.view(read.operation as usize));
+                if is_first {
                     with_first = Some((object, stale));
                 }
             }
         }
-        let with_first =
-            with_first.filter(|_| report.violations.iter().all(|it| all.from < it.time));
-        let first = with_first
-            .and_then(|(object, stale)| self.first_stale_read(&object, stale, NEVER, budget));
-        if let Some(first) = first {
+
+        let precedes_all = report.violations.iter().all(|violation| all.from < violation.time);
+        if let Some((object, stale)) = with_first
+            && precedes_all
+            && let Some(first) = self.first_stale_read(&object, stale, NEVER, budget)
+        {
             report.violations.push(first.argument.violation(self.history, Model::CasRegister));
             // This one always had the name of a stale read.
             report.attachments.former_fingerprints.clear();
         }
+
         let mut groups = ViolationGroup::by_fingerprint(&report.violations);
         let Some(proven) = groups.iter_mut().find(|it| it.kind.ends_with(STALE_READ)) else {
             return;
@@ -150,7 +153,7 @@ impl<'a> RegisterChecker<'a> {
         let register = match unique::zones(functions, object, history.events()) {
             Zones::Valid if !with_order => return Ok(Decision::Valid { order: None }),
             Zones::Conflict(places) => prepare(&object.part(&places)),
-            Zones::Valid | Zones::Undecided => prepare(object),
+            Zones::Valid | Zones::Unknown => prepare(object),
         };
         let places = |order: Vec<u32>| {
             let operation = |place: u32| register.calls[place as usize].operation;
@@ -219,7 +222,7 @@ fn decide(
     }
     let found = match search::beam_search(register, budget, with_order)? {
         BeamResult::Decided(found) => found,
-        BeamResult::Undecided { at } => {
+        BeamResult::Unknown { at } => {
             // The cause is often close to the event, so look there before searching everything.
             if let Some(core) = shrink::local(register, register.calls[at].completed, budget) {
                 return Ok(Err(Conflict::new(core, None, budget)));

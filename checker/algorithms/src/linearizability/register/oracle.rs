@@ -263,7 +263,7 @@ fn check_all(
             prop_assert!(!expected, "zones found a conflict");
             prop_assert_eq!(core(&part, found), core(&register, of_whole));
         }
-        Zones::Undecided => {}
+        Zones::Unknown => {}
     }
     let decided = super::decide(&register, &budget, true).unwrap();
     prop_assert_eq!(decided.is_ok(), expected);

@@ -68,7 +68,8 @@ impl<'a> Shrinker<'a> {
     fn witnesses(&self, end: u32, with_refuters: bool) -> Vec<u32> {
         let calls = self.register.calls.iter().enumerate();
         let witnesses = calls.filter(|(_, call)| {
-            call.completed <= end && (with_refuters || !matches!(call.step, Step::IsNot(_)))
+            let is_allowed = with_refuters || !matches!(call.step, Step::IsNot(_));
+            call.completed <= end && is_allowed
         });
         let mut witnesses: Vec<_> = witnesses.map(|(place, _)| place as u32).collect();
         let completed = |place: &u32| self.register.calls[*place as usize].completed;
@@ -116,7 +117,8 @@ impl<'a> Shrinker<'a> {
                 closed_until[*value as usize] = known.max(until);
                 let begun = |writer: &&u32| {
                     let invoked = calls[**writer as usize].invoked;
-                    invoked < until && (known == 0 || invoked >= known)
+                    let is_new = known == 0 || invoked >= known;
+                    invoked < until && is_new
                 };
                 let writers = self.writers[*value as usize].iter().filter(begun);
                 pending.extend(writers.filter(|writer| !is_in[**writer as usize]));

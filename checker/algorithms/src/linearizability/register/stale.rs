@@ -55,8 +55,10 @@ impl Register {
         let mut places = Vec::new();
         let mut horizon = event;
         for call in &self.calls {
+            if call.invoked > horizon {
+                break;
+            }
             match call.step {
-                _ if call.invoked > horizon => break,
                 Step::Is(_) | Step::IsNot(_) if call.completed > event => continue,
                 Step::Cas(..) if call.is_certain() => horizon = horizon.max(call.completed),
                 _ => {}

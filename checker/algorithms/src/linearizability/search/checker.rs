@@ -64,7 +64,7 @@ impl<'a> ObjectChecker<'a> {
     ) -> Result<Decision<Contradiction>, Exhausted> {
         with_specification!(self.model, S => decide::<S>(self, object, budget, with_order), {
             let reason = format!("a {} has no sequential specification", self.model);
-            Ok(Decision::Undecided(reason))
+            Ok(Decision::Unknown(reason))
         })
     }
 
@@ -91,7 +91,7 @@ fn decide<S: SequentialSpecification>(
 ) -> Result<Decision<Contradiction>, Exhausted> {
     let whole = match Calls::<S>::read(checker.history, object) {
         Ok(whole) => whole,
-        Err(reason) => return Ok(Decision::Undecided(reason)),
+        Err(reason) => return Ok(Decision::Unknown(reason)),
     };
     let place = |call: u32| whole.calls[call as usize].operation;
     Ok(match search(&whole, budget, with_order)? {
@@ -100,16 +100,16 @@ fn decide<S: SequentialSpecification>(
         }
         SearchResult::NotLinearizable { at, possible } => {
             let core = shrink::shrink(&whole, at, budget);
-            Decision::Invalid(Box::new(convict(
-                checker, object, &whole, at, &possible, core, budget,
-            )))
+            let contradiction =
+                build_contradiction(checker, object, &whole, at, &possible, core, budget);
+            Decision::Invalid(Box::new(contradiction))
         }
     })
 }
 
 /// Builds the contradiction from a core. If the core ends at the same operation as the whole
 /// object, it reports the possible states of the whole, which are fewer.
-fn convict<S: SequentialSpecification>(
+fn build_contradiction<S: SequentialSpecification>(
     checker: &ObjectChecker<'_>,
     object: &Object<'_>,
     whole: &Calls<S>,
@@ -126,10 +126,11 @@ fn convict<S: SequentialSpecification>(
         let argument = explain_lock(checker.history, &places, culprit);
         return Contradiction { core: places, argument };
     }
+
     let states = if culprit == stuck {
         describe_states(checker, whole, possible)
     } else {
-        let kept = core.calls.iter().filter(|d| places.contains(&d.operation)).copied();
+        let kept = core.calls.iter().filter(|call| places.contains(&call.operation)).copied();
         let core = core.only(kept.collect());
         match search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {
             Ok(SearchResult::NotLinearizable { at, possible })
@@ -140,12 +141,13 @@ fn convict<S: SequentialSpecification>(
             _ => Vec::new(),
         }
     };
-    let open = |place: &u32| {
+
+    let is_open = |place: &u32| {
         let operation = &checker.history.operations()[*place as usize];
         let end = checker.history.operations()[culprit as usize].completed;
         operation.completed > end || operation.completed == NEVER
     };
-    let open = places.iter().copied().filter(open).collect();
+    let open = places.iter().copied().filter(is_open).collect();
     let evidence = Evidence { model: checker.model, culprit, states, core: &places, open };
     let argument = explain(checker.history, &evidence);
     Contradiction { core: places, argument }

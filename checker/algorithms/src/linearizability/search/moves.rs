@@ -112,6 +112,7 @@ impl<'a, const W: usize> Moves<'a, W> {
         self.window.renew(self.clock);
     }
 
+    /// Returns the state after an operation, if that is possible. Remembers recent steps.
     #[inline]
     fn step(&mut self, from: StateId, kind: Kind) -> Option<StateId> {
         let place = (from ^ kind.wrapping_mul(0x9e37_79b1)) as usize & (self.steps.len() - 1);
@@ -123,7 +124,7 @@ impl<'a, const W: usize> Moves<'a, W> {
             self.steps[place] = Step { from, kind, to };
             to
         };
-        (to != NONE).then_some(to)
+        if to == NONE { None } else { Some(to) }
     }
 
     /// Returns what a state means to the open operations.
@@ -197,7 +198,9 @@ impl<'a, const W: usize> Moves<'a, W> {
             let Some(state) = self.step(from.at.state, group.kind) else { continue };
             let is_useful = self.is_useful(from, state, target);
             for slot in self.next_of(unused, from.at.free) {
-                if slot == goal || is_useful && !is_idle(from, state, Slots::one(slot), &group) {
+                let makes_progress =
+                    || is_useful && !is_idle(from, state, Slots::one(slot), &group);
+                if slot == goal || makes_progress() {
                     found(self.take(from, state, slot, &group));
                 }
             }
@@ -248,9 +251,8 @@ impl<'a, const W: usize> Moves<'a, W> {
             let hides = self.window.hidden_by(self.object, class.kind);
             let is_equal =
                 |group: &Group<W>| group.kind == class.kind && group.members.intersects(obliged);
-            if state == from.at.state && !hides.intersects(obliged)
-                || self.window.groups.iter().any(is_equal)
-            {
+            let changes_nothing = state == from.at.state && !hides.intersects(obliged);
+            if changes_nothing || self.window.groups.iter().any(is_equal) {
                 continue;
             }
             let mut to = *from;

@@ -364,7 +364,7 @@ fn check(model: Model, seed: u64) -> bool {
             );
             is_proved(&history, model, Proof::Core(core.clone()));
         }
-        Decision::Undecided(reason) => panic!("{reason}: {}", case()),
+        Decision::Unknown(reason) => panic!("{reason}: {}", case()),
     }
     expected
 }

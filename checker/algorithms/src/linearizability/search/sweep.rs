@@ -141,6 +141,7 @@ impl<'a, const W: usize> Search<'a, W> {
         }
     }
 
+    /// Goes through all events, until no configuration survives.
     pub(super) fn run(mut self) -> Result<End, Exhausted> {
         while let Some(event) = self.problem.events.get(self.next_event).copied() {
             self.remember();
@@ -151,8 +152,15 @@ impl<'a, const W: usize> Search<'a, W> {
             }
             self.complete(event)?;
             let is_useless = self.problem.pass == Pass::Over && !self.is_exact;
-            if is_useless || self.frontier.is_empty() && !self.is_exact && !self.rewind() {
+            if is_useless {
                 return Ok(End::Unsure);
+            }
+            // A configuration that was dropped might have survived.
+            if self.frontier.is_empty() && !self.is_exact {
+                let has_rewound = self.rewind();
+                if !has_rewound {
+                    return Ok(End::Unsure);
+                }
             }
             if self.frontier.is_empty() {
                 return Ok(End::Dead { at: event.call, possible: self.possible() });
@@ -273,10 +281,12 @@ impl<'a, const W: usize> Search<'a, W> {
                 Pass::Beam { narrow, .. } => {
                     // Only a wide beam takes info operations that it does not need now. But one may
                     // have to come before this operation to make another possible.
-                    let is_found = self.next.len() > 0 && (depth > 0 || !is_blocked);
-                    self.next.len() >= self.beam
-                        || self.seen.len() > SEEN_PER_KEPT * self.beam
-                        || is_found && self.beam <= (4 * narrow) << depth
+                    let may_need_info = depth == 0 && is_blocked;
+                    let is_found = self.next.len() > 0 && !may_need_info;
+                    let is_full =
+                        self.next.len() >= self.beam || self.seen.len() > SEEN_PER_KEPT * self.beam;
+                    let is_narrow = || self.beam <= (4 * narrow) << depth;
+                    is_full || (is_found && is_narrow())
                 }
                 Pass::Over => self.seen.len() > UNLIMITED_MAX,
                 Pass::Exact => false,

@@ -22,8 +22,14 @@ const ATTEMPTS_MAX: usize = 64;
 /// The most values that an explanation names.
 const SHOWN_MAX: usize = 8;
 
-/// The event before which a value was popped, and the number of the value.
-type Deadline = (u32, u32);
+/// When a value must have been popped. Deadlines are ordered by time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Deadline {
+    /// The event before which the value was popped.
+    by: u32,
+    /// The number of the value.
+    number: u32,
+}
 
 /// Decides a stack. Returns nothing if no match that was tested fits.
 pub(super) fn decide(
@@ -32,7 +38,9 @@ pub(super) fn decide(
 ) -> Option<Result<Vec<u32>, Contradiction>> {
     let observers = Observers::of(collection);
     let left = collection.elements.iter().zip(0..).filter(|(element, _)| element.is_left());
-    let mut deadlines: Vec<_> = left.map(|(it, number)| (observers.last(it).0, number)).collect();
+    let deadline =
+        |(element, number): (&Element, u32)| Deadline { by: observers.last(element).by, number };
+    let mut deadlines: Vec<_> = left.map(deadline).collect();
     match first_missed(collection, &mut deadlines) {
         Some(missed) => Some(Err(too_few_pops(collection, &observers, &deadlines[..=missed]))),
         None => search(collection, &deadlines, with_order, &mut 0).map(Ok),
@@ -43,7 +51,10 @@ pub(super) fn decide(
 fn first_missed(collection: &Collection<'_>, deadlines: &mut [Deadline]) -> Option<usize> {
     deadlines.sort_unstable();
     let begun = collection.unknown.iter().map(|(from, _)| *from).chain(std::iter::repeat(NEVER));
-    deadlines.iter().zip(begun).position(|((by, _), from)| *by != NEVER && *by <= from)
+    deadlines
+        .iter()
+        .zip(begun)
+        .position(|(deadline, from)| deadline.by != NEVER && deadline.by <= from)
 }
 
 /// Searches for a linearization that keeps these sorted deadlines.
@@ -58,13 +69,14 @@ fn search(
         Ok(order) => return Some(order),
         Err(suspects) => suspects,
     };
-    let mut ranks = (0..deadlines.len()).rev().filter(|at| suspects.contains(&deadlines[*at].1));
+    let mut ranks =
+        (0..deadlines.len()).rev().filter(|at| suspects.contains(&deadlines[*at].number));
     ranks.find_map(|rank| {
         if *attempts >= ATTEMPTS_MAX {
             return None;
         }
         let mut earlier = deadlines.to_vec();
-        earlier[rank].0 = collection.unknown.get(rank).map_or(NEVER - 1, |(from, _)| *from);
+        earlier[rank].by = collection.unknown.get(rank).map_or(NEVER - 1, |(from, _)| *from);
         if first_missed(collection, &mut earlier).is_some() {
             return None;
         }
@@ -79,10 +91,11 @@ fn test_match(
     with_order: bool,
 ) -> Result<Vec<u32>, Vec<u32>> {
     let mut matched = collection.clone();
-    for ((_, number), pop) in deadlines.iter().zip(&collection.unknown).filter(|it| it.0.0 != NEVER)
-    {
-        let element = &mut matched.elements[*number as usize];
-        let (from, place) = *pop;
+    for (deadline, &(from, place)) in deadlines.iter().zip(&collection.unknown) {
+        if deadline.by == NEVER {
+            continue;
+        }
+        let element = &mut matched.elements[deadline.number as usize];
         *element = element.removed_by_unknown(from, place);
     }
     let all: Vec<u32> = (0..matched.elements.len() as u32).collect();
@@ -95,9 +108,22 @@ fn test_match(
     })
 }
 
-/// For each gap, the first operation to complete that saw beneath a value pushed there: its
-/// completion and its place.
-struct Observers(Vec<(u32, u32)>);
+/// An operation that saw beneath a value. Observers are ordered by their completions.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Observer {
+    /// The event of its completion.
+    by: u32,
+    /// Its place in the history.
+    place: u32,
+}
+
+/// Stands for the absence of an observer.
+const NO_OBSERVER: Observer = Observer { by: NEVER, place: NONE };
+
+/// For each gap, the first operation to complete that saw beneath a value pushed there.
+struct Observers {
+    by_gap: Vec<Observer>,
+}
 
 impl Observers {
     fn of(collection: &Collection<'_>) -> Self {
@@ -123,19 +149,19 @@ impl Observers {
             while later.peek().is_some_and(|Reverse((.., from))| *from <= gap) {
                 later.pop();
             }
-            later.peek().map_or((NEVER, NONE), |Reverse((by, place, _))| (*by, *place))
+            later.peek().map_or(NO_OBSERVER, |&Reverse((by, place, _))| Observer { by, place })
         };
-        Self((0..collection.events() as u32).map(first_after).collect())
+        Self { by_gap: (0..collection.events() as u32).map(first_after).collect() }
     }
 
     /// Returns the observer for each gap in which a value may have been pushed.
-    fn all(&self, element: &Element) -> &[(u32, u32)] {
-        &self.0[element.added_from as usize..element.added_by as usize]
+    fn all(&self, element: &Element) -> &[Observer] {
+        &self.by_gap[element.added_from as usize..element.added_by as usize]
     }
 
     /// Returns the observer that sets the deadline of a value.
-    fn last(&self, element: &Element) -> (u32, u32) {
-        self.all(element).iter().copied().max().unwrap_or((NEVER, NONE))
+    fn last(&self, element: &Element) -> Observer {
+        self.all(element).iter().copied().max().unwrap_or(NO_OBSERVER)
     }
 }
 
@@ -146,14 +172,15 @@ fn too_few_pops(
     deadlines: &[Deadline],
 ) -> Contradiction {
     let history = collection.history;
-    let gone = || deadlines.iter().map(|(_, number)| &collection.elements[*number as usize]);
+    let gone = || deadlines.iter().map(|deadline| &collection.elements[deadline.number as usize]);
     let mut steps = Vec::new();
     let mut shown = Vec::new();
     let mut culprit = NONE;
     for element in gone().skip(deadlines.len().saturating_sub(SHOWN_MAX)) {
-        culprit = observers.last(element).1;
+        culprit = observers.last(element).place;
         shown.extend([element.add, culprit]);
-        let [push, observer] = [element.add, culprit].map(|place| describe_at(history, place));
+        let push = describe_at(history, element.add);
+        let observer = describe_at(history, culprit);
         let value = describe_element(history, element.value);
         steps.push(format!("{value} was pushed by {push}, and was gone by the end of {observer}."));
     }
@@ -162,7 +189,9 @@ fn too_few_pops(
         counted(deadlines.len(), "element"),
         counted(deadlines.len() - 1, "pop")
     ));
-    let mut places: Vec<_> = gone().flat_map(|it| observers.all(it)).map(|it| it.1).collect();
+
+    let all_observers = gone().flat_map(|element| observers.all(element));
+    let mut places: Vec<_> = all_observers.map(|observer| observer.place).collect();
     places.sort_unstable();
     places.dedup();
     let seen = |place: &u32| view(history, *place).id();

@@ -12,6 +12,18 @@ use checker_base::history::{History, NEVER, Operation, Outcome, ValueId};
 use super::action::{Action, Conflict, Placement, Step};
 use crate::linearizability::collections::explain::{describe_at, describe_element};
 
+// Ranks order the operations that take effect at the same time.
+/// Before the element is added.
+const RANK_BEFORE: u32 = 0;
+/// The add.
+const RANK_ADD: u32 = 1;
+/// While the element is in the set.
+const RANK_IN: u32 = 2;
+/// The remove that ends the period.
+const RANK_REMOVE: u32 = 3;
+/// After the element was removed.
+const RANK_AFTER: u32 = 4;
+
 /// Checks the operations on one element. Returns those that take effect, with their positions.
 pub(super) fn evaluate<'a>(
     history: &'a History,
@@ -71,7 +83,8 @@ impl<'a> ElementActions<'a> {
     /// Returns the operations that found the element in the set.
     fn seen_in(&self) -> impl Iterator<Item = &'a Action> {
         let finds = |action: &&Action| {
-            action.step == Step::Is(true) || (action.step == Step::Remove && action.is_change)
+            let has_removed = action.step == Step::Remove && action.is_change;
+            action.step == Step::Is(true) || has_removed
         };
         self.actions.iter().filter(finds)
     }
@@ -79,7 +92,7 @@ impl<'a> ElementActions<'a> {
     /// Returns the positions of all operations if the element was never in the set.
     fn never_in(&self) -> Vec<Placement> {
         let certain = self.actions.iter().filter(|action| action.by != NEVER);
-        certain.map(|action| (action.from, 0, action.place)).collect()
+        certain.map(|action| (action.from, RANK_BEFORE, action.place)).collect()
     }
 
     /// Returns the remove that ended the period, if there was one. `since` is the last time at
@@ -91,6 +104,7 @@ impl<'a> ElementActions<'a> {
             .or_else(|| removes.filter(|remove| remove.by > since).min_by_key(|remove| remove.from))
     }
 
+    /// Places each operation before, in or after the period that `add` begins.
     fn place(&self, add: &'a Action) -> Result<Vec<Placement>, Conflict> {
         let seen = || self.actions.iter().filter(|action| action.step == Step::Is(true));
         let last_seen = seen().map(|observer| observer.from).max().unwrap_or(0).max(add.from);
@@ -100,26 +114,35 @@ impl<'a> ElementActions<'a> {
             .filter(|observer| observer.by < add.by);
         let added_by = first_seen.map_or(add.by, |observer| observer.by);
         let end = self.end(last_seen);
-        if let Some(end) = end.filter(|end| end.by <= last_seen) {
+        if let Some(end) = end
+            && end.by <= last_seen
+        {
             let late = seen().max_by_key(|observer| observer.from).unwrap_or(add);
             return Err(self.conflict("stale read", late, end, "The element had been removed"));
         }
+
         let out_from = end.map_or(NEVER, |end| end.from.max(last_seen));
         let in_from = if added_by < out_from { added_by - 1 } else { out_from };
         let mut placements = Vec::with_capacity(self.actions.len());
         for action in self.actions {
             let is_end = end.is_some_and(|end| end.place == action.place);
             let is_add = action.place == add.place;
-            let stands = match action.step {
-                _ if is_add => (in_from, 1),
-                _ if is_end => (out_from, 3),
-                Step::Is(true) => (action.from.max(in_from), 2),
-                _ if action.by == NEVER => continue,
-                _ if action.from <= in_from => (action.from, 0),
-                _ if action.by > out_from => (action.from.max(out_from), 4),
-                _ => return Err(self.covered(action, add, first_seen, end)),
+            let (time, rank) = if is_add {
+                (in_from, RANK_ADD)
+            } else if is_end {
+                (out_from, RANK_REMOVE)
+            } else if action.step == Step::Is(true) {
+                (action.from.max(in_from), RANK_IN)
+            } else if action.by == NEVER {
+                continue;
+            } else if action.from <= in_from {
+                (action.from, RANK_BEFORE)
+            } else if action.by > out_from {
+                (action.from.max(out_from), RANK_AFTER)
+            } else {
+                return Err(self.covered(action, add, first_seen, end));
             };
-            placements.push((stands.0, stands.1, action.place));
+            placements.push((time, rank, action.place));
         }
         Ok(placements)
     }

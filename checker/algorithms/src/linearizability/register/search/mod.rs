@@ -41,8 +41,10 @@ use super::calls::{Dense, INITIAL, Register, Step};
 
 /// The search checks its budget once in so many steps.
 const STEPS_PER_CHECK: u64 = 1024;
-/// How many configurations the beam search keeps, at first and at most.
-const BEAM: (usize, usize) = (16, 4_096);
+/// How many configurations the beam search keeps at first.
+const BEAM_MIN: usize = 16;
+/// How many it keeps at most.
+const BEAM_MAX: usize = 4_096;
 /// The events between two checkpoints of the beam search.
 const EVENTS_PER_CHECKPOINT: usize = 256;
 
@@ -68,7 +70,7 @@ pub(super) fn search(
 ) -> Result<SearchResult, Exhausted> {
     match beam_search(register, budget, witness)? {
         BeamResult::Decided(found) => Ok(found),
-        BeamResult::Undecided { .. } => exhaustive_search(register, budget, witness),
+        BeamResult::Unknown { .. } => exhaustive_search(register, budget, witness),
     }
 }
 
@@ -77,7 +79,7 @@ pub(super) enum BeamResult {
     /// It is sure.
     Decided(SearchResult),
     /// No configuration in the beam survived the completion of this operation.
-    Undecided { at: usize },
+    Unknown { at: usize },
 }
 
 /// Runs the first pass, which keeps few configurations.
@@ -137,7 +139,7 @@ fn beam<const W: usize>(
         End::Dead { at, possible, is_exact: true } => {
             BeamResult::Decided(SearchResult::NotLinearizable { at, possible })
         }
-        End::Dead { at, .. } => BeamResult::Undecided { at },
+        End::Dead { at, .. } => BeamResult::Unknown { at },
     })
 }
 
@@ -264,14 +266,14 @@ impl<'a, const W: usize> Pass<'a, W> {
     /// the beam for a while.
     fn run_widening(&mut self) -> Result<End, Exhausted> {
         let mut checkpoints: Vec<Checkpoint<W>> = Vec::new();
-        let mut beam = BEAM.0;
+        let mut beam = BEAM_MIN;
         // After this event the beam is narrow again.
         let mut wide_until = 0;
         let mut died_at = 0;
         while self.state.next < self.events.len() {
             let at = self.state.next;
             if at >= wide_until {
-                beam = BEAM.0;
+                beam = BEAM_MIN;
             }
             if at.is_multiple_of(EVENTS_PER_CHECKPOINT)
                 && checkpoints.last().is_none_or(|last| last.next < at)
@@ -281,15 +283,16 @@ impl<'a, const W: usize> Pass<'a, W> {
                 checkpoints.push(Checkpoint { next: at, frontier, is_exact: *is_exact });
             }
             let Some(end) = self.advance(beam)? else { continue };
-            let exact = matches!(end, End::Dead { is_exact: true, .. });
-            if exact || beam >= BEAM.1 && at <= died_at {
+            let is_exact = matches!(end, End::Dead { is_exact: true, .. });
+            let is_stuck = beam >= BEAM_MAX && at <= died_at;
+            if is_exact || is_stuck {
                 return Ok(end);
             }
             // After repeated failures around the same event, return further and widen more.
-            beam = if at <= died_at + EVENTS_PER_CHECKPOINT { beam * 4 } else { BEAM.0 * 4 };
+            beam = if at <= died_at + EVENTS_PER_CHECKPOINT { beam * 4 } else { BEAM_MIN * 4 };
             died_at = died_at.max(at);
             wide_until = at + EVENTS_PER_CHECKPOINT;
-            let back = (beam / BEAM.0).min(checkpoints.len() - 1);
+            let back = (beam / BEAM_MIN).min(checkpoints.len() - 1);
             checkpoints.truncate(checkpoints.len() - back.min(checkpoints.len() - 1));
             let Some(checkpoint) = checkpoints.last() else { return Ok(end) };
             self.state = self.restore(checkpoint);

@@ -145,6 +145,6 @@ impl Gaps {
         let highest = self.begun_before.partition_point(|begun| *begun <= completed) - 1;
         let gap =
             if self.values.get(lowest)? == &value { self.next_change[lowest] } else { lowest };
-        (gap <= highest).then_some(gap)
+        if gap <= highest { Some(gap) } else { None }
     }
 }

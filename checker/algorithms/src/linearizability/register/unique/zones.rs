@@ -42,11 +42,13 @@ impl Cluster {
 
     /// Adds operations on the same value. Returns nothing if it is written twice.
     fn merge(&mut self, other: Self) -> Option<()> {
-        (self.written.max(other.written) == NEVER).then(|| {
-            self.written = self.written.min(other.written);
-            self.first = self.first.min(other.first);
-            self.last = self.last.max(other.last);
-        })
+        if self.written.max(other.written) != NEVER {
+            return None;
+        }
+        self.written = self.written.min(other.written);
+        self.first = self.first.min(other.first);
+        self.last = self.last.max(other.last);
+        Some(())
     }
 
     fn left_end(&self) -> u32 {
@@ -77,7 +79,7 @@ pub(in super::super) enum Zones {
     /// Two values must each precede the other. These are the places of their operations.
     Conflict(Vec<u32>),
     /// It is wrong in another way, or the algorithm does not apply.
-    Undecided,
+    Unknown,
 }
 
 /// Tests whether a register is linearizable.
@@ -90,9 +92,9 @@ pub(in super::super) fn zones(functions: &[Function], object: &Object<'_>, event
     match all.gather(functions, operations()).map(|()| all.follow(events)) {
         Some(Ok(())) => Zones::Valid,
         Some(Err(writes)) if all.taken().all(|(_, cluster)| cluster.is_written_in_time()) => {
-            operations_on(object, writes).map_or(Zones::Undecided, Zones::Conflict)
+            operations_on(object, writes).map_or(Zones::Unknown, Zones::Conflict)
         }
-        _ => Zones::Undecided,
+        _ => Zones::Unknown,
     }
 }
 
@@ -104,8 +106,11 @@ fn operations_on(object: &Object<'_>, writes: Conflict) -> Option<Vec<u32>> {
         let write = operations.find(|operation| operation.invoked + 1 == written);
         write.map_or(ValueId::NIL, |write| write.value)
     });
+    if !one.is_scalar() || !other.is_scalar() {
+        return None;
+    }
     let on_them = object.iter().filter(|(_, operation)| [one, other].contains(&operation.value));
-    (one.is_scalar() && other.is_scalar()).then(|| on_them.map(|(place, _)| place).collect())
+    Some(on_them.map(|(place, _)| place).collect())
 }
 
 /// Tests all registers of a history at once, if their operations rarely overlap or no value is
@@ -149,7 +154,9 @@ impl Clusters {
     /// Allocates clusters for this many operations.
     fn new(count: usize, is_keyed: bool) -> Self {
         let mut keys = Vec::with_capacity(if is_keyed { count } else { 0 });
-        keys.extend(is_keyed.then_some(NEVER));
+        if is_keyed {
+            keys.push(NEVER);
+        }
         Self {
             clusters: Vec::with_capacity(count),
             keys,
@@ -224,6 +231,7 @@ impl Clusters {
         self.clusters.get_mut(place)
     }
 
+    /// Checks the order of the clusters of each register. Returns the first conflict.
     fn follow(&self, events: usize) -> Result<(), Conflict> {
         let mut orders = vec![Order::START; self.initial.len()];
         // The initial value comes first.
@@ -327,7 +335,8 @@ impl Order {
 
     fn take(&mut self, cluster: &Cluster) -> Result<(), Conflict> {
         let Cluster { first, last, written } = self.furthest;
-        if !cluster.is_written_in_time() || first < cluster.last && cluster.first < last {
+        let must_precede_each_other = || first < cluster.last && cluster.first < last;
+        if !cluster.is_written_in_time() || must_precede_each_other() {
             return Err([written, cluster.written]);
         }
         let ends_later = cluster.last > cluster.first.max(last);

@@ -95,18 +95,22 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
             let decision = self.decide(&operations, &context, budget, with_order)?;
             Ok((decision, context.branches.get()))
         };
+
         let places: Vec<_> = object.iter().map(|(place, _)| place).collect();
         let is_open_ended = |f: &str| self.specification.is_open_ended(f);
         let Some(guesses) = self.exchanges.guesses(places.iter().copied(), is_open_ended) else {
-            return match decide(Approximation::Exact, true)? {
-                (decision, false) => Ok(decision),
-                (_, true) => Ok(decide(Approximation::Exact, false)?.0),
-            };
+            let (decision, has_branched) = decide(Approximation::Exact, true)?;
+            if !has_branched {
+                return Ok(decision);
+            }
+            let (decision, _) = decide(Approximation::Exact, false)?;
+            return Ok(decision);
         };
         if let Ok((invalid @ Decision::Invalid(_), _)) = decide(Approximation::Over, false) {
             return Ok(invalid);
         }
-        Ok(decide(Approximation::Under(guesses), false)?.0)
+        let (decision, _) = decide(Approximation::Under(guesses), false)?;
+        Ok(decision)
     }
 
     fn read(&self, object: &Object<'_>) -> Operations<'a> {
@@ -159,12 +163,13 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
             }
             SearchResult::NotLinearizable { at, possible } => {
                 if let Some(trouble) = trouble {
-                    return Ok(Decision::Undecided(trouble));
+                    return Ok(Decision::Unknown(trouble));
                 }
                 if let Approximation::Under(_) = context.approximation {
-                    return Ok(Decision::Undecided(self.no_guess_fits(&whole)));
+                    return Ok(Decision::Unknown(self.no_guess_fits(&whole)));
                 }
-                Decision::Invalid(Box::new(self.convict(operations, &whole, at, &possible, budget)))
+                let refutation = self.refute(operations, &whole, at, &possible, budget);
+                Decision::Invalid(Box::new(refutation))
             }
         })
     }
@@ -201,6 +206,7 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
         if calls.len() > SHRUNK_MAX || is_only_fault(at as usize)? {
             return None;
         }
+
         let is_suspect = |index: &usize| {
             let call = &calls[*index];
             *index != at as usize && call.is_certain() && core.contains(&call.operation)
@@ -228,7 +234,7 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
     }
 
     /// Builds the refutation. `at` is the operation whose completion no order explains.
-    fn convict(
+    fn refute(
         &self,
         operations: &Operations<'_>,
         whole: &Calls<StateSets<'_, S>>,
@@ -285,8 +291,9 @@ fn core<S: Specification + ?Sized>(
         calls.sort_unstable_by_key(|call| call.invoked);
         calls
     };
-    let probes =
-        Cell::new(if changes.len() + witnesses.len() > SHRUNK_MAX { 0 } else { PROBES_MAX });
+
+    let is_too_large = changes.len() + witnesses.len() > SHRUNK_MAX;
+    let probes = Cell::new(if is_too_large { 0 } else { PROBES_MAX });
     let budget = budget.with_steps(STEPS_PER_PROBE);
     let impossible = |witnesses: Vec<u32>| {
         probes.set(probes.get().checked_sub(1)?);
@@ -297,8 +304,9 @@ fn core<S: Specification + ?Sized>(
         let is_stuck = matches!(found, Ok(SearchResult::NotLinearizable { .. }));
         // With fewer readers there are more states, and the specification may fail in one of them.
         let is_complete = context.trouble.take().is_none();
-        (is_stuck && is_complete).then_some(Core { witnesses, part: () })
+        if is_stuck && is_complete { Some(Core { witnesses, part: () }) } else { None }
     };
+
     let least = impossible(vec![]).or_else(|| {
         let few = try_recent(&witnesses, impossible)?;
         Some(minimize(few, impossible))

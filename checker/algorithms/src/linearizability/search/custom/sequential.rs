@@ -24,8 +24,10 @@ const STEPS_PER_CHECK: u64 = 256;
 /// tests do so at once, so that the oracle covers it.
 const LONG_SEARCH: usize = if cfg!(test) { 2 } else { 2_048 };
 
-/// The most steps of the specification, and bytes of states, for listing all states.
-const CLOSURE_MAX: (usize, usize) = (if cfg!(test) { 40 } else { 100_000 }, 16 << 20);
+/// The most steps of the specification for listing all states.
+const CLOSURE_STEPS_MAX: usize = if cfg!(test) { 40 } else { 100_000 };
+/// The most bytes of states for the same.
+const CLOSURE_BYTES_MAX: usize = 16 << 20;
 
 /// How far each client is, and the state of the object.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -72,7 +74,8 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
     fn run(mut self, budget: &Budget) -> Result<SearchResult<StateSets<'a, S>>, Exhausted> {
         let done = vec![0; self.clients.len()].into();
         let first = Configuration { done, state: self.whole.specification.initial() };
-        let mut farthest = (0, first.clone());
+        let mut farthest = first.clone();
+        let mut farthest_count = 0;
         let mut pending = vec![(first, NONE)];
         let mut bytes = 0;
         while let Some((mut at, mut last)) = pending.pop() {
@@ -92,10 +95,12 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
             {
                 return Ok(refuted);
             }
-            let count = at.done.iter().map(|done| u64::from(*done)).sum();
-            if count > farthest.0 {
-                farthest = (count, at.clone());
+            let count: u64 = at.done.iter().map(|done| u64::from(*done)).sum();
+            if count > farthest_count {
+                farthest = at.clone();
+                farthest_count = count;
             }
+
             let mut next: Vec<_> = self.next(&at).collect();
             next.sort_unstable_by_key(|call| {
                 std::cmp::Reverse(self.whole.calls[*call as usize].invoked)
@@ -108,7 +113,8 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
                 }
             }
         }
-        let (_, Configuration { done, state }) = farthest;
+
+        let Configuration { done, state } = farthest;
         let left = self.clients.iter().zip(&done).filter_map(|(own, done)| own.get(*done as usize));
         let at = left.copied().min_by_key(|call| self.whole.calls[*call as usize].completed);
         Ok(SearchResult::NotLinearizable { at: at.unwrap_or_default(), possible: vec![state] })
@@ -126,7 +132,7 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
         let found = self.refute_by_closure();
         let is_complete = trouble.replace(earlier).is_none();
         budget.check(0, 0, 0)?;
-        Ok(found.filter(|_| is_complete))
+        Ok(if is_complete { found } else { None })
     }
 
     fn refute_by_closure(&self) -> Option<SearchResult<StateSets<'a, S>>> {
@@ -141,10 +147,14 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
             for (kind, fits) in kinds.iter().zip(&mut fits) {
                 let next = specification.step(&state, kind);
                 *fits |= next.is_some();
-                let Some(new) = next.filter(|next| seen.insert(next.clone())) else { continue };
+                let Some(new) = next else { continue };
+                let is_new = seen.insert(new.clone());
+                if !is_new {
+                    continue;
+                }
                 bytes += StateSets::<S>::bytes(&new);
                 possible.push(new);
-                if possible.len() * kinds.len() > CLOSURE_MAX.0 || bytes > CLOSURE_MAX.1 {
+                if possible.len() * kinds.len() > CLOSURE_STEPS_MAX || bytes > CLOSURE_BYTES_MAX {
                     return None;
                 }
             }
@@ -189,9 +199,13 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
 
     /// Returns the operations up to a step.
     fn order(&self, last: usize) -> Vec<u32> {
-        let before = |step: &usize| Some(self.steps[*step].1).filter(|before| *before != NONE);
-        let steps = std::iter::successors(Some(last).filter(|last| *last != NONE), before);
-        let mut order: Vec<_> = steps.map(|step| self.steps[step].0).collect();
+        let mut order = Vec::new();
+        let mut step = last;
+        while step != NONE {
+            let (call, before) = self.steps[step];
+            order.push(call);
+            step = before;
+        }
         order.reverse();
         order
     }

@@ -173,9 +173,12 @@ pub(in super::super::super) struct Possible<T> {
 impl<T: Clone + Eq + Hash> Possible<T> {
     /// Returns nothing if there is no state. Sorted, so that equal sets are equal.
     pub(super) fn of(mut states: Vec<T>, bytes: impl Fn(&T) -> usize) -> Option<Self> {
+        if states.is_empty() {
+            return None;
+        }
         sort_and_dedup(&mut states);
         let bytes = states.iter().map(bytes).sum();
-        (!states.is_empty()).then_some(Self { states, bytes })
+        Some(Self { states, bytes })
     }
 }
 

@@ -193,7 +193,8 @@ impl<'a> Explainer<'a> {
         reached[0] = true;
         for at in 0..seen.len() {
             let fits = |piece: &&&Change<'_>| {
-                (at == 0 || !piece.is_put()) && seen[at..].starts_with(piece.text.as_bytes())
+                let may_begin_here = at == 0 || !piece.is_put();
+                may_begin_here && seen[at..].starts_with(piece.text.as_bytes())
             };
             if reached[at] {
                 let ends = pieces.iter().filter(fits).map(|piece| at + piece.text.len());
@@ -281,7 +282,9 @@ impl<'a> Explainer<'a> {
         found.shared_sort_by_key(|change| self.seen.find(&change.text));
         let mut latest: Option<&Change<'_>> = None;
         for change in found {
-            if let Some(first) = latest.filter(|first| precedes(change.view, first.view)) {
+            if let Some(first) = latest
+                && precedes(change.view, first.view)
+            {
                 let sentence = format!(
                     "{} comes before {} in the string, but was written after it: {}; {}.",
                     shown(&first.text),

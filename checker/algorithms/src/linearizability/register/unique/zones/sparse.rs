@@ -28,7 +28,10 @@ pub(super) fn test(functions: &[Function], history: &History) -> Option<usize> {
         }
     }
     registers.iter_mut().try_for_each(Register::end_stretch)?;
-    registers.iter().all(|it| !it.has_wrong_read).then_some(registers.len())
+    if registers.iter().any(|register| register.has_wrong_read) {
+        return None;
+    }
+    Some(registers.len())
 }
 
 struct Register {
@@ -73,13 +76,14 @@ impl Register {
         let mut clusters = Vec::with_capacity(self.stretch.len() + 2);
         clusters.push((self.value, Cluster::INITIAL));
         for (value, operation) in self.stretch.drain(..).chain([self.latest]) {
-            match clusters.iter_mut().find(|known| known.0 == value) {
+            match clusters.iter_mut().find(|(known, _)| *known == value) {
                 Some((_, cluster)) => cluster.merge(operation)?,
                 None => clusters.push((value, operation)),
             }
         }
         clusters.sort_unstable_by_key(|(_, cluster)| cluster.left_end());
-        self.value = self.latest.0;
+        let (latest_value, _) = self.latest;
+        self.value = latest_value;
         let mut order = Order::START;
         clusters.iter().try_for_each(|(_, cluster)| order.take(cluster).ok())
     }

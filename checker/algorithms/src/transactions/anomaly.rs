@@ -103,8 +103,8 @@ impl Anomaly {
     /// Parallel snapshot isolation forbids exactly the cycles with at most one anti-dependency
     /// (Cerone and Gotsman 2018).
     pub fn all_ruled_out(self) -> RuledOut {
-        let psi = (self == Self::Cycle(Shape::GSingle, Order::Plain))
-            .then_some(ParallelSnapshotIsolation);
+        let is_g_single = self == Self::Cycle(Shape::GSingle, Order::Plain);
+        let psi = is_g_single.then_some(ParallelSnapshotIsolation);
         RuledOut::from_weakest(self.rules_out().iter().copied().chain(psi))
     }
 

@@ -54,7 +54,8 @@ impl Budget {
     /// Spends steps. After a failure none are left.
     #[inline]
     pub(super) fn spend(&mut self, steps: u64) -> Result<(), LimitReached> {
-        if steps > self.steps % STEPS_PER_CHECK && (steps > self.steps || self.is_late()) {
+        let is_check_due = steps > self.steps % STEPS_PER_CHECK;
+        if is_check_due && (steps > self.steps || self.is_late()) {
             self.steps = 0;
             return Err(LimitReached);
         }

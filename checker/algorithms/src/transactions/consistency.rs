@@ -187,17 +187,19 @@ const TABLE: [Row; 29] = [
 impl Consistency {
     /// Lists all models, weaker ones before those that imply them.
     pub fn all() -> impl DoubleEndedIterator<Item = Self> {
-        TABLE.iter().map(|row| row.0)
+        TABLE.iter().map(|(model, ..)| *model)
     }
 
     /// Returns its name on the command line and in reports.
     pub fn name(self) -> &'static str {
-        self.row().1
+        let (_, name, ..) = *self.row();
+        name
     }
 
     /// Returns the models that it directly implies.
     pub fn implies(self) -> &'static [Self] {
-        self.row().3
+        let (.., implied) = *self.row();
+        implied
     }
 
     /// Whether it is the other model or implies it.
@@ -206,14 +208,15 @@ impl Consistency {
     }
 
     /// Returns the anomalies that the model forbids and the check does not search for.
-    #[deprecated(note = "every model is judged by its whole definition")]
+    #[deprecated(note = "every model is checked by its whole definition")]
     pub fn unchecked(self, _: Model) -> Option<&'static str> {
         None
     }
 
     /// Returns the model as a list.
     pub(super) fn alone(self) -> &'static [Self] {
-        std::slice::from_ref(&self.row().0)
+        let (model, ..) = self.row();
+        std::slice::from_ref(model)
     }
 
     fn row(self) -> &'static Row {
@@ -232,9 +235,10 @@ impl FromStr for Consistency {
 
     fn from_str(name: &str) -> Result<Self, String> {
         let is_called = |row: &&Row| {
-            row.1 == name || row.2.iter().any(|other| other.eq_ignore_ascii_case(name))
+            let (_, own_name, other_names, _) = **row;
+            own_name == name || other_names.iter().any(|other| other.eq_ignore_ascii_case(name))
         };
-        TABLE.iter().find(is_called).map(|row| row.0).ok_or_else(|| {
+        TABLE.iter().find(is_called).map(|(model, ..)| *model).ok_or_else(|| {
             let known: Vec<_> = Self::all().map(Self::name).collect();
             format!("unknown consistency model `{name}`; expected one of {}", known.join(", "))
         })

@@ -30,9 +30,11 @@ pub(super) fn explain(
     shown.extend(witnesses.iter().map(|(_, reader)| *reader));
     shown.sort_unstable();
     shown.dedup();
+
     let mut steps = explanation.steps();
     steps.extend(witnesses.iter().map(|(key, reader)| explanation.witness(*key, *reader)));
-    let key = (found.key != ValueId::NIL).then(|| transactions.history.values().words(found.key));
+    let has_key = found.key != ValueId::NIL;
+    let key = has_key.then(|| transactions.history.values().words(found.key));
     Violation {
         fingerprint: explanation.fingerprint(),
         summary: explanation.summary(),
@@ -51,21 +53,28 @@ fn witnesses(
     found: &FoundAnomaly,
     contradiction: Option<&Contradiction>,
 ) -> Vec<(ValueId, u32)> {
-    let cases = contradiction.filter(|_| found.cycle.is_empty()).map_or(&[][..], |of| &of.cycles);
+    if transactions.model != Model::ListAppend {
+        return Vec::new();
+    }
+
+    let cases: &[Assumed] = match contradiction {
+        Some(contradiction) if found.cycle.is_empty() => &contradiction.cycles,
+        _ => &[],
+    };
     let edges = found.cycle.iter().chain(cases.iter().flat_map(|case| &case.cycle));
     let overwritten = edges.filter(|edge| edge.kind == Dependency::WriteWrite);
-    let reordered =
-        (found.anomaly == Anomaly::ReorderedAppends).then_some((found.key, found.value));
+    let is_reordered = found.anomaly == Anomaly::ReorderedAppends;
+    let reordered = is_reordered.then_some((found.key, found.value));
     let versions = overwritten.map(|edge| (edge.key, edge.value)).chain(reordered);
+
     let witness = |(key, value): (ValueId, ValueId)| {
         let (reader, longest) = longest_read(transactions, 0..transactions.len() as u32, key)?;
         let needed = &longest[..=longest.iter().position(|element| *element == value)?];
         let own = longest_read(transactions, found.transactions.iter().copied(), key);
-        own.is_none_or(|(_, list)| !list.starts_with(needed)).then_some((key, reader))
+        let is_shown = own.is_some_and(|(_, list)| list.starts_with(needed));
+        if is_shown { None } else { Some((key, reader)) }
     };
-    let is_list = transactions.model == Model::ListAppend;
-    let witnesses: BTreeSet<_> =
-        versions.filter(|_| is_list).take(WITNESSES_MAX).filter_map(witness).collect();
+    let witnesses: BTreeSet<_> = versions.take(WITNESSES_MAX).filter_map(witness).collect();
     witnesses.into_iter().collect()
 }
 
@@ -97,8 +106,9 @@ fn cycle(history: &History, found: &FoundAnomaly, shown: &[u32]) -> Vec<Dependen
     let edges = found.cycle.iter().enumerate();
     let report = |(at, edge): (usize, &Edge)| {
         let next = found.cycle[(at + 1) % found.cycle.len()].from;
-        let [from, to] = [edge.from, next].map(|place| shown.binary_search(&place).ok());
-        Some(DependencyReport { from: from?, to: to?, label: label(history, edge) })
+        let from = shown.binary_search(&edge.from).ok()?;
+        let to = shown.binary_search(&next).ok()?;
+        Some(DependencyReport { from, to, label: label(history, edge) })
     };
     edges.filter_map(report).collect()
 }
@@ -216,6 +226,7 @@ impl Explanation<'_> {
         steps
     }
 
+    /// Gives the reason for an edge. `from` and `to` are the numbers of its transactions.
     fn because(&self, edge: &Edge, from: usize, to: usize) -> String {
         let key = self.words(edge.key);
         let value = self.words(edge.value);
@@ -263,9 +274,14 @@ impl Explanation<'_> {
         let mut steps: Vec<_> = places.map(|(at, place)| self.introduce(at + 1, *place)).collect();
         let key = self.words(found.key);
         let value = self.words(found.value);
+        if let Some((_, stray)) = self.transactions.stray_row {
+            steps.push(format!(
+                "A scan of T1 returned key {key} {}, which no state explains.",
+                stray.how
+            ));
+            return steps;
+        }
         steps.push(match found.anomaly {
-            _ if let Some((_, stray)) = self.transactions.stray_row => format!(
-                "A scan of T1 returned key {key} {}, which no state explains.", stray.how),
             Anomaly::ThinAir => format!("T1 read {value} of key {key}, which no transaction wrote."),
             Anomaly::DuplicateElements => format!("T1 read {value} twice in key {key}, though it was appended once."),
             Anomaly::CyclicVersions => format!("By the reads and writes of these transactions a version of key {key} comes both before and after another."),

@@ -22,7 +22,7 @@ pub struct Findings {
     pub ruled_out: RuledOut,
 }
 
-/// The same with a report that can grow.
+/// The unreleased form of [`Findings`]. Its [`Report`] can gain fields, unlike a [`CheckReport`].
 pub struct Results {
     pub report: Report,
     pub proofs: Vec<ObjectProof>,

@@ -89,7 +89,7 @@ pub(super) fn record_lost_updates(
     anomalies: &mut Anomalies,
 ) {
     let mut lost: Vec<_> = seen.into_iter().filter(|(_, places)| places.len() > 1).collect();
-    lost.sort_unstable_by(|a, b| a.1.cmp(&b.1));
+    lost.sort_unstable_by(|(_, places), (_, others)| places.cmp(others));
     for ((key, value), places) in lost {
         anomalies.record(Anomaly::LostUpdate, transactions.keys[key as usize], value, &places);
     }
@@ -208,6 +208,7 @@ impl<'a> Lists<'a> {
         }
     }
 
+    /// Takes the order of a list from its longest read, and records the anomalies of its elements.
     fn place_elements(&mut self, read: &Read<'a>) {
         let key = read.key as usize;
         self.orders[key] = Cow::Borrowed(read.elements);
@@ -242,6 +243,7 @@ impl<'a> Lists<'a> {
                 }
             }
         }
+
         if !repeated.is_empty() {
             let once = read.elements.iter().enumerate().filter(|(at, _)| !repeated.contains(at));
             self.orders[key] = once.map(|(_, value)| *value).collect();
@@ -310,6 +312,7 @@ impl<'a> Lists<'a> {
         self.versions.number(key, value).map_or(NONE, |version| self.positions[version as usize])
     }
 
+    /// Adds the arcs that follow from the order of each list and from the reads.
     fn connect(&mut self) {
         for key in 0..self.orders.len() as u32 {
             self.connect_writes(key);

@@ -62,7 +62,9 @@ pub(super) fn with_own_writes(
             return (at, micro, micros[..at].iter().rposition(|it| it.writes(micro.key)));
         }
         let own = writes.iter().copied().rfind(|write| micros[*write].key == micro.key);
-        writes.extend((micro.action == Action::Write).then_some(at));
+        if micro.action == Action::Write {
+            writes.push(at);
+        }
         (at, micro, own)
     })
 }
@@ -101,7 +103,7 @@ impl<'a> Transactions<'a> {
         let mut reader = Reader::new(history, model);
         let mut starts = Vec::with_capacity(history.operations().len() + 1);
         let txn = history.function("txn");
-        let mut stray_row = None;
+        let mut stray_row: Option<(u32, StrayRow)> = None;
         for (place, operation) in (0..).zip(history.operations()) {
             starts.push(reader.micros.len() as u32);
             let read = if Some(operation.function) == txn {
@@ -113,7 +115,11 @@ impl<'a> Transactions<'a> {
                 let line = history.line(operation.invoked as usize);
                 predicate_read(history).unwrap_or(InvalidTransaction { line, reason })
             })?;
-            stray_row = stray_row.or_else(|| Some((place, reader.key_space.as_ref()?.stray_row?)));
+            if stray_row.is_none()
+                && let Some(key_space) = &reader.key_space
+            {
+                stray_row = key_space.stray_row.map(|stray| (place, stray));
+            }
         }
         starts.push(reader.micros.len() as u32);
         let operations = Cow::Borrowed(history.operations());
@@ -390,6 +396,7 @@ impl<'a> Reader<'a> {
         Some(action)
     }
 
+    /// Returns the number of a key. A new key gets the next one.
     fn rank(&mut self, key: ValueId) -> u32 {
         let next = self.keys.len() as u32;
         let rank = *self.ranks.entry(key).or_insert(next);

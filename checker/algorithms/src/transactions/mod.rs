@@ -107,14 +107,15 @@ fn check_within(
 ) -> Result<Results, InvalidTransaction> {
     let transactions = Transactions::of(history, model)?;
     let case = Case { transactions, consistency };
-    if (0..case.transactions.len() as u32)
-        .all(|place| case.transactions.outcome(place) != Outcome::Ok)
-    {
+    let is_ok = |place: u32| case.transactions.outcome(place) == Outcome::Ok;
+    let has_success = (0..case.transactions.len() as u32).any(is_ok);
+    if !has_success {
         return Ok(case.unknown("no transaction succeeded, so the result is unknown".into()));
     }
     if let Some((place, stray)) = case.transactions.stray_row {
         let mut anomalies = Anomalies::default();
-        anomalies.record(stray.anomaly, stray.row.0, stray.row.1, &[place]);
+        let (key, value) = stray.row;
+        anomalies.record(stray.anomaly, key, value, &[place]);
         return Ok(case.findings(Search { anomalies: anomalies.found, ..Search::default() }));
     }
     Ok(case.check(assumptions, budget).unwrap_or_else(|twice| {
@@ -151,9 +152,11 @@ pub fn is_violated(
         let order = order::in_real_time(&case.transactions, &graph, &found.live);
         Some(!found.is_cut && order.is_none())
     };
-    consistency == Consistency::StrictSerializable && is_cyclic() == Some(true)
-        || check_within(history, model, consistency, Assumptions::default(), budget)
-            .is_ok_and(|findings| findings.report.verdict == Verdict::Invalid)
+    if consistency == Consistency::StrictSerializable && is_cyclic() == Some(true) {
+        return true;
+    }
+    check_within(history, model, consistency, Assumptions::default(), budget)
+        .is_ok_and(|findings| findings.report.verdict == Verdict::Invalid)
 }
 
 /// A check of transactions against a consistency model.
@@ -203,7 +206,7 @@ impl Search {
 enum LevelResult {
     Holds,
     Violated(Contradiction),
-    Undecided,
+    Unknown,
     /// The search for the deletes that reads of null saw reached its limit.
     UnknownSources,
 }
@@ -275,6 +278,7 @@ impl Case<'_> {
         }
     }
 
+    /// Searches the graph of dependencies for an order in real time, or else for cycles.
     fn search(&self, dependencies: Dependencies, budget: Budget) -> Search {
         let Dependencies { arcs, live, exact, is_cut, mut anomalies } = dependencies;
         if is_cut {
@@ -289,6 +293,7 @@ impl Case<'_> {
                 ..Search::default()
             };
         }
+
         let graph = Graph::of(self.transactions.len(), &arcs);
         drop(arcs);
         let any_dependency = !graph.arcs().is_empty();
@@ -300,6 +305,7 @@ impl Case<'_> {
         if anomalies.found.is_empty() && in_time.is_some() {
             return Search { order: in_time.filter(is_witness), ..search };
         }
+
         match self.transactions.model {
             Model::RwRegister => registers::lost_updates(&self.transactions, &mut anomalies),
             _ => lists::lost_updates(&self.transactions, &mut anomalies),
@@ -324,13 +330,14 @@ impl Case<'_> {
     fn order_versions(&self, versions: &Versions, search: &mut Search, budget: Budget) {
         let Some(isolation) = Isolation::of(self.consistency) else { return };
         let is_list = self.transactions.model == Model::ListAppend;
-        if is_list && !isolation.has_snapshots()
-            || search.order.is_some()
-            || !search.any_dependency
-            || self.violated(search).next().is_some()
-        {
+        if is_list && !isolation.has_snapshots() {
             return;
         }
+        let is_open = search.order.is_none() && self.violated(search).next().is_none();
+        if !is_open || !search.any_dependency {
+            return;
+        }
+
         match polygraph::decide(&self.transactions, versions, &search.live, isolation, budget) {
             OrderResult::Order(order) => {
                 search.order = Some(order);
@@ -341,8 +348,8 @@ impl Case<'_> {
                 search.level = Some(LevelResult::Violated(contradiction));
             }
             // Without open orders of versions, the search for cycles was complete.
-            OrderResult::Undecided if search.exact && !is_list => {}
-            OrderResult::Undecided => search.level = Some(LevelResult::Undecided),
+            OrderResult::Unknown if search.exact && !is_list => {}
+            OrderResult::Unknown => search.level = Some(LevelResult::Unknown),
         }
     }
 
@@ -365,7 +372,7 @@ impl Case<'_> {
                 // The search for cycles did the rest.
                 Decision::Holds if *consistency == Consistency::StrongReadCommitted => return,
                 Decision::Holds => LevelResult::Holds,
-                Decision::Undecided => LevelResult::Undecided,
+                Decision::Unknown => LevelResult::Unknown,
                 Decision::Forbidden(found) => {
                     search.anomalies.extend(found);
                     return;

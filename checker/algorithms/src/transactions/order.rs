@@ -124,10 +124,12 @@ pub(super) fn explains_registers(transactions: &Transactions<'_>, order: &[u32])
         transactions.micros(*place).iter().all(|micro| {
             let value = &mut state[micro.key as usize];
             match micro.action {
-                Action::Write => *value = micro.value,
-                Action::Read => return !reads_count || *value == micro.value,
+                Action::Write => {
+                    *value = micro.value;
+                    true
+                }
+                Action::Read => !reads_count || *value == micro.value,
             }
-            true
         })
     })
 }
@@ -184,7 +186,8 @@ impl<P: Precedence> Kahn<P> {
         while let Some(place) = free.pop() {
             order.push(place);
             precedence.take_effect(place, &mut |next| release(next, free));
-            if let Some(next) = Some(followers[place as usize]).filter(|next| *next != NONE) {
+            let next = followers[place as usize];
+            if next != NONE {
                 release(next, free);
             }
         }
@@ -195,6 +198,7 @@ impl<P: Precedence> Kahn<P> {
     }
 
     fn finish(self) -> Option<Vec<u32>> {
-        (self.order.len() == self.live).then_some(self.order)
+        let is_complete = self.order.len() == self.live;
+        is_complete.then_some(self.order)
     }
 }

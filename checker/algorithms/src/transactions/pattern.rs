@@ -109,10 +109,10 @@ impl Pattern {
         match self.shape {
             Shape::G0 => Some(kept),
             Shape::G1c if arc.kind == Dependency::WriteRead => Some(kept | ONE),
-            Shape::GSingle if anti => (state & ONE == 0).then_some(kept | ONE),
-            Shape::GNonadjacent if anti => {
-                (state & LAST == 0).then_some(kept | LAST | ONE | second)
-            }
+            Shape::GSingle if anti && state & ONE != 0 => None,
+            Shape::GSingle if anti => Some(kept | ONE),
+            Shape::GNonadjacent if anti && state & LAST != 0 => None,
+            Shape::GNonadjacent if anti => Some(kept | LAST | ONE | second),
             Shape::G2 if anti => Some(kept | LAST | in_a_row),
             // Every cycle of this shape can be rotated so that it begins with two in a row.
             Shape::G2 if !self.timed && state & LAST != 0 && state & TWO == 0 => None,
@@ -142,8 +142,11 @@ impl Pattern {
                         kind,
                         rests_on,
                     };
-                    let next = self.step(state, &arc);
-                    states.all.extend(next.filter(|next| !states.all.contains(next)));
+                    if let Some(next) = self.step(state, &arc)
+                        && !states.all.contains(&next)
+                    {
+                        states.all.push(next);
+                    }
                 }
             }
             at += 1;
@@ -154,12 +157,15 @@ impl Pattern {
     /// Whether the arcs so far complete the pattern.
     pub(super) fn accepts(self, state: State) -> bool {
         let has = |bit: State| state & bit != 0;
-        has(MARK)
-            && match self.shape {
-                Shape::G0 => true,
-                Shape::G1c | Shape::GSingle => has(ONE),
-                Shape::GNonadjacent => has(TWO) && (self.timed || !has(LAST)),
-                Shape::G2 => has(TWO),
-            }
+        if !has(MARK) {
+            return false;
+        }
+        match self.shape {
+            Shape::G0 => true,
+            Shape::G1c | Shape::GSingle => has(ONE),
+            Shape::GNonadjacent if self.timed => has(TWO),
+            Shape::GNonadjacent => has(TWO) && !has(LAST),
+            Shape::G2 => has(TWO),
+        }
     }
 }

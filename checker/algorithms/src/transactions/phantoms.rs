@@ -24,8 +24,10 @@ pub(super) fn check(
 ) -> Result<Search, DuplicateWrite> {
     let check = |with_gaps: bool, consistency, budget| {
         let all = &case.transactions;
-        let transactions =
-            all.select(&all.places(), |_, it| (with_gaps || !it.is_gap).then_some(it.value));
+        let transactions = all.select(&all.places(), |_, micro| {
+            let is_kept = with_gaps || !micro.is_gap;
+            is_kept.then_some(micro.value)
+        });
         Case { transactions, consistency }.check_reads(assumptions, budget)
     };
     if allows_phantoms(case.consistency) {

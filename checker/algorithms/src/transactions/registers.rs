@@ -97,11 +97,16 @@ pub(super) fn lost_updates(transactions: &Transactions<'_>, anomalies: &mut Anom
             continue;
         }
         let micros = transactions.micros(place);
-        for (_, write, own) in with_own_writes(micros).filter(|it| it.1.action == Action::Write) {
+        for (_, write, own) in with_own_writes(micros) {
+            let is_first_write = write.action == Action::Write && own.is_none();
+            if !is_first_write {
+                continue;
+            }
             let first = micros.iter().find(|other| other.key == write.key && !other.is_gap);
-            if let Some(micro) = first.filter(|first| own.is_none() && first.action == Action::Read)
+            if let Some(first) = first
+                && first.action == Action::Read
             {
-                seen.entry((micro.key, micro.value)).or_default().push(place);
+                seen.entry((first.key, first.value)).or_default().push(place);
             }
         }
     }
@@ -176,10 +181,11 @@ impl<'a> Registers<'a> {
             }
             let transactions = self.transactions;
             for micro in transactions.micros(place) {
-                let last = Some(&mut known[micro.key as usize]).filter(|last| last.0 == place);
+                let (toucher, value) = &mut known[micro.key as usize];
+                let last = if *toucher == place { Some(value) } else { None };
                 match (micro.action, last) {
-                    (Action::Write, Some((_, value))) => *value = micro.value,
-                    (Action::Read, Some((_, value))) if *value != micro.value => {
+                    (Action::Write, Some(value)) => *value = micro.value,
+                    (Action::Read, Some(value)) if *value != micro.value => {
                         self.record(Anomaly::Internal, micro, &[place]);
                         // What another transaction wrote was read all the same.
                         if self.versions.writer_of(micro.key, micro.value) != Some(place) {
@@ -206,6 +212,7 @@ impl<'a> Registers<'a> {
         self.check_writer(transaction, micro, version);
     }
 
+    /// Records the anomalies of a read that concern the writer of its version.
     fn check_writer(&mut self, transaction: u32, micro: &Micro, version: u32) {
         if micro.value == ValueId::NIL {
             return;
@@ -250,12 +257,19 @@ impl<'a> Registers<'a> {
             }
             let mut touching =
                 transactions.micros(place).iter().filter(|other| other.key == micro.key);
-            let first = touching.next().filter(|first| first.action == Action::Read);
-            let first = first.filter(|_| transactions.outcome(place) == Outcome::Ok).copied();
-            let read = first.map(|first| self.version(&first)).filter(|read| *read != version);
-            let read = read.unwrap_or(NONE);
+            let read = match touching.next() {
+                Some(first)
+                    if first.action == Action::Read
+                        && transactions.outcome(place) == Outcome::Ok =>
+                {
+                    self.version(first)
+                }
+                _ => NONE,
+            };
+            let read = if read == version { NONE } else { read };
             self.writes.push(Write { key: micro.key, version, transaction: place, read });
         }
+
         self.writes.sort_unstable_by_key(|write| (write.key, write.transaction));
         self.reads.sort_unstable_by_key(|read| (read.version, read.transaction));
         let count = self.versions.len() + self.transactions.keys.len() + self.unwritten.len();
@@ -372,7 +386,9 @@ impl<'a> Registers<'a> {
             certain.entry(pair.key).or_default().push(*pair);
         }
         for ((key, _), version) in &self.unwritten {
-            let (key, after, before) = (*key, *version, self.initial(*key));
+            let key = *key;
+            let before = self.initial(key);
+            let after = *version;
             let pair = Pair { key, before, after, rests_on: Order::Plain, orders_writers: false };
             certain.entry(key).or_default().push(pair);
         }
@@ -402,6 +418,7 @@ impl<'a> Registers<'a> {
         touches
     }
 
+    /// Orders the versions of each key as each process saw them.
     fn in_processes(&self) -> Vec<Pair> {
         let mut touches = self.touches();
         let process = |place: u32| self.transactions.operation(place).process;
@@ -424,6 +441,7 @@ impl<'a> Registers<'a> {
         pairs.collect()
     }
 
+    /// Orders the versions of each key by the real time of their reads and writes.
     fn in_time(&self) -> Vec<Pair> {
         let mut spans: HashMap<(u32, u32), Span, FxBuildHasher> = HashMap::default();
         for (key, item, place) in self.touches() {
@@ -436,8 +454,8 @@ impl<'a> Registers<'a> {
         let mut spans: Vec<_> = spans.into_iter().map(|((key, _), span)| (key, span)).collect();
         spans.sort_unstable_by_key(|(key, span)| (*key, span.item));
         let mut pairs = Vec::new();
-        for of_key in spans.chunk_by(|a, b| a.0 == b.0) {
-            let key = of_key[0].0;
+        for of_key in spans.chunk_by(|(key, _), (next_key, _)| key == next_key) {
+            let (key, _) = of_key[0];
             let mut spans: Vec<_> = of_key.iter().map(|(_, span)| *span).collect();
             successors(&mut spans, |before, after| {
                 pairs.push(Pair {
@@ -452,6 +470,7 @@ impl<'a> Registers<'a> {
         pairs
     }
 
+    /// Adds the arcs that follow from the reads and from the order of versions.
     fn connect(&mut self) {
         self.arcs.reserve(self.reads.len() + 2 * self.pairs.len());
         // They stay behind those that `readers` knows.

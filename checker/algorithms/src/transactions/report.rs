@@ -61,7 +61,7 @@ impl Case<'_> {
             (_, Some(anomaly)) => {
                 Some(format!("a limit was reached before {anomaly} could be ruled out"))
             }
-            (Some(LevelResult::Undecided), _) if search.any_dependency => Some(
+            (Some(LevelResult::Unknown), _) if search.any_dependency => Some(
                 "too many orders of the versions are possible to try them all; a read of each key \
                  in the transactions that write it would decide it, and often a last read of \
                  every key does, or a longer time limit"
@@ -139,19 +139,18 @@ impl Case<'_> {
 }
 
 fn proof(search: &Search, found: &FoundAnomaly) -> Proof {
-    match found.cycle.is_empty() {
-        false if search.phantoms.contains(&found.anomaly) => Proof::Cycle(found.cycle.clone()),
-        _ if matches!(found.anomaly, Anomaly::Contradiction(_)) => {
-            Proof::Core(found.transactions.clone())
-        }
-        true if matches!(found.anomaly, Anomaly::Cycle(..)) => {
-            Proof::Core(found.transactions.clone())
-        }
-        true => Proof::Anomaly {
+    let has_cycle = !found.cycle.is_empty();
+    if has_cycle && search.phantoms.contains(&found.anomaly) {
+        return Proof::Cycle(found.cycle.clone());
+    }
+    match found.anomaly {
+        Anomaly::Contradiction(_) => Proof::Core(found.transactions.clone()),
+        _ if has_cycle => Proof::Cycle(found.cycle.clone()),
+        Anomaly::Cycle(..) => Proof::Core(found.transactions.clone()),
+        _ => Proof::Anomaly {
             name: found.anomaly.name().into(),
             transactions: found.transactions.clone(),
         },
-        false => Proof::Cycle(found.cycle.clone()),
     }
 }
 

@@ -123,7 +123,8 @@ impl<'a> KeySpace<'a> {
         let range = scan.covered_range()?;
         let mut reads: BTreeMap<_, _> = scan.rows.iter().copied().collect();
         self.stray_row = self.stray_row.or_else(|| scan.stray_row());
-        let from_start = self.keys.range((range.0, Unbounded));
+        let (start, _) = range;
+        let from_start = self.keys.range((start, Unbounded));
         for (key, id) in from_start.take_while(|(key, _)| range.contains(*key)) {
             reads.entry(*key).or_insert((*id, ValueId::NIL));
         }
@@ -143,16 +144,23 @@ impl<'a> KeySpace<'a> {
             Some(&[from, to, limit]) => (from, to, values.as_integer(limit)),
             _ => return Err(SYNTAX),
         };
-        let [from, to] =
-            [from, to].map(|id| (id != ValueId::NIL).then(|| self.key(id)).transpose());
+        let bound =
+            |id: ValueId| if id == ValueId::NIL { Ok(None) } else { self.key(id).map(Some) };
         let row = |row: &ValueId| match values.pair(*row) {
-            Some(row) if row.1.is_scalar() && row.1 != ValueId::NIL => Ok((self.key(row.0)?, row)),
+            Some((key, value)) if value.is_scalar() && value != ValueId::NIL => {
+                Ok((self.key(key)?, (key, value)))
+            }
             _ => Err(SYNTAX),
         };
+
         // A scan without bounds or rows needs an order too.
-        self.keys.values().next().map(|first| self.key(*first)).transpose()?;
+        if let Some(first) = self.keys.values().next() {
+            self.key(*first)?;
+        }
+        let start = bound(from)?.map_or(Unbounded, Included);
+        let end = bound(to)?.map_or(Unbounded, Excluded);
         Ok(Scan {
-            range: (from?.map_or(Unbounded, Included), to?.map_or(Unbounded, Excluded)),
+            range: (start, end),
             limit: limit.filter(|limit| *limit > 0).ok_or(SYNTAX)? as usize,
             rows: values.list(rows).ok_or(SYNTAX)?.iter().map(row).collect::<Result<_, _>>()?,
         })
@@ -172,15 +180,16 @@ impl<'a> Scan<'a> {
     /// descending scan or another collation gets an error, and no violation.
     fn covered_range(&self) -> Result<(Bound<Key<'a>>, Bound<Key<'a>>), &'static str> {
         let keys = || self.rows.iter().map(|(key, _)| *key);
+        let (start, end) = self.range;
         let is_reversed = matches!(self.range, (Included(from), Excluded(to)) if from > to);
-        if keys().max().is_some_and(|last| is_reversed || self.range.1 == Excluded(last)) {
+        if keys().max().is_some_and(|last| is_reversed || end == Excluded(last)) {
             return Err("the rows suggest another range: a scan ascends, and excludes its end");
         }
         if keys().any(|key| matches!(key, Key::Text(_)) && !self.range.contains(&key)) {
             return Err("a row is outside the range in byte order: use a binary collation");
         }
         match self.rows.get(self.limit - 1..) {
-            Some([(last, _)]) if keys().is_sorted() => Ok((self.range.0, Included(*last))),
+            Some([(last, _)]) if keys().is_sorted() => Ok((start, Included(*last))),
             Some([_]) => Err("a scan with a limit must return its keys in ascending order"),
             _ => Ok(self.range),
         }
@@ -189,11 +198,15 @@ impl<'a> Scan<'a> {
     fn stray_row(&self) -> Option<StrayRow> {
         let mut seen = BTreeSet::new();
         self.rows.iter().find_map(|&(key, row)| {
-            let (anomaly, how) = match seen.insert(key) {
-                false => (Anomaly::DuplicateElements, "twice"),
-                _ if !self.range.contains(&key) => (Anomaly::ThinAir, "outside its range"),
-                _ if seen.len() > self.limit => (Anomaly::ThinAir, "beyond its limit"),
-                _ => return None,
+            let is_new = seen.insert(key);
+            let (anomaly, how) = if !is_new {
+                (Anomaly::DuplicateElements, "twice")
+            } else if !self.range.contains(&key) {
+                (Anomaly::ThinAir, "outside its range")
+            } else if seen.len() > self.limit {
+                (Anomaly::ThinAir, "beyond its limit")
+            } else {
+                return None;
             };
             Some(StrayRow { row, anomaly, how })
         })

@@ -70,6 +70,7 @@ impl ListStates {
             }
             first.push(begin + elements.len() as u32 + 2);
         }
+
         let latest = vec![NONE; longest.len()];
         let steps = Vec::with_capacity(transactions.steps());
         let mut reader =
@@ -91,7 +92,8 @@ impl ListStates {
         let steps = Rows::of(live.len(), steps.iter().map(|step| (step.transaction, *step)));
         let states = Self { live, steps, readers, writers, open, first };
         let is_certain = |state| states.writers.row(state).len() < 2 || states.is_last(state);
-        (0..count as u32).all(is_certain).then_some(states)
+        let are_all_certain = (0..count as u32).all(is_certain);
+        are_all_certain.then_some(states)
     }
 
     fn is_last(&self, state: u32) -> bool {
@@ -104,15 +106,15 @@ impl ListStates {
         self.steps.all().iter().any(|step| {
             let (reader, writer) = &mut known[step.key as usize];
             let is_other = |known: u32| known != NONE && known != step.transaction;
-            let depends =
-                step.has_read && is_other(*writer) || step.has_written() && is_other(*reader);
+            let reads_from_other = step.has_read && is_other(*writer);
+            let writes_for_other = step.has_written() && is_other(*reader);
             if step.has_read {
                 *reader = step.transaction.min(*reader);
             }
             if step.has_written() {
                 *writer = step.transaction.min(*writer);
             }
-            depends
+            reads_from_other || writes_for_other
         })
     }
 
@@ -212,11 +214,13 @@ impl StepReader<'_> {
                 state => (state, state + 1),
             }
         };
+
+        let is_at_end = |step: &Step| step.to == last || step.to == last - 1;
         let known = self.steps.get_mut(self.latest[key] as usize);
         match known.filter(|step| step.transaction == transaction) {
             // It read all that any transaction saw, and comes before others whose appends no
             // transaction saw.
-            Some(step) if to == NONE && (step.to == last || step.to == last - 1) => step.to = last,
+            Some(step) if to == NONE && is_at_end(step) => step.to = last,
             Some(step) if to == NONE && step.to == NONE => {}
             Some(step) if to != NONE && step.to == from => {
                 step.to = to;

@@ -7,13 +7,15 @@ use super::polygraph::{self, Isolation};
 use super::versions::Versions;
 use super::{Case, Consistency, LevelResult, Search};
 
-/// The steps of a quick search for a level: so many, and more for each micro-operation.
-const QUICK_STEPS: (u64, u64) = (100_000, 32);
+/// The steps of a quick search for a level.
+const QUICK_STEPS: u64 = 100_000;
+/// Its further steps for each transaction and micro-operation.
+const QUICK_STEPS_PER_ITEM: u64 = 32;
 
 impl Case<'_> {
     pub(super) fn quick_steps(&self) -> u64 {
         let items = self.transactions.len() + self.transactions.steps();
-        QUICK_STEPS.0 + QUICK_STEPS.1 * items as u64
+        QUICK_STEPS + QUICK_STEPS_PER_ITEM * items as u64
     }
 
     /// Whether a limit has left the verdict open.
@@ -72,7 +74,7 @@ impl Case<'_> {
         let holds =
             order.is_some() || models.into_iter().take_while(|_| !budget.is_late()).any(has_level);
         if holds {
-            search.order = order.map(|it| it.0);
+            search.order = order.map(|(order, _)| order);
             search.level = Some(LevelResult::Holds);
         }
         holds

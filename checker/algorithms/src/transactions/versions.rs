@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use checker_base::history::{Outcome, ValueId};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 
-use super::micro::Transactions;
+use super::micro::{Action, Micro, Transactions};
 
 /// Stands for the absence of a version, transaction or position.
 pub(super) const NONE: u32 = u32::MAX;
@@ -49,8 +49,9 @@ pub(super) fn without_repeated_values<'a>(transactions: &Transactions<'a>) -> Tr
         }
     }
     let places = transactions.places();
-    transactions
-        .select(&places, |_, micro| (!is_repeated[micro.key as usize]).then_some(micro.value))
+    transactions.select(&places, |_, micro| {
+        if is_repeated[micro.key as usize] { None } else { Some(micro.value) }
+    })
 }
 
 impl Versions {
@@ -65,8 +66,8 @@ impl Versions {
         Ok(versions)
     }
 
+    /// Records a transaction as the writer of its versions.
     fn enter(&mut self, transactions: &Transactions<'_>, place: u32) -> Result<(), DuplicateWrite> {
-        use super::micro::Action;
         let micros = transactions.micros(place);
         let failed = |place: u32| transactions.outcome(place) == Outcome::Fail;
         for (at, micro) in micros.iter().enumerate() {
@@ -84,9 +85,7 @@ impl Versions {
                 return Err(DuplicateWrite { key, value, writers: [known, place] });
             }
             self.writers[version] = place;
-            let again = |later: &super::micro::Micro| {
-                later.action == Action::Write && later.key == micro.key
-            };
+            let again = |later: &Micro| later.action == Action::Write && later.key == micro.key;
             self.intermediate[version] = micros[at + 1..].iter().any(again);
         }
         Ok(())
@@ -100,7 +99,8 @@ impl Versions {
     /// Returns the number of a version; nothing if it was never written.
     pub(super) fn number(&self, key: u32, value: ValueId) -> Option<u32> {
         let version = self.numbering.number(key, value)?;
-        (self.writers[version as usize] != NONE).then_some(version)
+        let is_written = self.writers[version as usize] != NONE;
+        is_written.then_some(version)
     }
 
     /// Returns the writer of a version.
@@ -131,11 +131,10 @@ impl Numbering {
     fn values(transactions: &Transactions<'_>, versions_max: u64) -> Option<Self> {
         let mut span = Span::default();
         transactions.writes().for_each(|(_, micro)| span.add(micro.value));
-        let mut keys =
-            vec![
-                NONE;
-                usize::try_from(span.width()).ok().filter(|_| span.width() <= versions_max)?
-            ];
+        if span.width() > versions_max {
+            return None;
+        }
+        let mut keys = vec![NONE; usize::try_from(span.width()).ok()?];
         for (_, micro) in transactions.writes() {
             let key = &mut keys[(micro.value.number() - span.first) as usize];
             if *key != NONE && *key != micro.key {
@@ -189,7 +188,8 @@ impl Numbering {
         match self {
             Self::Values { first, keys } => {
                 let version = value.number().checked_sub(*first)?;
-                (*keys.get(version as usize)? == key).then_some(version)
+                let is_of_key = *keys.get(version as usize)? == key;
+                is_of_key.then_some(version)
             }
             Self::Ranges { first_value, first_version } => {
                 let key = key as usize;
@@ -197,7 +197,8 @@ impl Numbering {
                     .number()
                     .checked_sub(first_value[key])?
                     .checked_add(first_version[key])?;
-                (version < first_version[key + 1]).then_some(version)
+                let is_in_range = version < first_version[key + 1];
+                is_in_range.then_some(version)
             }
             Self::Sparse(map) => map.get(&(key, value)).copied(),
         }

@@ -50,7 +50,7 @@ pub(super) fn check(
                 let level = Some(LevelResult::Violated(contradiction));
                 Search { anomalies, level, ..Search::default() }
             }
-            Conclusion::Undecided => {
+            Conclusion::Unknown => {
                 let level = Some(LevelResult::UnknownSources);
                 Search { anomalies, any_dependency: true, level, ..Search::default() }
             }

@@ -25,7 +25,7 @@ pub(super) enum Conclusion {
     /// None fit these few transactions.
     Violated(FoundAnomaly, Contradiction),
     /// The search reached its limit.
-    Undecided,
+    Unknown,
 }
 
 /// The models that keep to real time, which leaves each read few sources. Most systems have one of
@@ -50,6 +50,9 @@ const STEPS_PER_ITEM: usize = 60;
 
 /// The most reads whose sources are varied at once. It limits the depth of the recursion.
 const DEPTH_MAX: usize = 500;
+
+/// The most phases of a search, which divide the time limit among them.
+const PHASES_MAX: u64 = 4;
 
 /// The most cases that are kept for an explanation.
 const CASES_MAX: usize = 64;
@@ -76,7 +79,7 @@ pub(super) fn conclude(
             let is_stronger = |it: &Consistency| *it != consistency && it.is_at_least(consistency);
             let mut stronger = IN_REAL_TIME.into_iter().filter(is_stronger);
             let found = stronger.find_map(|model| solver.solve_history(model).ok());
-            found.map_or(Conclusion::Undecided, Conclusion::Holds)
+            found.map_or(Conclusion::Unknown, Conclusion::Holds)
         }
     }
 }
@@ -163,16 +166,21 @@ impl Solver<'_> {
         }
     }
 
-    /// Gives the next phase its share of the time limit: there are at most four.
+    /// Gives the next phase its part of the time limit.
     fn begin_phase(&self) {
-        self.steps_left.set(self.budget.steps / 4);
+        self.steps_left.set(self.budget.steps / PHASES_MAX);
     }
 
+    /// Takes steps from the current phase. Fails if too few are left, or if the time is up.
     fn spend(&self, steps: usize) -> Result<(), Failure> {
-        let left =
-            self.steps_left.get().checked_sub(steps as u64).filter(|_| !self.budget.is_late());
-        self.steps_left.set(left.unwrap_or(0));
-        left.map(drop).ok_or(Failure::Limit)
+        if let Some(left) = self.steps_left.get().checked_sub(steps as u64)
+            && !self.budget.is_late()
+        {
+            self.steps_left.set(left);
+            return Ok(());
+        }
+        self.steps_left.set(0);
+        Err(Failure::Limit)
     }
 
     /// Returns some transactions with all that are needed to check their reads.
@@ -225,7 +233,9 @@ impl Solver<'_> {
         let mut choices = Vec::new();
         for reader in members.iter().copied() {
             let steps = self.sources.transactions.numbered(reader);
-            for (step, &Micro { key, .. }) in steps.filter(|of| self.sources.is_ambiguous(of.0)) {
+            for (step, &Micro { key, .. }) in
+                steps.filter(|(step, _)| self.sources.is_ambiguous(*step))
+            {
                 self.spend(members.len())?;
                 let newest = self.newest_member(members, reader, key);
                 let mut deletes = self.possible_deletes(newest, reader, key, consistency)?;
@@ -234,7 +244,9 @@ impl Solver<'_> {
                     let tombstones = deletes.iter().map(|delete| delete.value);
                     let candidates: Vec<_> = tombstones.chain([ValueId::NIL]).collect();
                     let guess = &mut self.guesses.borrow_mut()[step];
-                    *guess = if candidates.contains(guess) { *guess } else { candidates[0] };
+                    if !candidates.contains(guess) {
+                        *guess = candidates[0];
+                    }
                     choices.push(Choice { step, reader, key, candidates });
                 }
             }
@@ -253,13 +265,15 @@ impl Solver<'_> {
 
     /// Whether any sources fit a part beside those that it assumes. If so, they are the guesses.
     fn fits(&self, part: &mut Part<'_>) -> Result<bool, Failure> {
-        let Some(found) = self.check_part(part, |_| true)?.1 else { return Ok(true) };
+        let (_, found) = self.check_part(part, |_| true)?;
+        let Some(found) = found else { return Ok(true) };
         let is_open =
             |at: usize| part.choices[at].candidates.len() > 1 && !part.assumed.contains(&at);
         if let (search, Some(found)) = self.check_part(part, |at| !is_open(at))? {
             self.record_refutation(part, search, found);
             return Ok(false);
         }
+
         let is_involved = |at: &usize| {
             let Choice { step, reader, key, .. } = part.choices[*at];
             let writer = self.sources.writer(key, self.guesses.borrow()[step]);
@@ -267,7 +281,10 @@ impl Solver<'_> {
             (is_named(reader), writer.is_some_and(is_named))
         };
         let next = (0..part.choices.len()).filter(|at| is_open(*at)).max_by_key(is_involved);
-        self.vary(part, next.filter(|_| part.assumed.len() < DEPTH_MAX).ok_or(Failure::Limit)?)
+        match next {
+            Some(choice) if part.assumed.len() < DEPTH_MAX => self.vary(part, choice),
+            _ => Err(Failure::Limit),
+        }
     }
 
     /// Tries each source of one read, beginning with the guess.
@@ -301,7 +318,8 @@ impl Solver<'_> {
                 return has_choice(choice).then(|| self.guesses.borrow()[step]);
             }
             let is_known = || self.sources.writer(micro.key, micro.value).is_none_or(is_member);
-            (micro.action == Action::Write || is_known()).then_some(micro.value)
+            let is_kept = micro.action == Action::Write || is_known();
+            is_kept.then_some(micro.value)
         });
         let (mut search, found) = self.check(transactions, part.consistency)?;
         search.anomalies = Vec::from_iter(found);

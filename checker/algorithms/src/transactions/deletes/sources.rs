@@ -54,7 +54,9 @@ impl<'a> Sources<'a> {
 
     /// Returns all transactions without the ambiguous reads.
     pub(super) fn without_ambiguous(&self) -> Transactions<'a> {
-        let value = |step: usize, micro: &Micro| (!self.ambiguous[step]).then_some(micro.value);
+        let value = |step: usize, micro: &Micro| {
+            if self.ambiguous[step] { None } else { Some(micro.value) }
+        };
         self.transactions.select(&self.transactions.places(), value)
     }
 
@@ -118,13 +120,17 @@ impl<'a> Sources<'a> {
         }
         if let Some(LevelResult::Violated(contradiction)) = &mut search.level {
             for case in &mut contradiction.cycles {
-                case.order.iter_mut().for_each(|(a, b)| (*a, *b) = (place(*a), place(*b)));
+                for (before, after) in &mut case.order {
+                    *before = place(*before);
+                    *after = place(*after);
+                }
                 cycles.push(&mut case.cycle);
             }
         }
         for edge in cycles.into_iter().flatten() {
-            (edge.from, edge.to, edge.value) =
-                (place(edge.from), place(edge.to), value(edge.value));
+            edge.from = place(edge.from);
+            edge.to = place(edge.to);
+            edge.value = value(edge.value);
         }
     }
 }
@@ -139,7 +145,10 @@ fn with_tombstones<'a>(recorded: &Transactions<'a>) -> (Transactions<'a>, FxHash
     for place in 0..recorded.len() as u32 {
         let micros = recorded.micros(place);
         let values = &mut values[recorded.range(place)];
-        for (at, micro, own) in with_own_writes(micros).filter(|it| it.1.value == ValueId::NIL) {
+        for (at, micro, own) in with_own_writes(micros) {
+            if micro.value != ValueId::NIL {
+                continue;
+            }
             if micro.action == Action::Write {
                 values[at] = unused.next().unwrap_or_default();
                 tombstones.insert(values[at]);
@@ -168,8 +177,10 @@ fn keys(transactions: &Transactions<'_>, tombstones: &FxHashSet<ValueId>) -> Vec
     for Key { completions, .. } in &mut keys {
         completions.sort_unstable_by_key(|(completed, _)| *completed);
         for at in 1..completions.len() {
-            if completions[at].1.invoked < completions[at - 1].1.invoked {
-                completions[at].1 = completions[at - 1].1;
+            let (_, newest) = completions[at - 1];
+            let (completed, write) = completions[at];
+            if write.invoked < newest.invoked {
+                completions[at] = (completed, newest);
             }
         }
     }
@@ -187,7 +198,8 @@ fn last_writes(transactions: &Transactions<'_>) -> impl Iterator<Item = (u32, Wr
         micros.iter().enumerate().filter_map(move |(at, &Micro { key, value, action, .. })| {
             let is_last = || !micros[at + 1..].iter().any(|later| later.writes(key));
             let write = Write { writer, value, invoked, completed };
-            (action == Action::Write && is_last()).then_some((key, write))
+            let is_last_write = action == Action::Write && is_last();
+            is_last_write.then_some((key, write))
         })
     })
 }
@@ -196,10 +208,10 @@ fn last_writes(transactions: &Transactions<'_>) -> impl Iterator<Item = (u32, Wr
 fn ambiguous(transactions: &Transactions<'_>, keys: &[Key]) -> Vec<bool> {
     let of_transaction = |place: u32| {
         with_own_writes(transactions.micros(place)).map(move |(_, micro, own)| {
-            micro.value == ValueId::NIL
-                && transactions.outcome(place) == Outcome::Ok
-                && !keys[micro.key as usize].deletes.is_empty()
-                && own.is_none()
+            let read_null =
+                micro.value == ValueId::NIL && transactions.outcome(place) == Outcome::Ok;
+            let is_deleted = || !keys[micro.key as usize].deletes.is_empty();
+            read_null && is_deleted() && own.is_none()
         })
     };
     (0..transactions.len() as u32).flat_map(of_transaction).collect()

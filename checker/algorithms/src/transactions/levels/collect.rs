@@ -52,8 +52,10 @@ impl<'a> Collector<'a> {
         let transactions = self.transactions;
         for place in self.successful() {
             let micros = transactions.micros(place);
-            for (at, read, own) in with_own_writes(micros).filter(|it| it.1.action == Action::Read)
-            {
+            for (at, read, own) in with_own_writes(micros) {
+                if read.action != Action::Read {
+                    continue;
+                }
                 match own.map(|own| micros[own]) {
                     None => self.read(place, at, read.key, read.value, true),
                     Some(own) if own.value == read.value => {}
@@ -104,13 +106,18 @@ impl<'a> Collector<'a> {
                 return self.record(Anomaly::ThinAir, &read, &[reader]);
             };
             read.source = self.versions.writer(version);
-            let is_cut = may_be_cut && self.versions.is_intermediate(version);
-            match self.transactions.outcome(read.source) {
-                _ if read.source == reader => return self.read_own(&read),
-                Outcome::Fail => return self.record(Anomaly::G1a, &read, &[reader, read.source]),
-                _ if is_cut => return self.record(Anomaly::G1b, &read, &[reader, read.source]),
-                Outcome::Info | Outcome::Open => self.live[read.source as usize] = true,
-                Outcome::Ok => {}
+            if read.source == reader {
+                return self.read_own(&read);
+            }
+            let outcome = self.transactions.outcome(read.source);
+            if outcome == Outcome::Fail {
+                return self.record(Anomaly::G1a, &read, &[reader, read.source]);
+            }
+            if may_be_cut && self.versions.is_intermediate(version) {
+                return self.record(Anomaly::G1b, &read, &[reader, read.source]);
+            }
+            if matches!(outcome, Outcome::Info | Outcome::Open) {
+                self.live[read.source as usize] = true;
             }
         }
         self.reads.push(read);
@@ -146,10 +153,9 @@ impl<'a> Collector<'a> {
             read.source = nodes.get(read.source as usize).copied().unwrap_or(NONE);
         }
         let mut writes = Vec::with_capacity(self.transactions.steps() / 2);
-        places
-            .iter()
-            .zip(0..)
-            .for_each(|(place, node)| self.last_writes(*place, node, &mut writes));
+        for (place, node) in places.iter().zip(0..) {
+            self.last_writes(*place, node, &mut writes);
+        }
         let previous = if sessions { self.previous(&places) } else { vec![NONE; places.len()] };
         let keys = (0..self.transactions.keys.len() as u32).collect();
         Facts::new(places, keys, &self.reads, &writes, previous)
@@ -165,10 +171,12 @@ impl<'a> Collector<'a> {
             let rank = version.map_or(NONE, |version| self.ranks[version as usize]);
             writes.push((node, Write { key, at, value, rank }));
         }
+
         writes[first..].sort_unstable_by_key(|(_, write)| (write.key, std::cmp::Reverse(write.at)));
+        let key_of = |(_, write): (u32, Write)| write.key;
         let mut kept = first;
         for at in first..writes.len() {
-            if kept == first || writes[kept - 1].1.key != writes[at].1.key {
+            if kept == first || key_of(writes[kept - 1]) != key_of(writes[at]) {
                 writes[kept] = writes[at];
                 kept += 1;
             }
@@ -195,5 +203,6 @@ fn without_own<'a, 'b>(
     own: impl DoubleEndedIterator<Item = &'b Micro> + Clone,
 ) -> Option<&'a [ValueId]> {
     let (others, end) = elements.split_at(elements.len().checked_sub(own.clone().count())?);
-    own.map(|write| write.value).eq(end.iter().copied()).then_some(others)
+    let ends_with_own = own.map(|write| write.value).eq(end.iter().copied());
+    ends_with_own.then_some(others)
 }

@@ -96,7 +96,7 @@ pub(super) enum Decision {
     /// No order of the versions fits.
     Contradiction(Contradiction),
     /// The search took too many steps.
-    Undecided,
+    Unknown,
 }
 
 /// Transactions that contradict each other in every order.
@@ -168,7 +168,7 @@ pub(super) fn decide(
     steps_max: u64,
     mut budget: Budget,
 ) -> Decision {
-    let Some(level) = Level::of(consistency) else { return Decision::Undecided };
+    let Some(level) = Level::of(consistency) else { return Decision::Unknown };
     let sessions = consistency.is_at_least(Consistency::StrongSessionReadUncommitted);
     let facts = match collect::collect(transactions, versions, sessions) {
         Ok(facts) => facts,
@@ -176,7 +176,7 @@ pub(super) fn decide(
     };
     let priority = priorities(transactions, &facts);
     match search::refute(&facts, level, &priority, &mut budget.at_most(steps_max)) {
-        Err(LimitReached) => Decision::Undecided,
+        Err(LimitReached) => Decision::Unknown,
         Ok(None) => Decision::Holds,
         Ok(Some(refutation)) => {
             let facts = facts.restricted(&refutation.nodes);

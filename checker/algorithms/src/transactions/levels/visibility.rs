@@ -65,6 +65,7 @@ fn direct(
         let overwrote = facts.write(reader, read.key).is_some();
         return Ok(overwrote.then(|| Link::overwrite(facts, read.key, missed[0], reader)));
     }
+
     let is_missed = |node: u32| {
         let at = attempt.order.at(node);
         let is_later = read.source == NONE || at > attempt.order.at(read.source);
@@ -75,6 +76,7 @@ fn direct(
     if let Some(seen) = others.filter(in_time).find(|other| is_missed(other.source)) {
         return Ok(Some(Link::read(seen)));
     }
+
     let oldest = attempt.order.at(missed[0]);
     let mut before = facts.previous[reader as usize];
     while before != NONE && attempt.order.at(before) >= oldest {
@@ -84,6 +86,7 @@ fn direct(
         before = facts.previous[before as usize];
         attempt.step()?;
     }
+
     if visible == Visible::ReadFromOrOverwritten {
         for writer in missed {
             attempt.step()?;
@@ -154,11 +157,14 @@ impl Walk {
             let before = order.version_before(write.key, node)?;
             Some(Link::overwrite(facts, write.key, before, node))
         });
-        let before = Some(facts.previous[node as usize]).filter(|before| *before != NONE);
-        let of_process = before.map(|before| Link::process(before, node));
+        let of_process = match facts.previous[node as usize] {
+            NONE => None,
+            before => Some(Link::process(before, node)),
+        };
         for link in reads.map(Link::read).chain(overwritten).chain(of_process) {
             attempt.step()?;
-            if std::mem::replace(&mut self.met[link.from as usize], self.round) != self.round {
+            let last_round = std::mem::replace(&mut self.met[link.from as usize], self.round);
+            if last_round != self.round {
                 self.queue.push((link, next));
             }
         }

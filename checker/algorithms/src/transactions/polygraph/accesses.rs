@@ -77,6 +77,7 @@ impl Accesses {
         let mut written = touched.clone();
         let is_list = transactions.model == Model::ListAppend;
         let mut longest: Vec<&[ValueId]> = vec![&[]; if is_list { touched.len() } else { 0 }];
+
         for (at, place) in places.iter().enumerate() {
             let at = at as u32;
             let is_ok = transactions.outcome(*place) == Outcome::Ok;
@@ -102,12 +103,14 @@ impl Accesses {
                     }
                     let writer = versions.writer_of(key, value);
                     let writer = writer.map_or(NONE, |place| number[place as usize]);
-                    if (value == ValueId::NIL || writer != NONE) && writer != at {
+                    let has_source = value == ValueId::NIL || writer != NONE;
+                    if has_source && writer != at {
                         reads.push(Read { reader: at, key, writer });
                     }
                 }
             }
         }
+
         let interval = |place: &u32| {
             let operation = transactions.operation(*place);
             let is_ok = operation.outcome == Outcome::Ok;
@@ -208,7 +211,8 @@ impl Accesses {
         for write in self.writes.iter().filter(|write| write.rank != NONE) {
             let key = write.key as usize;
             if ranks[key] < write.rank {
-                (ranks[key], self.newest[key]) = (write.rank, write.writer);
+                ranks[key] = write.rank;
+                self.newest[key] = write.writer;
             }
         }
         let of_version = |read: &Read| (self.version(read.key, read.writer), read.reader);
@@ -257,7 +261,8 @@ impl Accesses {
         }
         self.reads.iter().any(|read| {
             let writer = writers[read.key as usize];
-            read.writer != NONE || writer != NONE && writer != read.reader
+            let is_written_by_another = writer != NONE && writer != read.reader;
+            read.writer != NONE || is_written_by_another
         })
     }
 

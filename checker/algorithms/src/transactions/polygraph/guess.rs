@@ -31,10 +31,27 @@ enum State {
     Done,
 }
 
+/// The first completion and the last invocation of some transactions.
+#[derive(Clone, Copy)]
+struct Span {
+    first_end: u32,
+    last_begin: u32,
+}
+
+impl Span {
+    /// Returns the span of the transactions of both.
+    fn merge(self, other: Self) -> Self {
+        Self {
+            first_end: self.first_end.min(other.first_end),
+            last_begin: self.last_begin.max(other.last_begin),
+        }
+    }
+}
+
 struct Guess<'a> {
     accesses: &'a Accesses,
-    /// The first completion and the last invocation of those who wrote or read each version.
-    spans: Vec<(u32, u32)>,
+    /// The span of the transactions that wrote or read each version.
+    spans: Vec<Span>,
     /// How many readers of each version are known to be done.
     readers_done: Vec<u32>,
     /// The writer of the current version of each key.
@@ -51,13 +68,13 @@ impl<'a> Guess<'a> {
     fn new(accesses: &'a Accesses) -> Self {
         let span = |transaction: u32| {
             let interval = accesses.interval(transaction);
-            (interval.completed, interval.invoked)
+            Span { first_end: interval.completed, last_begin: interval.invoked }
         };
         let all = 0..accesses.len() as u32;
         let writers = all.flat_map(|at| accesses.writes(at)).map(|write| write.writer);
         let of_version = |(version, writer): (u32, u32)| {
-            let both = |a: (u32, u32), b: (u32, u32)| (a.0.min(b.0), a.1.max(b.1));
-            accesses.readers(version).iter().map(|reader| span(*reader)).fold(span(writer), both)
+            let readers = accesses.readers(version).iter().map(|reader| span(*reader));
+            readers.fold(span(writer), Span::merge)
         };
         Self {
             accesses,
@@ -129,9 +146,9 @@ impl<'a> Guess<'a> {
         let begun = &mut self.begun_writes[key as usize];
         let writer = |version: u32| self.accesses.writer(version);
         while begun.pop_if(|last| self.states[writer(*last) as usize] == State::Done).is_some() {}
-        let last_begin = self.spans[version as usize].1;
+        let last_begin = self.spans[version as usize].last_begin;
         let begun = self.begun_writes[key as usize].iter().rev().take(WAITING_MAX);
-        let mut hidden = begun.filter(|other| self.spans[**other as usize].0 < last_begin);
+        let mut hidden = begun.filter(|other| self.spans[**other as usize].first_end < last_begin);
         hidden.find(|other| self.is_waiting(writer(**other))).map(|other| writer(*other))
     }
 

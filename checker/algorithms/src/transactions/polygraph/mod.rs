@@ -120,7 +120,7 @@ pub(super) enum OrderResult {
     /// No order explains them. The anomaly is the mildest cycle that each order of versions has.
     Impossible(FoundAnomaly, Contradiction),
     /// The search reached its limit.
-    Undecided,
+    Unknown,
 }
 
 /// The part of the steps that a search may take. If it finds no order soon, it seldom finds one.
@@ -151,7 +151,10 @@ pub(super) fn in_real_time(
     let steps = FIRST_STEPS_PER_ACCESS * accesses.count() as u64;
     let strict = Isolation::new(false, Order::RealTime);
     let order = order_of(&accesses, strict, limits.at_most(steps))?;
-    explains_registers(transactions, &order).then(|| (order, accesses.any_dependency()))
+    if !explains_registers(transactions, &order) {
+        return None;
+    }
+    Some((order, accesses.any_dependency()))
 }
 
 /// Looks for an order that satisfies any of these guarantees, and says whether any transaction
@@ -230,6 +233,6 @@ pub(super) fn decide(
                 contradiction::reduce(transactions, involved, isolation, steps, limits);
             OrderResult::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
         }
-        Err(LimitReached) => OrderResult::Undecided,
+        Err(LimitReached) => OrderResult::Unknown,
     }
 }

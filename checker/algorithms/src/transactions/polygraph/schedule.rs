@@ -31,9 +31,9 @@ enum Question {
     Absence(Absence),
 }
 
-/// What a replay of the current order got wrong.
+/// The reads and writes that disagree with the current order.
 #[derive(Default)]
-pub(super) struct Mistakes {
+pub(super) struct Mismatches {
     /// Pairs of writers whose order is wrong, or matters and is not known: key and writers.
     pub(super) pairs: Vec<(u32, u32, u32)>,
     /// Reads of null from keys that are deleted, each with the writer that it would have seen.
@@ -107,7 +107,11 @@ impl<'a> Schedule<'a> {
         let accesses = self.accesses;
         let cause = Cause::Ordered(literal);
         if let Question::Absence(absence) = self.questions[literal as usize / 2] {
-            let mut edges = absence.edges(isolation).filter(|_| literal.is_multiple_of(2));
+            // The odd literal of an absence says nothing.
+            if !literal.is_multiple_of(2) {
+                return Ok(None);
+            }
+            let mut edges = absence.edges(isolation);
             let cycle = |(from, to)| self.topology.insert(from, to, cause).transpose();
             return edges.find_map(cycle).transpose();
         }
@@ -159,8 +163,8 @@ impl<'a> Schedule<'a> {
         all
     }
 
-    /// Replays the current order.
-    pub(super) fn replay(&mut self) -> Result<Mistakes, LimitReached> {
+    /// Replays the current order, and returns the reads and writes that disagree with it.
+    pub(super) fn replay(&mut self) -> Result<Mismatches, LimitReached> {
         let isolation = self.isolation;
         let accesses = self.accesses;
         let order = self.topology.order();
@@ -168,7 +172,7 @@ impl<'a> Schedule<'a> {
         // The last write of each key, and the position at which it was committed.
         let none = Write { writer: NONE, key: NONE, rank: 0 };
         let mut last = vec![(none, 0); accesses.keys.len()];
-        let mut wrong = Mistakes::default();
+        let mut wrong = Mismatches::default();
         for (position, node) in order.into_iter().enumerate() {
             let transaction = isolation.transaction(node);
             if transaction as usize >= accesses.len() {
@@ -179,7 +183,9 @@ impl<'a> Schedule<'a> {
                     let (write, _) = last[read.key as usize];
                     if read.writer == NONE && !accesses.deleters(read.key).is_empty() {
                         let writer = accesses.seen_as(read.key, write.writer);
-                        wrong.absences.extend((writer != NONE).then_some(Read { writer, ..*read }));
+                        if writer != NONE {
+                            wrong.absences.push(Read { writer, ..*read });
+                        }
                     } else if write.writer != read.writer {
                         wrong.pairs.push((read.key, read.writer, write.writer));
                     }

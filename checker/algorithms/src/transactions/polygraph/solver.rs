@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use super::absence::Absence;
 use super::accesses::{Accesses, Read};
-use super::schedule::{Mistakes, Schedule};
+use super::schedule::{Mismatches, Schedule};
 use super::topology::{Cause, Edge};
 use super::{Budget, Isolation, LimitReached};
 use crate::transactions::versions::NONE;
@@ -116,7 +116,7 @@ impl<'a> Solver<'a> {
             } else if let Some(pair) = self.next_unordered() {
                 self.decide(pair);
             } else {
-                let Mistakes { pairs, absences } = self.schedule.replay()?;
+                let Mismatches { pairs, absences } = self.schedule.replay()?;
                 if pairs.is_empty() && absences.is_empty() {
                     return Ok(Solution::Order(self.schedule.order()));
                 }

@@ -119,7 +119,7 @@ pub fn check_object<S: Specification + Sync>(history: &History, specification: &
 /// Checks that the model can read every operation and its values. The error names the first line
 /// that does not fit, and what to do.
 pub fn fits(history: &History, model: Model) -> Result<(), String> {
-    prepare::meant(history, model, &InitialValues::default()).map(drop)
+    prepare::with_initial_values(history, model, &InitialValues::default()).map(drop)
 }
 
 /// Whether some model reads a field of this name, such as `owner`.

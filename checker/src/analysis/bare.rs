@@ -55,7 +55,7 @@ fn confirm_by_rival(
     let Rival { model, options, evidence, flags } = rival;
     let settings = Settings { options, ..settings.clone() };
     let Ok(other) = check_history(history, path, model, &settings) else {
-        return Ok(analysis); // A model that cannot read the history is not meant.
+        return Ok(analysis); // A model that cannot read the history is the wrong one.
     };
     if other.of_model().verdict == Verdict::Invalid {
         return Ok(analysis);

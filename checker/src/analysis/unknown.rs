@@ -52,8 +52,10 @@ impl<'a> Unknown<'a> {
     /// Whether a slow host made the run unknown, and nothing else in it points to a bug.
     pub fn is_only_due_to_host(&self) -> bool {
         let is_explained = |check: &Report| {
-            !check.has_possible_violation
-                && (self.host_has_affected(check) || self.is_bad_luck(check))
+            if check.has_possible_violation {
+                return false;
+            }
+            self.host_has_affected(check) || self.is_bad_luck(check)
         };
         self.is_due_to_host() && unknown_checks(self.run).all(is_explained)
     }

@@ -140,37 +140,46 @@ pub enum Error {
 }
 
 impl Certificate {
-    /// Creates a certificate from the report of a check and its proofs.
+    /// Creates a certificate from the report of a check and its proofs. `checked_by` has the model
+    /// and the name of the consistency model.
     pub fn new(
         history: &History,
         file: Fingerprint,
-        (model, consistency): (Model, &str),
+        checked_by: (Model, &str),
         report: &CheckReport,
         proofs: &[ObjectProof],
     ) -> Self {
+        let (model, consistency) = checked_by;
         let keys = keys(history, model);
         let mut proofs_of: HashMap<ValueId, Vec<&Proof>> = HashMap::new();
-        proofs.iter().for_each(|o| proofs_of.entry(o.key).or_default().push(&o.proof));
+        for object in proofs {
+            proofs_of.entry(object.key).or_default().push(&object.proof);
+        }
         let mut violations_of: HashMap<Option<String>, VecDeque<&Violation>> = HashMap::new();
         for violation in &report.violations {
             // Transactions are one object, whatever the key of a violation.
             let is_whole = keys.first() == Some(&ValueId::NIL);
-            let name = violation.key.clone().filter(|_| !is_whole);
+            let name = if is_whole { None } else { violation.key.clone() };
             violations_of.entry(name).or_default().push_back(violation);
         }
+
         let mut objects = Vec::new();
         for key in keys {
-            let name = (key != ValueId::NIL).then(|| history.values().words(key));
+            let name = if key == ValueId::NIL { None } else { Some(history.values().words(key)) };
             let mut violations = violations_of.remove(&name).unwrap_or_default();
             let proofs = proofs_of.remove(&key).unwrap_or_default();
-            let proofs = proofs.into_iter().map(|proof| to_document(history, proof));
-            let none = (proofs.len() == 0).then_some(ProofDocument::None);
-            objects.extend(proofs.chain(none).map(|proof| ObjectDocument {
+            let mut documents: Vec<_> =
+                proofs.into_iter().map(|proof| to_document(history, proof)).collect();
+            if documents.is_empty() {
+                documents.push(ProofDocument::None);
+            }
+            objects.extend(documents.into_iter().map(|proof| ObjectDocument {
                 key: history.values().json(key),
                 proof,
                 sentence: violations.pop_front().map(|violation| violation.summary.clone()),
             }));
         }
+
         Self {
             format: FORMAT,
             faultline: env!("CARGO_PKG_VERSION").into(),
@@ -274,8 +283,8 @@ impl Certificate {
             }
             None => Cow::Borrowed(history),
         };
-        let history =
-            &*prepare::meant(&history, model, &self.initial).map_err(Refusal::Unproved)?;
+        let history = &*prepare::with_initial_values(&history, model, &self.initial)
+            .map_err(Refusal::Unproved)?;
         self.check_mark(history, file)?;
         match object {
             Some(object) => check_object(model, &self.consistency, object)?,

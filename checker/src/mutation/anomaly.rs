@@ -164,28 +164,27 @@ impl Anomaly {
 
     /// Whether an operation of this name can have the anomaly.
     pub(super) fn applies_to(self, model: Model, f: &str) -> bool {
+        // A bank is checked by its total alone, and a broker has no state to replay.
+        let is_not_replayed = matches!(
+            model,
+            Model::Bank
+                | Model::UniqueIds
+                | Model::MonotonicIds
+                | Model::Lock
+                | Model::Mutex
+                | Model::Lease
+                | Model::Delivery
+        );
+        let has_no_known_anomaly =
+            matches!(model, Model::Stream | Model::EventualCounter | Model::Echo);
+        let reads_accounts = model == Model::Bank && f == "read";
         match self {
             Self::DoubleVote | Self::ChangedEntry => false,
             Self::TwoHolders => f == "acquire" && model != Model::Lease,
             Self::DuplicateId => f == "generate",
             Self::HalfTransfer => f == "transfer",
-            Self::TornSnapshot => f == "txn" || model == Model::Bank && f == "read",
-            // A bank is checked by its total alone, and a broker has no state to replay.
-            _ if matches!(
-                model,
-                Model::Bank
-                    | Model::UniqueIds
-                    | Model::MonotonicIds
-                    | Model::Lock
-                    | Model::Mutex
-                    | Model::Lease
-                    | Model::Delivery
-            ) =>
-            {
-                false
-            }
-            // No anomaly is known for it.
-            _ if matches!(model, Model::Stream | Model::EventualCounter | Model::Echo) => false,
+            Self::TornSnapshot => f == "txn" || reads_accounts,
+            _ if is_not_replayed || has_no_known_anomaly => false,
             Self::LostUpdate => f == "txn",
             // It adds an element that is there.
             Self::AppliedTwice if model == Model::SetFull => false,

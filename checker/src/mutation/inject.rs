@@ -107,27 +107,24 @@ struct Replay<'a> {
 impl<'a> Replay<'a> {
     fn new(witness: &'a Witness<'a>, anomaly: Anomaly, site: usize) -> Self {
         // A failed write takes effect when its client gets the error.
-        let failed = (anomaly == Anomaly::FailedWrite).then(|| &witness.history.operations()[site]);
+        let is_failed_write = anomaly == Anomaly::FailedWrite;
+        let failed = is_failed_write.then(|| &witness.history.operations()[site]);
         let start = failed.map_or(site, |write| witness.position_of_event(write.completed));
         let correct = witness.state(start);
         let mut faulty = correct.clone();
         if let Some(write) = failed {
             faulty.respond(&Request::of(witness.history, write));
         }
-        let delayed = None;
-        let has_diverged = false;
-        let changed = BTreeMap::new();
-        let last_event = 0;
         Self {
             witness,
             anomaly,
             start,
             correct,
             faulty,
-            delayed,
-            has_diverged,
-            changed,
-            last_event,
+            delayed: None,
+            has_diverged: false,
+            changed: BTreeMap::new(),
+            last_event: 0,
         }
     }
 
@@ -136,7 +133,8 @@ impl<'a> Replay<'a> {
         for position in self.start..self.witness.order.len() {
             *work += 1 + self.step(position)?;
             // States that only grow never converge, and are expensive to compare.
-            let differs = self.has_diverged && self.faulty.grows() || self.faulty != self.correct;
+            let never_converges = self.has_diverged && self.faulty.grows();
+            let differs = never_converges || self.faulty != self.correct;
             self.has_diverged |= differs;
             if !differs && self.delayed.is_none() {
                 break;
@@ -248,10 +246,12 @@ impl<'a> Replay<'a> {
             self.anomaly,
             Anomaly::OldRead(_) | Anomaly::MissedWrite | Anomaly::TornSnapshot
         );
-        match self.changed.is_empty() {
-            true if self.has_diverged || is_stale_read => Mutant::Unobserved,
-            true => Mutant::Equivalent,
-            false => self.into_observed(model),
+        if !self.changed.is_empty() {
+            self.into_observed(model)
+        } else if self.has_diverged || is_stale_read {
+            Mutant::Unobserved
+        } else {
+            Mutant::Equivalent
         }
     }
 
@@ -288,8 +288,8 @@ impl<'a> Replay<'a> {
 fn grant_held_lock(witness: &Witness<'_>, model: Model, position: usize) -> Mutant {
     let history = witness.history;
     let grant = witness.operation(position);
-    let release = (position + 1 < witness.order.len()).then(|| witness.operation(position + 1));
-    let held_until = release.map_or(NEVER, |release| release.invoked);
+    let is_released = position + 1 < witness.order.len();
+    let held_until = if is_released { witness.operation(position + 1).invoked } else { NEVER };
     let Some(contender) = witness.asked_between(grant.completed, held_until) else {
         return Mutant::Unobserved;
     };

@@ -118,8 +118,10 @@ impl<'a> Request<'a> {
 
     /// Whether the operation changes something that another reads.
     pub(super) fn is_read_by(&self, other: &Self) -> bool {
-        self.is_change()
-            && (other.f != "txn" || other.steps().any(|(f, key, _)| is_read(f) && self.writes(key)))
+        if !self.is_change() {
+            return false;
+        }
+        other.f != "txn" || other.steps().any(|(f, key, _)| is_read(f) && self.writes(key))
     }
 
     /// Whether a transaction writes a key that it reads.
@@ -143,7 +145,10 @@ impl<'a> Request<'a> {
             Response::Text(text) => json!(text),
             Response::Number(number) => json!(number),
             Response::Elements(elements) => elements.iter().map(|element| json(*element)).collect(),
-            Response::Boolean(truth) => json!([json(self.element().0), truth]),
+            Response::Boolean(truth) => {
+                let (element, _) = self.element();
+                json!([json(element), truth])
+            }
             Response::Balances(balances) => json!(balances),
             Response::Reads(responses) => {
                 let mut responses = responses.iter();
@@ -251,7 +256,8 @@ impl State {
         }
         let mut reads = object.iter().filter_map(|(_, operation)| {
             let request = Request::of(history, operation);
-            (request.f == "read" && operation.outcome == Outcome::Ok).then_some(request.value)
+            let has_read = request.f == "read" && operation.outcome == Outcome::Ok;
+            has_read.then_some(request.value)
         });
         let values = history.values();
         let Shape::Map(entries) = values.shape(reads.next()?) else { return None };
@@ -391,7 +397,9 @@ impl State {
             }
             (Self::Lock(is_held, token), _) => {
                 *is_held = f == "acquire";
-                *token = if *is_held { value } else { *token };
+                if *is_held {
+                    *token = value;
+                }
                 Response::Done
             }
             (Self::Registers(registers), "txn") => {

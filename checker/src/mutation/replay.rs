@@ -44,9 +44,12 @@ pub(super) fn with_witnesses<T>(
 ) -> T {
     let object_model = object_of(model);
     let Ok(history) = prepare::named(history, object_model) else { return measure(&[]) };
-    let expanded =
-        (model == Model::RwRegister).then(|| transactions::with_point_reads(&history, consistency));
-    let history = expanded.flatten().map_or(history, Cow::Owned);
+    let expanded = if model == Model::RwRegister {
+        transactions::with_point_reads(&history, consistency)
+    } else {
+        None
+    };
+    let history = expanded.map_or(history, Cow::Owned);
     // Only these checks ask for an order that explains everything.
     let has_order = match model.family() {
         Family::Object => true,
@@ -156,7 +159,10 @@ pub(super) fn orders(
     limits: &Limits,
 ) -> BTreeMap<ValueId, Vec<u32>> {
     let proofs = match model.family() {
-        Family::Object => linearizability::check_with_proofs(history, model, limits).1,
+        Family::Object => {
+            let (_, proofs) = linearizability::check_with_proofs(history, model, limits);
+            proofs
+        }
         Family::Transactions => {
             let findings = transactions::check(history, model, Consistency::default(), limits);
             findings.map(|findings| findings.proofs).unwrap_or_default()

@@ -53,7 +53,10 @@ fn replay_whole(history: &History, model: Model) -> Option<(History, Vec<State>)
         let response = responses[place].take()?;
         let outcome = response.outcome();
         let is_same = response == Response::Done && operation.outcome == outcome;
-        (!is_same).then(|| (Request::of(history, operation).interned(&response, values), outcome))
+        if is_same {
+            return None;
+        }
+        Some((Request::of(history, operation).interned(&response, values), outcome))
     });
     Some((history, beginnings))
 }

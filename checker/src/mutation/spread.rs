@@ -8,7 +8,8 @@ pub(super) fn spread<T: Copy>(all: &[T], most: usize) -> Vec<T> {
     let parts = all.len().min(most);
     let mut random = 1_u64;
     let choose = |part: usize| {
-        let [begin, end] = [part, part + 1].map(|part| part * all.len() / parts);
+        let begin = part * all.len() / parts;
+        let end = (part + 1) * all.len() / parts;
         // Knuth's linear congruential generator.
         random =
             random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

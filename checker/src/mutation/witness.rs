@@ -210,8 +210,10 @@ impl<'a> Witness<'a> {
     /// a checkpoint at some distance before a position up to an event.
     pub(super) fn window(&self, position: usize, until: u32) -> Window<'_> {
         let checkpoint = self.checkpoint(position.saturating_sub(STRIDE));
-        let [begin, end] = [checkpoint.event, until + 1]
-            .map(|limit| self.places.partition_point(|place| self.invoked(*place) < limit));
+        let invoked_before =
+            |event: u32| self.places.partition_point(|place| self.invoked(*place) < event);
+        let begin = invoked_before(checkpoint.event);
+        let end = invoked_before(until + 1);
         let unfinished = self.unfinished.iter().filter(|(place, position)| {
             self.invoked(*place) < checkpoint.event && *position as usize >= checkpoint.position
         });
@@ -219,7 +221,8 @@ impl<'a> Witness<'a> {
         places.extend(&checkpoint.open);
         places.sort_unstable();
         places.extend(&self.places[begin..end]);
-        Window { state: (checkpoint.position > 0).then_some(&checkpoint.state), places }
+        let state = if checkpoint.position == 0 { None } else { Some(&checkpoint.state) };
+        Window { state, places }
     }
 }
 

@@ -110,7 +110,8 @@ impl Blocks {
     pub(super) fn closed_by(&self, block: Number) -> Option<Number> {
         let (other, last) = self.furthest?;
         let first = self.zone(block).map(|zone| zone.first);
-        (other != block && first.is_none_or(|first| first < last)).then_some(other)
+        let is_closed = other != block && first.is_none_or(|first| first < last);
+        is_closed.then_some(other)
     }
 
     /// Settles all blocks that completed before `first_open`, the first invocation of an open

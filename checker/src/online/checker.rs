@@ -57,9 +57,11 @@ impl Checker {
         let is_register =
             |model: &Model| begin_empty && matches!(model, Model::Register | Model::CasRegister);
         let (registers, others): (Vec<_>, Vec<_>) = models.iter().copied().partition(is_register);
-        let prefix = |models: Vec<_>| (!models.is_empty()).then(|| Prefix::new(models, settings));
+        let prefix = |models: Vec<_>| {
+            if models.is_empty() { None } else { Some(Prefix::new(models, settings)) }
+        };
         Self {
-            registers: (!registers.is_empty()).then(Registers::new),
+            registers: if registers.is_empty() { None } else { Some(Registers::new()) },
             fallback: prefix(registers),
             prefix: prefix(others),
             undetermined: models.is_empty().then(Vec::new),
@@ -137,8 +139,8 @@ impl Checker {
     ///
     /// If a trace is malformed.
     pub fn look(&mut self) -> Result<Option<CheckReport>, trace::Error> {
-        let is_spare_needed = self.registers.as_ref().is_some_and(Registers::has_left);
-        let fallback = self.fallback.as_mut().filter(|_| is_spare_needed);
+        let needs_fallback = self.registers.as_ref().is_some_and(Registers::has_left);
+        let fallback = if needs_fallback { self.fallback.as_mut() } else { None };
         let found = self.prefix.iter_mut().chain(fallback).find_map(Prefix::look);
         let found = match (found, &mut self.traces) {
             (None, Some(traces)) => traces.look()?,
@@ -172,9 +174,10 @@ impl Checker {
         let begin_empty = self.settings.options.initial.is_empty();
         let reports_change = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
         if begin_empty && waiting.into_iter().any(reports_change) {
-            (self.registers, self.fallback) = (Some(Registers::new()), prefix)
+            self.registers = Some(Registers::new());
+            self.fallback = prefix;
         } else {
-            self.prefix = prefix
+            self.prefix = prefix;
         }
     }
 

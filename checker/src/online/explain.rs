@@ -54,8 +54,8 @@ impl Operation {
     pub(super) fn written(&self) -> Option<Symbol> {
         match self.step {
             Step::Write(name) => Some(name),
-            Step::Cas(old, new) => (old != new).then_some(new),
-            Step::Read(_) => None,
+            Step::Cas(old, new) if old != new => Some(new),
+            Step::Cas(..) | Step::Read(_) => None,
         }
     }
 
@@ -63,8 +63,8 @@ impl Operation {
     pub(super) fn observed(&self) -> Option<Symbol> {
         match self.step {
             Step::Read(name) => Some(name),
-            Step::Cas(old, new) => (old == new).then_some(old),
-            Step::Write(_) => None,
+            Step::Cas(old, new) if old == new => Some(old),
+            Step::Cas(..) | Step::Write(_) => None,
         }
     }
 
@@ -191,7 +191,7 @@ impl Excerpt<'_> {
             process: Process::Client(operation.process % u64::from(NEVER)),
             event_type,
             f: operation.f().into(),
-            key: (!self.key.is_null()).then(|| self.key.clone()),
+            key: if self.key.is_null() { None } else { Some(self.key.clone()) },
             value: self.value(operation),
             node: operation.node.map(|node| self.nodes[node as usize].clone()),
             error: None,
@@ -237,7 +237,7 @@ impl Excerpt<'_> {
             operation: self.describe(operation),
             outcome: operation.outcome.name().into(),
             invoked: operation.invoked_time,
-            completed: (operation.completed != 0).then_some(operation.completed_time),
+            completed: if operation.completed == 0 { None } else { Some(operation.completed_time) },
         }
     }
 }

@@ -65,7 +65,7 @@ impl Prefix {
         }
         self.is_new = false;
         let Self { growing, models, settings, .. } = self;
-        let seen = self.throttle.look(|| convict(growing, models, settings));
+        let seen = self.throttle.look(|| find_violation(growing, models, settings));
         seen.unwrap_or_else(|reason| {
             self.left = Some(reason);
             None
@@ -79,7 +79,7 @@ impl Prefix {
 }
 
 /// Returns the first check that found a violation. Fails if the history cannot be checked.
-fn convict(
+fn find_violation(
     growing: &HistoryBuilder,
     models: &[Model],
     settings: &Settings,
@@ -87,8 +87,10 @@ fn convict(
     let history = growing.history();
     let guessed = [Model::guess(history)];
     let models = if models.is_empty() { &guessed } else { models };
-    let custom = settings.object.as_ref().filter(|_| models.contains(&Model::Described));
-    if custom.is_some_and(|object| object.consistency == ObjectConsistency::Sequential) {
+    if let Some(object) = &settings.object
+        && models.contains(&Model::Described)
+        && object.consistency == ObjectConsistency::Sequential
+    {
         return Err("a later operation may explain a response of a sequential object".into());
     }
     for model in models {
@@ -127,7 +129,7 @@ mod tests {
         let mut growing = HistoryBuilder::default();
         events(lines).enumerate().find_map(|(place, event)| {
             growing.push(event).unwrap();
-            let report = convict(&growing, model.as_slice(), &Settings::default()).unwrap();
+            let report = find_violation(&growing, model.as_slice(), &Settings::default()).unwrap();
             report.map(|report| (place + 1, report.name))
         })
     }

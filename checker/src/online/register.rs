@@ -173,7 +173,8 @@ impl Register {
     /// Returns the value that an operation wrote, if it is still in memory.
     fn own(&mut self, operation: &Operation, name: Symbol) -> Option<&mut Value> {
         let value = self.values.get_mut(&name)?;
-        value.writer.is_some_and(|writer| writer.invoked == operation.invoked).then_some(value)
+        let is_own = value.writer.is_some_and(|writer| writer.invoked == operation.invoked);
+        is_own.then_some(value)
     }
 
     /// Processes an operation that observed a value without changing it.

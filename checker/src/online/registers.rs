@@ -192,29 +192,38 @@ impl Registers {
             self.retired.insert(process);
         }
         let is_own = self.objects[object].key == *event.key.as_ref().unwrap_or(&Value::Null);
-        let Some(ticket) = ticket.filter(|_| is_own) else {
-            // Of a register that is not checked, only the key is known.
-            return if is_own { Ok(None) } else { Err(another(process)) };
-        };
+        if !is_own {
+            return Err(another(process));
+        }
+        // Of a register that is not checked, only the key is known.
+        let Some(ticket) = ticket else { return Ok(None) };
         if operation.f() != event.f {
             return Err(another(process));
         }
-        operation.outcome = match event.event_type {
+
+        let is_unframed = event.error.as_deref().and_then(strip_unframed).is_some();
+        operation.outcome = if is_unframed {
             // The response may be truncated, so no violation may rest on it.
-            _ if event.error.as_deref().and_then(strip_unframed).is_some() => Outcome::Info,
-            EventType::Ok => Outcome::Ok,
-            EventType::Fail => Outcome::Fail,
-            EventType::Info | EventType::Invoke => Outcome::Info,
+            Outcome::Info
+        } else {
+            match event.event_type {
+                EventType::Ok => Outcome::Ok,
+                EventType::Fail => Outcome::Fail,
+                EventType::Info | EventType::Invoke => Outcome::Info,
+            }
         };
         operation.completed = self.events;
         operation.completed_time = event.time;
-        if operation.outcome == Outcome::Ok && !completes(&mut operation, event, &mut self.names) {
-            let f = &event.f;
-            self.leave(
-                object,
-                format!("a {f} completed with a different value than it was invoked with"),
-            );
+        if operation.outcome == Outcome::Ok {
+            let matches_invocation = completes(&mut operation, event, &mut self.names);
+            if !matches_invocation {
+                let f = &event.f;
+                let reason =
+                    format!("a {f} completed with a different value than it was invoked with");
+                self.leave(object, reason);
+            }
         }
+
         let violation = self.evaluate(object, &operation, ticket);
         if self.names.is_sweep_due() {
             self.sweep_names();

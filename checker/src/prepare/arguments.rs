@@ -45,10 +45,12 @@ enum Allowed {
 
 impl Allowed {
     fn of(model: Model, f: &str) -> Self {
-        let alias = meaning(model, f).filter(|_| !model.names(f));
+        if model.operations().is_empty() {
+            return Self::Anything;
+        }
+        let alias = if model.names(f) { None } else { meaning(model, f) };
         let (f, meaning) = alias.unwrap_or((f, Meaning::Same));
         match (model, f) {
-            _ if model.operations().is_empty() => Self::Anything,
             (Model::Stream, "send" | "txn") => Self::WithOffset,
             (Model::Stream | Model::Lease, _) => Self::Anything,
             (Model::MultiRegister | Model::ListAppend | Model::RwRegister, _) => {
@@ -135,11 +137,17 @@ fn is_same_step(values: &Values, invoked: ValueId, completed: ValueId) -> bool {
     else {
         return false;
     };
-    let [value, result] = [value, result].map(|rest| rest.first().copied().unwrap_or_default());
+    let value = value.first().copied().unwrap_or_default();
+    let result = result.first().copied().unwrap_or_default();
+
     let kind = step_kind(values, *f);
-    let is_same_kind = f == g || kind.is_some() && kind == step_kind(values, *g);
+    let is_synonym = || kind.is_some() && kind == step_kind(values, *g);
+    let is_same_kind = f == g || is_synonym();
+    if !is_same_kind || !values.same(*key, *other_key) {
+        return false;
+    }
     let is_write = matches!(kind, Some("w" | "append"));
-    is_same_kind && values.same(*key, *other_key) && (!is_write || values.same(value, result))
+    !is_write || values.same(value, result)
 }
 
 /// Returns the short name of a step.
@@ -189,12 +197,15 @@ impl<'a> LateValues<'a> {
     /// or if all writes are recorded this way and the value is no status such as `"OK"`.
     fn is_written_value(&self, place: usize) -> bool {
         let operation = &self.history.operations()[place];
+        if !self.is_write[operation.function as usize] {
+            return false;
+        }
         let values = self.history.values();
         let is_status =
             operation.value != ValueId::FALSE && outcome(values, operation.value).is_some();
+        let is_recorded_late = !self.has_arguments && !is_status;
         let was_read = || self.unexplained.contains(&values.json(operation.value).to_string());
-        self.is_write[operation.function as usize]
-            && (!self.has_arguments && !is_status || was_read())
+        is_recorded_late || was_read()
     }
 
     /// Rejects a write that never got its value, if a read returned one that no other write has.
@@ -224,8 +235,8 @@ impl<'a> LateValues<'a> {
 fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
     let operation = history.view(place);
     let values = history.values();
-    let [began, ended] =
-        [argument, operation.id()].map(|value| describe_value(&values.json(value)));
+    let began = describe_value(&values.json(argument));
+    let ended = describe_value(&values.json(operation.id()));
     let f = name(operation.f());
     let line = operation.line();
     let end = operation.completed().map_or(line, |event| history.line(event));

@@ -49,8 +49,8 @@ pub(crate) fn for_model<'a>(
     Ok(prepared)
 }
 
-/// Returns a history as a model checks it, or the first thing that the model cannot read.
-pub(crate) fn meant<'a>(
+/// Like [`for_model`], with these initial values and otherwise the default options.
+pub(crate) fn with_initial_values<'a>(
     history: &'a History,
     model: Model,
     initial: &InitialValues,
@@ -98,10 +98,8 @@ fn check_operations(history: &History, original: &History, model: Model) -> Resu
             let f = history.functions().nth(operation.function as usize - 1).unwrap_or_default();
             return Err(format!("line {}: {}", line(), no_such_operation(original, model, f)));
         }
-        if Some(operation.function) == cas
-            && model != Model::Described
-            && history.values().pair(operation.value).is_none()
-        {
+        let is_built_in_cas = Some(operation.function) == cas && model != Model::Described;
+        if is_built_in_cas && history.values().pair(operation.value).is_none() {
             return Err(format!("line {}: the value of a cas must be [old, new]", line()));
         }
     }

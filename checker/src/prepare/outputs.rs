@@ -14,8 +14,13 @@ pub(crate) fn read_outputs(history: &mut History, model: Model) {
     }
     let rows = history.take_rows();
     let names: Vec<_> = rows.functions().map(str::to_lowercase).collect();
-    let own = |f: &String| meaning(model, f).filter(|_| !model.names(f)).map(|(own, _)| own.into());
-    let meanings: Vec<_> = names.iter().map(|f| own(f).unwrap_or_else(|| f.clone())).collect();
+    let own_name = |f: &String| -> String {
+        match meaning(model, f) {
+            Some((own, _)) if !model.names(f) => own.into(),
+            _ => f.clone(),
+        }
+    };
+    let meanings: Vec<_> = names.iter().map(own_name).collect();
     let complete = match model {
         Model::Set | Model::SetFull => of_set,
         Model::Counter | Model::CounterBounds | Model::EventualCounter => of_counter,

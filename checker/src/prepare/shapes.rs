@@ -45,10 +45,15 @@ fn split_keys(history: &mut History, names: &[&str]) {
         let is_cas = names[operation.function as usize] == "cas";
         let first =
             |value| history.values().list(value)?.first().copied().filter(|key| is_key(*key));
-        let key = first(recorded.argument).or_else(|| first(recorded.response));
-        let Some(key) = key.filter(|_| is_cas || operation.key == ValueId::NIL) else { continue };
-        let [argument, response] = [recorded.argument, recorded.response]
-            .map(|value| without_key(history.values_mut(), key, value, is_cas));
+        let Some(key) = first(recorded.argument).or_else(|| first(recorded.response)) else {
+            continue;
+        };
+        if !is_cas && operation.key != ValueId::NIL {
+            continue;
+        }
+
+        let argument = without_key(history.values_mut(), key, recorded.argument, is_cas);
+        let response = without_key(history.values_mut(), key, recorded.response, is_cas);
         let is_nil = response == ValueId::NIL && recorded.response != ValueId::NIL;
         let argument = if is_nil && names[operation.function as usize] == "read" {
             response
@@ -73,17 +78,23 @@ fn read_locks(history: &mut Cow<'_, History>, names: &[&str], has_tokens: bool) 
     let tokens = history.field("token");
     let is_plain =
         |recorded: &Recorded| recorded.response != ValueId::FALSE && recorded.response.is_scalar();
-    if (tokens.is_absent() || !has_tokens) && history.recorded().iter().all(is_plain) {
+    let has_token_field = has_tokens && !tokens.is_absent();
+    if !has_token_field && history.recorded().iter().all(is_plain) {
         return;
     }
     let rows =
         history.to_rows(Layout::default(), |place| (history.recorded()[place].response, true));
     let written: Vec<_> = rows.functions().map(str::to_string).collect();
     history.to_mut().read_rows(&rows, &written, |values, place, row| {
-        let token = Some(tokens.get(place)).filter(|token| *token != ValueId::NIL);
         let is_token = row.output != row.input && values.as_integer(row.output).is_some();
-        let token =
-            token.or_else(|| token_in(values, row.output)).filter(|_| has_tokens && !is_token);
+        let in_field = tokens.get(place);
+        let token = if !has_tokens || is_token {
+            None
+        } else if in_field != ValueId::NIL {
+            Some(in_field)
+        } else {
+            token_in(values, row.output)
+        };
         let completion = match (names[row.function() + 1], row.output) {
             ("acquire", ValueId::FALSE) => Completion::Fail,
             (_, ValueId::FALSE) => Completion::Info,
@@ -108,11 +119,16 @@ fn drop_placeholders(history: &mut Cow<'_, History>, names: &[&str]) {
             && recorded.response != ValueId::NIL
             && history.operations()[place].outcome == Outcome::Ok
     };
-    let is_mapped = history.origin.is_mapped;
-    if !empty.is_empty() && (is_mapped || history.recorded().iter().enumerate().any(has_result)) {
-        for place in empty {
-            let key = history.operations()[place].key;
-            history.to_mut().replace_values(place, key, Recorded::default());
-        }
+    if empty.is_empty() {
+        return;
+    }
+    let are_results_on_completions =
+        history.origin.is_mapped || history.recorded().iter().enumerate().any(has_result);
+    if !are_results_on_completions {
+        return;
+    }
+    for place in empty {
+        let key = history.operations()[place].key;
+        history.to_mut().replace_values(place, key, Recorded::default());
     }
 }

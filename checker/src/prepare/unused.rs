@@ -31,10 +31,11 @@ const NAMED_MAX: usize = 12;
 /// Returns a warning on the fields of a history that the model does not read, if there are any.
 pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
     let is_unused = |(field, _): &(String, String)| {
-        let is_empty = field.is_empty()
-            || is_note(field)
-            || (field == OUTPUT && are_acknowledgements(history));
-        !is_empty && !used(model).0.contains(&field.as_str())
+        if field.is_empty() || is_note(field) {
+            return false;
+        }
+        let only_acknowledges = field == OUTPUT && are_acknowledgements(history);
+        !only_acknowledges && !uses_field(model, field)
     };
     let fields: Vec<_> = history
         .field_names()
@@ -42,6 +43,10 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
         .filter(is_unused)
         .map(|(_, written)| if written == OUTPUT { "output".into() } else { written })
         .collect();
+    if fields.is_empty() {
+        return None;
+    }
+
     let more = match fields.len().saturating_sub(NAMED_MAX) {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -50,17 +55,17 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
         fields.iter().take(NAMED_MAX).map(|field| format!("`{}`", name(field))).collect();
     let subject = if fields.len() == 1 { "the field" } else { "the fields" };
     let named = named.join(", ");
-    (!fields.is_empty()).then(|| {
-        format!("{model} does not check {subject} {named}{more}; --field MEANING=NAME gives a field a meaning")
-    })
+    Some(format!(
+        "{model} does not check {subject} {named}{more}; --field MEANING=NAME gives a field a \
+         meaning"
+    ))
 }
 
 /// Returns a warning on each option that the model does not use.
 pub(crate) fn unused_options(options: &CheckOptions, model: Model) -> impl Iterator<Item = String> {
-    let is_unused =
-        move |option: &String| option != "initial" && !used(model).1.contains(&option.as_str());
+    let is_unused = move |option: &String| option != "initial" && !uses_option(model, option);
     options.names().into_iter().filter(is_unused).map(move |option| {
-        let users = Model::all().filter(|other| used(*other).1.contains(&option.as_str()));
+        let users = Model::all().filter(|other| uses_option(*other, &option));
         let users: Vec<_> = users.map(Model::name).collect();
         format!(
             "{model} does not use the option `{option}`, which is for --model {}",
@@ -71,12 +76,23 @@ pub(crate) fn unused_options(options: &CheckOptions, model: Model) -> impl Itera
 
 /// Whether a model reads a field, given by its name in snake case.
 pub(crate) fn uses_field(model: Model, field: &str) -> bool {
-    used(model).0.contains(&field)
+    let (fields, _) = used(model);
+    fields.contains(&field)
 }
 
+/// Whether a model uses an option.
+fn uses_option(model: Model, option: &str) -> bool {
+    let (_, options) = used(model);
+    options.contains(&option)
+}
+
+/// Returns the fields and the options that a model uses.
 fn used(model: Model) -> (&'static [&'static str], &'static [&'static str]) {
-    let row = USED.iter().find(|row| row.0 == model).map(|row| (row.1, row.2));
-    syntax(model).map(|syntax| (syntax.fields, syntax.options)).or(row).unwrap_or_default()
+    if let Some(syntax) = syntax(model) {
+        return (syntax.fields, syntax.options);
+    }
+    let row = USED.into_iter().find(|(user, ..)| *user == model);
+    row.map(|(_, fields, options)| (fields, options)).unwrap_or_default()
 }
 
 fn are_acknowledgements(history: &History) -> bool {

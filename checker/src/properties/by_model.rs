@@ -71,8 +71,10 @@ pub(crate) fn so_far(
     options: &CheckOptions,
     limits: &Limits,
 ) -> Option<Report> {
+    if needs_whole_history(model) {
+        return None;
+    }
     Some(match model {
-        _ if needs_whole_history(model) => return None,
         Model::Delivery => delivery::check_so_far(history, options.delivery),
         Model::Lease => lease::check_so_far(history, options, limits),
         Model::SetFull => set_full::check_so_far(history, options.linearizable),

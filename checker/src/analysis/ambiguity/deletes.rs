@@ -17,7 +17,8 @@ use crate::prepare;
 pub(super) fn contradictory(case: &Case<'_>) -> Option<String> {
     let origin = &case.history.origin;
     let has_deletes = matches!(case.model, Model::Register | Model::CasRegister | Model::Kv);
-    if !has_deletes || !(origin.is_inferred || origin.is_mapped) {
+    let is_native = !origin.is_inferred && !origin.is_mapped;
+    if !has_deletes || is_native {
         return None;
     }
     // The reader takes an update that returns `false` for *info*. If only deletes do, they may have
@@ -92,6 +93,7 @@ fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<
         all.clone()
             .find(|it| is_nothing(*it) || is_acknowledgement(values, *it) || is_error(*it))?
     };
+
     let is_absence = |text: &str| Hint::of(text) == Some(Hint::Absent);
     let is_miss = |it| is_absence(&values.words(it)) || matches!(values.as_integer(it), Some(..0));
     let mut unwritten = all.clone().filter(|it| *it != ValueId::NIL && !case.written.contains(it));
@@ -109,7 +111,9 @@ fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<
 fn is_specific(case: &Case<'_>, deletes: &[usize], part: &Part, value: ValueId) -> bool {
     let mut of_writes = part.entries.iter().filter(|(at, _)| deletes.binary_search(at).is_err());
     match case.values().shape(value) {
-        Shape::Bool(_) | Shape::Integer(1) | Shape::Text("1") => of_writes.all(|it| it.1 != value),
+        Shape::Bool(_) | Shape::Integer(1) | Shape::Text("1") => {
+            of_writes.all(|(_, other)| *other != value)
+        }
         // If writes have the part at all, 0 may be a field that deletes leave unset.
         Shape::Integer(0) => part.is_response && of_writes.next().is_none(),
         _ => false,
@@ -130,9 +134,12 @@ fn reduced_to_presence(case: &Case<'_>, found: &FxHashMap<usize, bool>) -> Optio
     let mut views = history.views().enumerate();
     let changed = other.change_operations(|values, operation| {
         let (place, view) = views.next()?;
-        Some(match (view.f(), place.checked_sub(initial_writes).and_then(|at| found.get(&at))) {
-            // A refused cas says nothing about presence, and neither does a failed read.
-            _ if operation.outcome == Outcome::Fail => ("read", ValueId::NIL),
+        // A refused cas says nothing about presence, and neither does a failed read.
+        if operation.outcome == Outcome::Fail {
+            return Some(("read", ValueId::NIL));
+        }
+        let has_found = place.checked_sub(initial_writes).and_then(|at| found.get(&at));
+        Some(match (view.f(), has_found) {
             (_, Some(has_found)) => ("cas", values.push_list(&[flag(*has_found), ValueId::NIL])),
             ("cas", _) => {
                 let (old, new) = values.pair(operation.value)?;

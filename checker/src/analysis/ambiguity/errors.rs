@@ -92,11 +92,13 @@ fn ambiguous_errors<'a>(case: &'a Case<'_>) -> Vec<Error<'a>> {
     if by_text.is_empty() {
         return Vec::new();
     }
+
     for op in case.ops().filter(|op| !op.is_ok) {
         if let Some(ops) = op.view.error().and_then(|text| by_text.get_mut(text)) {
             ops.push(op);
         }
     }
+
     Vec::from_iter(by_text.into_iter().map(|(text, ops)| Error {
         text,
         hint: Hint::of(text),
@@ -120,7 +122,8 @@ fn may_false_be_a_miss(case: &Case<'_>) -> bool {
     let is_queue = matches!(case.model, Model::Queue | Model::Stack);
     let is_common = case.history.origin.has_ok_field || is_queue;
     let has_other_misses = case.successes(Kind::Read).any(|op| is_empty(case.values(), op.value));
-    has_timeouts || (is_common && !has_other_misses)
+    let follows_convention = is_common && !has_other_misses;
+    has_timeouts || follows_convention
 }
 
 impl Error<'_> {
@@ -152,9 +155,11 @@ impl Error<'_> {
     /// Whether a cas with this error may have found another value than it expected.
     fn may_be_mismatch(&self, op: Op<'_>, is_guess: bool) -> bool {
         let has_failed = op.view.outcome() == Outcome::Fail;
+        // It was read as a mismatch already.
+        if has_failed && self.text == FORBIDDEN {
+            return false;
+        }
         match self.hint {
-            // It was read as a mismatch already.
-            _ if has_failed && self.text == FORBIDDEN => false,
             Some(Hint::Mismatch) if is_guess => true,
             _ if self.is_general => false,
             // A stated *info* is trusted, while a stated failure leaves its cause open.

@@ -23,7 +23,8 @@ const CODE_MAX: i64 = 999;
 /// Lists the other readings of successful operations that an ignored part may contradict.
 pub(super) fn alternatives(case: &Case<'_>, parts: &[Part]) -> Vec<Alternative> {
     let responses = parts.iter().filter(|part| part.is_response).flat_map(|part| &part.entries);
-    let confirmed = responses.filter(|it| it.1 == ValueId::TRUE).map(|(place, _)| *place).collect();
+    let confirmations = responses.filter(|(_, value)| *value == ValueId::TRUE);
+    let confirmed = confirmations.map(|(place, _)| *place).collect();
     let mut alternatives = Vec::new();
     for part in parts {
         let candidates = Flag::new(case, part).candidates(&confirmed);
@@ -140,21 +141,28 @@ impl<'a> Flag<'a> {
         let mut found = Vec::new();
         for (op, value) in entries {
             let meaning = *meanings.entry(value).or_insert_with(|| self.meaning(value));
-            let mut change = match op.kind {
-                _ if self.is_harmless(value) => None,
-                Kind::Read => self.change_of_read(op, value, meaning),
+            let mut change = if self.is_harmless(value) {
+                None
+            } else if op.kind == Kind::Read {
+                self.change_of_read(op, value, meaning)
+            } else if meaning == Meaning::UnknownStatus && confirmed.contains(&op.place) {
                 // A `true` in the response outweighs a word that is not known to be an error.
-                _ if meaning == Meaning::UnknownStatus && confirmed.contains(&op.place) => None,
-                _ => self.change_of_update(op, meaning),
+                None
+            } else {
+                self.change_of_update(op, meaning)
             };
+
             // Where a value says nothing by itself, its frequency decides. But beside a stated
             // outcome, a plain response is no second one.
             let says_nothing = matches!(meaning, Meaning::Neutral | Meaning::UnknownStatus);
             let is_settled = self.part.is_whole_response() && self.has_stated_outcome(op);
-            if says_nothing && error_codes.contains(&value) && !is_settled {
-                change = change.or(Some(Change::Unknown));
+            let may_be_error_code = says_nothing && error_codes.contains(&value) && !is_settled;
+            if change.is_none() && may_be_error_code {
+                change = Some(Change::Unknown);
             }
-            found.extend(change.map(|change| (op.place, value, change)));
+            if let Some(change) = change {
+                found.push((op.place, value, change));
+            }
         }
         found
     }
@@ -180,8 +188,8 @@ impl<'a> Flag<'a> {
     fn unexpected_states(&self, confirmed: &FxHashSet<usize>) -> Vec<Candidate> {
         let case = self.case;
         let values = self.case.values();
-        let states = self.successes().filter(|(op, value)| match op.name {
-            _ if confirmed.contains(&op.place) => false,
+        let unconfirmed = self.successes().filter(|(op, _)| !confirmed.contains(&op.place));
+        let states = unconfirmed.filter(|(op, value)| match op.name {
             "cas" => !self.is_general,
             // An owner is a string. A number would be a token.
             "acquire" => self.part.is_response && values.as_text(*value).is_some(),
@@ -191,6 +199,7 @@ impl<'a> Flag<'a> {
         let is_truth = states.clone().all(|(_, value)| values.as_integer(value) == Some(1));
         let is_certain = self.part.is_response && !is_truth;
         let change = if is_certain { case.refusal() } else { Change::Unknown };
+
         let mut found = Vec::new();
         let mut shows_other_write = false;
         for (op, value) in states {
@@ -237,8 +246,10 @@ impl<'a> Flag<'a> {
         let present = part.by_place();
         let lacking = case.successes(Kind::Update).filter(|op| !present.contains_key(&op.place));
         let functions: FxHashSet<_> = lacking.map(|op| op.function).collect();
-        let extra = self.successes().filter(|(op, value)| match case.values().shape(*value) {
-            _ if self.has_stated_outcome(*op) || !functions.contains(&op.function) => false,
+        let suspects = self
+            .successes()
+            .filter(|(op, _)| !self.has_stated_outcome(*op) && functions.contains(&op.function));
+        let extra = suspects.filter(|(_, value)| match case.values().shape(*value) {
             // Error codes are small or negative, unlike times and sizes.
             Shape::Integer(..=CODE_MAX) => !part.is_identifier(),
             shape => matches!(shape, Shape::Bool(_)),
@@ -260,14 +271,17 @@ impl<'a> Flag<'a> {
         if !may_be_status || case.ops().filter(|op| is_hit(case, *op)).count() < HITS_MIN {
             return FxHashSet::default();
         }
+
         let half_of_updates = case.successes(Kind::Update).count().div_ceil(2).max(1);
-        updates_by_value.retain(|value, updates| match values.as_integer(*value) {
+        updates_by_value.retain(|value, updates| {
             // Neither a success of HTTP, nor the value of hits, nor an unset field is an error.
-            Some(200..300) => false,
-            _ if self.of_hits.contains(value) || is_empty(values, *value) => false,
+            let is_http_success = matches!(values.as_integer(*value), Some(200..300));
+            if is_http_success || self.of_hits.contains(value) || is_empty(values, *value) {
+                return false;
+            }
             // A written value in a response is data.
-            _ if self.part.is_response && case.written.contains(value) => false,
-            _ => *updates < half_of_updates,
+            let is_data = self.part.is_response && case.written.contains(value);
+            !is_data && *updates < half_of_updates
         });
         updates_by_value.into_keys().collect()
     }
@@ -341,12 +355,22 @@ impl<'a> Flag<'a> {
     /// Decides whether the result of a read may be a placeholder.
     fn change_of_read(&self, op: Op<'_>, value: ValueId, meaning: Meaning) -> Option<Change> {
         let has_result = op.value != ValueId::NIL;
-        match meaning {
+        let says_absent = match meaning {
+            Meaning::Bool(false) => self.names_presence,
+            Meaning::Error(hint) => hint == Some(Hint::Absent),
+            _ => false,
+        };
+        if says_absent {
             // `{"value":0,"found":false}` found nothing. A null result says that already.
-            Meaning::Bool(false) if self.names_presence => has_result.then_some(Change::Negative),
-            Meaning::Error(Some(Hint::Absent)) => has_result.then_some(Change::Negative),
-            // A hit has succeeded, so a value that hits have is no error.
-            _ if is_hit(self.case, op) || self.of_hits.contains(&value) => None,
+            return has_result.then_some(Change::Negative);
+        }
+
+        // A hit has succeeded, so a value that hits have is no error.
+        if is_hit(self.case, op) || self.of_hits.contains(&value) {
+            return None;
+        }
+
+        match meaning {
             Meaning::Neutral => None,
             Meaning::Error(_) => Some(Change::Unknown),
             // Beside 0 or `""`, `false` may mean no value. Beside null, it can only add a failure.
@@ -360,12 +384,15 @@ impl<'a> Flag<'a> {
 
     /// Decides whether an update may have been refused, or may have failed.
     fn change_of_update(&self, op: Op<'_>, meaning: Meaning) -> Option<Change> {
+        // A successful update may well return `{"ok":true,"found":false}`.
+        if self.names_presence {
+            return None;
+        }
+
         let is_conditional = op.kind == Kind::Conditional;
         let refusal = self.case.refusal();
         match meaning {
             Meaning::Neutral => None,
-            // A successful update may well return `{"ok":true,"found":false}`.
-            _ if self.names_presence => None,
             // A timeout says nothing about the state, so it is no refusal.
             Meaning::Error(Some(Hint::Unavailable)) => Some(Change::Unknown),
             Meaning::Bool(false) | Meaning::Error(_) if is_conditional => {

@@ -24,8 +24,9 @@ pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
             parts.add(case.values(), &[field], place, value);
         }
     }
-    // These models examine whole responses.
-    if let Some(rows) = case.rows.filter(|_| !matches!(case.model, Model::Lease | Model::Described))
+    let reads_whole_responses = matches!(case.model, Model::Lease | Model::Described);
+    if let Some(rows) = case.rows
+        && !reads_whole_responses
     {
         add_responses_and_requests(case, rows, &mut parts);
     }
@@ -61,18 +62,22 @@ fn add_responses_and_requests(case: &Case<'_>, rows: &Rows, parts: &mut Parts) {
     let has_tokens = case.model == Model::Lock && !are_flags();
     for (op, row) in case.ops_with_rows() {
         let response = case.history.recorded()[op.place].response;
-        let is_ignored = match op.kind {
+        let is_token = has_tokens && matches!(values.as_integer(row.output), Some(0..));
+        let is_ignored = if op.kind == Kind::Read {
             // The reader has unwrapped the result, and dropped the fields beside it.
-            Kind::Read => response != row.output,
-            _ if has_tokens && matches!(values.as_integer(row.output), Some(0..)) => false,
-            _ => response == ValueId::NIL || op.name == "acquire",
+            response != row.output
+        } else if is_token {
+            false
+        } else {
+            response == ValueId::NIL || op.name == "acquire"
         };
         if is_ignored {
             parts.add(values, &[ValueId::NIL], op.place, row.output);
         }
         // A request without key and value, such as `{"group":1}`, was not split into fields.
         let is_unsplit = rows.layout.is_nested && matches!(values.shape(row.input), Shape::Map(_));
-        if is_unsplit && (op.kind == Kind::Read || case.implies_value(op)) {
+        let needs_no_value = || op.kind == Kind::Read || case.implies_value(op);
+        if is_unsplit && needs_no_value() {
             parts.add(values, &[], op.place, row.input);
         }
     }

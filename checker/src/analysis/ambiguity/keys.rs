@@ -26,7 +26,10 @@ pub(super) fn decisive(case: &Case<'_>, history: &History, parts: &[Part]) -> Op
 
 /// Finds a key inside the argument of every operation, where it was read as a part of the value.
 pub(super) fn in_arguments(case: &Case<'_>) -> Option<String> {
-    let rows = case.rows.filter(|_| case.returns_written())?;
+    let rows = case.rows?;
+    if !case.returns_written() {
+        return None;
+    }
     let values = case.values();
     let fields = |row: &Row| match values.shape(row.input) {
         Shape::Map(entries) if row.operation.key == ValueId::NIL => Some(entries.chunks_exact(2)),
@@ -35,30 +38,41 @@ pub(super) fn in_arguments(case: &Case<'_>) -> Option<String> {
     let name = fields(rows.all.first()?)?.find(|field| is_key(&values.words(field[0])))?[0];
     let keys = rows.all.iter().map(|row| Some(fields(row)?.find(|field| field[0] == name)?[1]));
     let keys: FxHashSet<_> = keys.collect::<Option<_>>()?;
+
     // Even a single key causes a violation if writes have it in their values and reads do not.
     let is_read_back = case.successes(Kind::Read).any(|op| case.written.contains(&op.value));
     let may_cause_violation = case.verdict == Verdict::Invalid && !is_read_back;
+    if keys.len() <= 1 && !may_cause_violation {
+        return None;
+    }
     let name = values.words(name);
-    (keys.len() > 1 || may_cause_violation)
-        .then(|| format!("`{name}` in each argument may be the `key`, not a part of the value"))
+    Some(format!("`{name}` in each argument may be the `key`, not a part of the value"))
 }
 
 fn may_be_key(case: &Case<'_>, part: &Part) -> bool {
-    match case.verdict {
-        _ if is_argument(case, part) => true,
-        // Several objects would hardly pass as one, while any label breaks a single object.
-        Verdict::Valid => false,
-        // A client cannot address a read by something that it learns from the response.
-        _ if part.is_response || is_size(case, part) => false,
-        _ if part.is_location() => !has_keys(case.history) && is_read_where_updated(case, part),
-        _ => !part.is_metadata(),
+    if is_argument(case, part) {
+        return true;
     }
+    // Several objects would hardly pass as one, while any label breaks a single object.
+    if case.verdict == Verdict::Valid {
+        return false;
+    }
+    // A client cannot address a read by something that it learns from the response.
+    if part.is_response || is_size(case, part) {
+        return false;
+    }
+    if part.is_location() {
+        return !has_keys(case.history) && is_read_where_updated(case, part);
+    }
+    !part.is_metadata()
 }
 
 /// Whether it is inside the request, or a documented `key` that a map has left out.
 fn is_argument(case: &Case<'_>, part: &Part) -> bool {
-    case.rows.is_some_and(|it| it.layout.input_fields.contains(&part.name))
-        || (case.history.origin.is_mapped && part.name.rsplit('.').next().is_some_and(is_key))
+    if case.rows.is_some_and(|rows| rows.layout.input_fields.contains(&part.name)) {
+        return true;
+    }
+    case.history.origin.is_mapped && part.name.rsplit('.').next().is_some_and(is_key)
 }
 
 fn has_keys(history: &History) -> bool {
@@ -80,7 +94,8 @@ fn is_size(case: &Case<'_>, part: &Part) -> bool {
         let Some(size) = values.as_integer(size) else { return false };
         let length = if op.value == ValueId::NIL { 0 } else { values.words(op.value).len() };
         let overhead = size.saturating_sub(length as i64);
-        if overhead < 0 || *overheads.entry(op.name).or_insert(overhead) != overhead {
+        let first_overhead = *overheads.entry(op.name).or_insert(overhead);
+        if overhead < 0 || overhead != first_overhead {
             return false;
         }
     }
@@ -98,9 +113,11 @@ fn with_key(case: &Case<'_>, history: &History, part: &Part) -> Option<History> 
     // Nearly any field would break a valid history, so there a key of the file is taken as whole.
     let has_whole_keys = case.verdict != Verdict::Invalid && has_keys(history);
     let is_name = |key| matches!(history.values().shape(key), Shape::Text(_) | Shape::Integer(_));
-    if !divides_history || is_identifier || has_whole_keys || !distinct.into_iter().all(is_name) {
+    let may_be_keys = divides_history && !is_identifier && !has_whole_keys;
+    if !may_be_keys || !distinct.into_iter().all(is_name) {
         return None;
     }
+
     let mut other = history.clone();
     for (place, key) in keys {
         let both = format!("{} {}", history.operations()[place].key.number(), key.number());

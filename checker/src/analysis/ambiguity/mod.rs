@@ -158,9 +158,13 @@ impl<'a> Case<'a> {
         if history.origin.is_inferred || has_unused_fields(history) {
             for (operation, recorded) in history.operations().iter().zip(history.recorded()) {
                 let (name, kind) = &functions[operation.function as usize];
+                if *kind == Kind::Read {
+                    continue;
+                }
                 match name.as_str() {
-                    _ if *kind == Kind::Read => {}
-                    "cas" => written.extend(history.values().pair(operation.value).map(|it| it.1)),
+                    "cas" => {
+                        written.extend(history.values().pair(operation.value).map(|(_, new)| new))
+                    }
                     // It writes its owner. Its result comes from the server.
                     "acquire" => written.extend([recorded.argument]),
                     _ => written.extend([recorded.argument, operation.value]),

@@ -27,9 +27,11 @@ fn is_inferred_info(rows: &Rows, op: &Op<'_>) -> bool {
 fn errors_about_state(case: &Case<'_>, rows: &Rows, part: &Part) -> Option<Alternative> {
     let usual = case.entries(part).filter(|(op, _)| op.is_ok || op.kind == Kind::Update);
     let usual: FxHashSet<_> = usual.map(|(_, value)| value).collect();
-    let errors = case.entries(part).filter(|(_, value)| match case.values().as_text(*value) {
+    let unusual = case
+        .entries(part)
+        .filter(|(_, value)| !usual.contains(value) && !case.written.contains(value));
+    let errors = unusual.filter(|(_, value)| match case.values().as_text(*value) {
         None | Some("") => false,
-        _ if usual.contains(value) || case.written.contains(value) => false,
         Some(text) => status::of_word(text).is_none() && Hint::of(text) != Some(Hint::Unavailable),
     });
     let ops = errors.map(|(op, _)| op).filter(|op| is_inferred_info(rows, op));
@@ -75,6 +77,7 @@ pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Alternative
     if has_failure || with_errors.any(|place| case.op(place).name == "cas") {
         return None;
     }
+
     // Returns the names of the fields of a response, and how many of them are `true`.
     let fields = |op: Op<'_>| {
         let Shape::Map(entries) = values.shape(rows.all[op.place].output) else { return None };
@@ -84,6 +87,7 @@ pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Alternative
     let (names_of_writes, flags_of_writes): (FxHashSet<_>, Vec<_>) =
         case.successes(Kind::Update).filter_map(fields).unzip();
     let flags_max = flags_of_writes.into_iter().max()?;
+
     let mut wrappers = Wrappers::default();
     let ops = swaps.filter(|op| op.is_ok && !rows.all[op.place].has_outcome).filter(|op| {
         let Some((names, flags)) = fields(*op) else { return false };
@@ -96,7 +100,10 @@ pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Alternative
 
 /// Makes the grants of a lock unknown if all of their tokens may be statuses of HTTP.
 pub(super) fn statuses_as_tokens(case: &Case<'_>) -> Option<Alternative> {
-    let rows = case.rows.filter(|_| case.model == Model::Lock)?;
+    if case.model != Model::Lock {
+        return None;
+    }
+    let rows = case.rows?;
     let token = |op: Op<'_>| case.values().as_integer(rows.all[op.place].output);
     let grants = case.successes(Kind::Conditional).filter(|op| token(*op).is_some());
     if !grants.clone().all(|op| matches!(token(op), Some(200..205 | 400..430 | 500..505))) {

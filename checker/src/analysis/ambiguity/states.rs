@@ -34,9 +34,14 @@ pub(super) fn contradict(case: &Case<'_>, responses: &Responses) -> bool {
     let Ok(history) = prepare::for_model(case.history, case.model, &case.settings.options) else {
         return false;
     };
-    let length = (case.model == Model::Kv).then_some(Reading::LengthAfter);
-    let readings = [Reading::Before, Reading::After].into_iter().chain(length);
-    let mut objects = Vec::from_iter(readings.map(|it| Object::new(case, &history, responses, it)));
+    let mut objects = vec![
+        Object::new(case, &history, responses, Reading::Before),
+        Object::new(case, &history, responses, Reading::After),
+    ];
+    if case.model == Model::Kv {
+        objects.push(Object::new(case, &history, responses, Reading::LengthAfter));
+    }
+
     // The start of a key is unknown, unless the user gives it or a response shows the initial
     // state.
     let mut unknown_starts = FxHashSet::default();
@@ -46,6 +51,7 @@ pub(super) fn contradict(case: &Case<'_>, responses: &Responses) -> bool {
     for key in objects.iter().flat_map(Object::keys_seen_in_initial_state) {
         unknown_starts.remove(&key);
     }
+
     objects.retain(Object::has_chains);
     !objects.is_empty() && !objects.iter().any(|it| it.is_linearizable(case, &unknown_starts))
 }
@@ -96,6 +102,7 @@ impl<'a> Object<'a> {
                 text(value)
             }
         };
+
         let mut steps = Vec::new();
         for (view, operation) in history.views().zip(history.operations()) {
             let (old, new) = history.values().pair(operation.value).unwrap_or_default();
@@ -109,6 +116,7 @@ impl<'a> Object<'a> {
             };
             steps.push(Step { operation, f, argument, before, has_response: false });
         }
+
         // Preparing a history only adds the writes of initial values, at its beginning.
         let initial_writes = steps.len() - case.history.operations().len();
         for (place, response) in responses {
@@ -131,6 +139,7 @@ impl<'a> Object<'a> {
         if links == 0 && !may_lack_links {
             return false;
         }
+
         // An add or append without an outcome may leave a state that cannot be computed.
         let relative = self.steps.iter().filter(|step| matches!(step.f, "add" | "append"));
         let open =
@@ -190,9 +199,9 @@ impl<'a> Object<'a> {
         let Ok(()) = changed else { return true };
         let time = case.time_left().min(WEAKENED_TIME_MAX);
         let limits = Limits { time, ..case.settings.limits };
-        let result =
+        let (report, _) =
             check_custom(&history, &Steps, ObjectConsistency::Linearizable, &limits, false);
-        result.0.verdict == Verdict::Valid
+        report.verdict == Verdict::Valid
     }
 
     fn responses(&self) -> impl Iterator<Item = &Step<'a>> {
@@ -262,11 +271,16 @@ impl Specification for Steps {
     }
 
     fn step(&self, state: &Self::State, call: &Call<'_>) -> Vec<Self::State> {
-        let [argument, before, initial] = [0, 1, 2].map(|place| call.argument[place].as_str());
+        let argument = call.argument[0].as_str();
+        let before = call.argument[1].as_str();
+        let initial = call.argument[2].as_str();
         let known = state.as_deref().or(initial);
+        let found_another_state = before.zip(known).is_some_and(|(found, known)| found != known);
+        if found_another_state {
+            return vec![];
+        }
         match call.f {
             "never" => vec![],
-            _ if before.zip(known).is_some_and(|(found, known)| found != known) => vec![],
             "read" => vec![state.clone()],
             f => vec![apply(before.or(known), f, argument.unwrap_or_default())],
         }

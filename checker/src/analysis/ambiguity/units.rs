@@ -45,8 +45,13 @@ pub(super) fn distant_ends(case: &Case<'_>) -> Option<Alternative> {
 pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
     let history = case.history;
     let origin = &case.history.origin;
-    let is_stated = origin.assumed_unit.is_none() && (origin.is_mapped || case.rows.is_some());
-    let limit = limit(case).filter(|_| !is_stated)?;
+    let has_map_or_rows = origin.is_mapped || case.rows.is_some();
+    let is_stated = origin.assumed_unit.is_none() && has_map_or_rows;
+    if is_stated {
+        return None;
+    }
+
+    let limit = limit(case)?;
     let latency = median_latency(case)? as f64;
     let is_too_fast = latency < LATENCIES.start;
     let first = history.time(0);
@@ -54,8 +59,10 @@ pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
     let assumed = origin.assumed_unit.unwrap_or(1) as f64;
     let is_date_in = |unit: f64| DATES.contains(&(first as f64 / assumed * unit / SECOND));
     let has_dates = UNITS.iter().any(|(unit, _)| is_date_in(*unit));
-    let mut plausible = UNITS.into_iter().filter(|&(unit, _)| match origin.assumed_unit {
-        _ if latency * unit / assumed >= LATENCY_MAX => false,
+
+    let is_too_slow_in = |unit: f64| latency * unit / assumed >= LATENCY_MAX;
+    let possible = UNITS.into_iter().filter(|&(unit, _)| !is_too_slow_in(unit));
+    let mut plausible = possible.filter(|&(unit, _)| match origin.assumed_unit {
         // The format prescribes nanoseconds, so both the date and the latency must disagree.
         // Seconds do not count, because a monotonic clock of nanoseconds soon looks like such a
         // date.
@@ -65,6 +72,7 @@ pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
         Some(_) if unit > assumed => is_too_fast && last - first < limit,
         Some(_) => unit < assumed && latency >= LATENCIES.end,
     });
+
     let (_, name) =
         plausible.find(|(unit, _)| case.is_reversed(&history.with_scaled_times(unit / assumed)))?;
     let read = if assumed > 1.0 { "seconds" } else { "nanoseconds" };
@@ -88,7 +96,8 @@ fn median_latency(case: &Case<'_>) -> Option<u64> {
     let sample = views.clone().step_by(1 + views.count() / SAMPLES);
     let mut latencies: Vec<_> = sample.filter_map(latency).collect();
     let middle = latencies.len().checked_sub(1)? / 2;
-    Some(*latencies.select_nth_unstable(middle).1)
+    let (_, median, _) = latencies.select_nth_unstable(middle);
+    Some(*median)
 }
 
 fn latency(view: View<'_>) -> Option<u64> {

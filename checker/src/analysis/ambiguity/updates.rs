@@ -61,7 +61,8 @@ fn state(case: &Case<'_>, op: Op<'_>, response: ValueId) -> Option<ValueId> {
     };
     let is_key = value == op.key && case.values().as_text(value).is_some();
     let says_nothing = is_key || is_empty(case.values(), value);
-    (case.written.contains(&value) || !says_nothing).then_some(value)
+    let may_be_state = case.written.contains(&value) || !says_nothing;
+    may_be_state.then_some(value)
 }
 
 /// Whether an update is a delete. In a counter, the updates with an implied value are increments.

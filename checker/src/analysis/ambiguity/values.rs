@@ -34,11 +34,12 @@ fn missing_arguments(case: &Case<'_>) -> Option<String> {
     let may_be_elsewhere = case.history.origin.is_mapped
         || case.history.field_entries().any(|(place, ..)| place == first.place)
         || case.ops().all(|op| op.value == ValueId::NIL);
+    if !may_be_elsewhere || case.model == Model::Lease {
+        return None;
+    }
     let line = first.view.line();
     let f = name(first.view.f());
-    (may_be_elsewhere && case.model != Model::Lease).then(|| {
-        format!("line {line}: no {f} has a value (`argument`), so nothing can be compared")
-    })
+    Some(format!("line {line}: no {f} has a value (`argument`), so nothing can be compared"))
 }
 
 fn missing_results(case: &Case<'_>, parts: &[Part]) -> Option<String> {
@@ -48,7 +49,9 @@ fn missing_results(case: &Case<'_>, parts: &[Part]) -> Option<String> {
 }
 
 fn first_if_all_null<'a>(mut ops: impl Iterator<Item = Op<'a>> + Clone) -> Option<Op<'a>> {
-    ops.clone().next().filter(|_| ops.all(|op| op.value == ValueId::NIL))
+    let first = ops.clone().next()?;
+    let are_all_null = ops.all(|op| op.value == ValueId::NIL);
+    are_all_null.then_some(first)
 }
 
 /// Whether no plain update fills a part, and it can be what reads returned.
@@ -126,10 +129,15 @@ impl<'a> Recorder<'a> {
         let converts =
             !case.successes(Kind::Read).any(|op| written_types.contains(&type_of(op.value)));
         let has_nulls = case.successes(Kind::Read).any(|op| op.value == ValueId::NIL);
+        let spellings = if converts {
+            written.map(|value| case.values().words(value)).collect()
+        } else {
+            FxHashSet::default()
+        };
         Self {
             case,
             converts,
-            spellings: written.filter(|_| converts).map(|it| case.values().words(it)).collect(),
+            spellings,
             writes_structures: case.written.iter().all(|value| !value.is_scalar()),
             may_encode: may_be_encoded(case),
             needs_sentinel: written_types.len() == 1 && !has_nulls,
@@ -139,21 +147,37 @@ impl<'a> Recorder<'a> {
 
     /// Decides how else a read with this result may have ended.
     fn change_of_result(&self, result: ValueId) -> Option<Change> {
-        let values = self.case.values();
-        match values.shape(result) {
-            _ if self.case.written.contains(&result) => None,
-            _ if self.may_encode => Some(Change::Unknown),
-            // An error such as `NOT_FOUND` or `timeout` stands in place of the result.
-            Shape::Text(text) if Hint::of(text) == Some(Hint::Absent) => Some(Change::Negative),
-            Shape::Text(text) if Hint::of(text).is_some() => Some(Change::Unknown),
-            _ if self.needs_sentinel && self.may_be_sentinel(result) => Some(Change::Negative),
-            // A map such as `{"data":1}` may wrap the result.
-            Shape::Map(_) if !self.has_written_type(result) => Some(Change::Unknown),
-            _ if !self.converts => None,
-            // A converted result may contain a written value, be a part of one, or be `"1"` for 1.
-            _ if !result.is_scalar() || self.writes_structures => Some(Change::Unknown),
-            _ => self.spellings.contains(&values.words(result)).then_some(Change::Unknown),
+        if self.case.written.contains(&result) {
+            return None;
         }
+        if self.may_encode {
+            return Some(Change::Unknown);
+        }
+
+        // An error such as `NOT_FOUND` or `timeout` stands in place of the result.
+        let values = self.case.values();
+        let shape = values.shape(result);
+        if let Shape::Text(text) = shape
+            && let Some(hint) = Hint::of(text)
+        {
+            return Some(if hint == Hint::Absent { Change::Negative } else { Change::Unknown });
+        }
+        if self.needs_sentinel && self.may_be_sentinel(result) {
+            return Some(Change::Negative);
+        }
+        // A map such as `{"data":1}` may wrap the result.
+        if matches!(shape, Shape::Map(_)) && !self.has_written_type(result) {
+            return Some(Change::Unknown);
+        }
+        if !self.converts {
+            return None;
+        }
+
+        // A converted result may contain a written value, be a part of one, or be `"1"` for 1.
+        let may_be_converted = !result.is_scalar()
+            || self.writes_structures
+            || self.spellings.contains(&values.words(result));
+        may_be_converted.then_some(Change::Unknown)
     }
 
     /// Whether an unwritten result may stand for no value.

@@ -47,8 +47,8 @@ impl Function {
         let rows = probe.rows;
         let values = probe.values;
         let is_like_outcome = |row: &Row| {
-            row.output == ValueId::NIL
-                || (!row.has_outcome && outcome(values, row.output).is_some())
+            let names_outcome = || !row.has_outcome && outcome(values, row.output).is_some();
+            row.output == ValueId::NIL || names_outcome()
         };
         let may_be_in_input = !rows.layout.is_nested
             && !rows.layout.is_output_declared
@@ -80,17 +80,18 @@ impl Function {
             outcome(values, row.output).is_some_and(|outcome| outcome != EventType::Ok)
                 && !TIMEOUTS.iter().any(|known| known.eq_ignore_ascii_case(word))
         };
-        self.is_checked
-            && self.source == Source::Output
-            && !(self.has_other_results
-                || row.has_outcome
-                || row.has_error()
-                || layout.is_output_declared)
-            && row.operation.outcome == Outcome::Ok
-            && !self.words.contains(&row.output)
-            && values.as_text(row.output).is_some_and(is_failure)
+        let is_literal = self.is_checked && self.source == Source::Output;
+        if !is_literal || self.has_other_results {
+            return false;
+        }
+        let is_stated = row.has_outcome || row.has_error() || layout.is_output_declared;
+        if is_stated || row.operation.outcome != Outcome::Ok {
+            return false;
+        }
+        !self.words.contains(&row.output) && values.as_text(row.output).is_some_and(is_failure)
     }
 
+    /// Reads the output of a row as the completion of its operation.
     pub(super) fn complete(
         &self,
         values: &Values,
@@ -99,10 +100,9 @@ impl Function {
         row: &Row,
     ) -> Completion {
         let is_literal = self.is_checked && self.source == Source::Output;
+        let may_be_unknown = || !is_literal || says_unknown(values, row.output);
         let output = match wrappers.parts(values, row.output) {
-            Some(wrapper)
-                if wrapper.is_unknown && (!is_literal || says_unknown(values, row.output)) =>
-            {
+            Some(wrapper) if wrapper.is_unknown && may_be_unknown() => {
                 return Completion::Info;
             }
             Some(wrapper) if self.source == Source::Wrapped => wrapper.of_read(row.output),
@@ -111,9 +111,11 @@ impl Function {
             }
             _ => row.output,
         };
+
         let is_result =
             row.has_outcome || layout.is_output_declared || self.is_result(values, output);
-        match outcome(values, output).filter(|_| !is_result) {
+        let named_outcome = if is_result { None } else { outcome(values, output) };
+        match named_outcome {
             Some(EventType::Fail) => Completion::Fail,
             Some(EventType::Info) => Completion::Info,
             None if row.has_error() => Completion::Info,
@@ -125,11 +127,12 @@ impl Function {
 
     /// Whether a boolean or a word for an outcome is a result.
     fn is_result(&self, values: &Values, output: ValueId) -> bool {
+        if !self.is_checked || self.source == Source::Input {
+            return false;
+        }
         let is_word = values.as_text(output).is_some();
         let is_success = !self.words.is_empty() && outcome(values, output) == Some(EventType::Ok);
-        self.is_checked
-            && self.source != Source::Input
-            && (!is_word || is_success || self.words.contains(&output))
+        !is_word || is_success || self.words.contains(&output)
     }
 }
 
@@ -172,7 +175,10 @@ fn source<S: Specification + ?Sized>(
         if !has_no_output && accepts(place, row.output) {
             return Source::Output;
         }
-        found = found.or_else(|| (has_no_output || accepts(place, result)).then_some(source));
+        let fits = || has_no_output || accepts(place, result);
+        if found.is_none() && fits() {
+            found = Some(source);
+        }
     }
     found.unwrap_or(Source::Output)
 }

@@ -18,7 +18,8 @@ pub struct Detection {
     /// The bugs by name.
     pub bugs: BTreeMap<String, ByKind>,
     /// The correct program under the same workloads and seeds.
-    pub sound: ByKind,
+    #[serde(rename = "sound")]
+    pub correct: ByKind,
     /// Runs of a harness that was broken on purpose, by what was broken.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub harness: BTreeMap<String, Tally>,
@@ -137,14 +138,14 @@ impl Detection {
     /// Fails if a recipe or a harness mutant went undetected, or on a false positive.
     pub fn exit_code(&self) -> ExitCode {
         let missed = |tally: &Tally| tally.runs > 0 && tally.found == 0;
-        let sound = Kind::ALL.map(|kind| self.sound.of(kind));
+        let correct = Kind::ALL.map(|kind| self.correct.of(kind));
         let recipes = self.bugs.values().map(|sets| &sets.recipe);
-        if recipes.chain(self.harness.values()).any(missed)
-            || sound.iter().any(|tally| tally.found > 0)
-        {
+        let has_missed_bug = recipes.chain(self.harness.values()).any(missed);
+        let has_false_positive = correct.iter().any(|tally| tally.found > 0);
+        if has_missed_bug || has_false_positive {
             return ExitCode::Violation;
         }
-        if sound.iter().any(|tally| tally.unknown > 0) {
+        if correct.iter().any(|tally| tally.unknown > 0) {
             ExitCode::Undecided
         } else {
             ExitCode::Valid
@@ -222,11 +223,11 @@ mod tests {
     #[test]
     fn a_recipe_that_misses_its_bug_fails_the_audit() {
         let tally = |found, unknown| Tally { runs: 5, found, unknown, first: None };
-        let check = |recipe, generic, sound, expected| {
+        let check = |recipe, generic, correct, expected| {
             let sets = ByKind { recipe, generic, ..ByKind::default() };
             let bugs = [("a".to_string(), sets)].into();
-            let sound = ByKind { recipe: sound, ..ByKind::default() };
-            let detection = Detection { bugs, sound, ..Detection::default() };
+            let correct = ByKind { recipe: correct, ..ByKind::default() };
+            let detection = Detection { bugs, correct, ..Detection::default() };
             assert_eq!(detection.exit_code(), expected, "{detection:?}");
         };
         let found = tally(1, 0);
@@ -251,7 +252,7 @@ mod tests {
         let page = include_str!("../../../docs/detection.md");
         for kind in Kind::ALL {
             let found = audit.bugs.values().filter(|bug| bug.of(kind).found > 0).count();
-            let Tally { runs, found: wrong, unknown, .. } = audit.sound.of(kind);
+            let Tally { runs, found: wrong, unknown, .. } = audit.correct.of(kind);
             let bugs = format!("| **{found} of {}** |", audit.bugs.len());
             let correct = format!("| {wrong} of {} | {unknown} |", runs - unknown);
             let is_row = |line: &str| line.contains(&bugs) && line.contains(&correct);

@@ -86,12 +86,18 @@ impl AuditArguments {
 
     /// Fails if this machine cannot run the workloads.
     fn ask_doctor(&self, list: &AuditList, generic: &[PathBuf]) -> Result<(), ExitCode> {
-        let recipes = list.recipes().filter(|_| self.kind.is_none_or(|kind| kind == Kind::Recipe));
-        let generic = generic.iter().filter(|_| self.kind.is_none_or(|kind| kind == Kind::Generic));
-        let files: Vec<_> = recipes.chain(generic).cloned().collect();
+        let is_selected = |kind: Kind| self.kind.is_none_or(|only| only == kind);
+        let mut files: Vec<PathBuf> = Vec::new();
+        if is_selected(Kind::Recipe) {
+            files.extend(list.recipes().cloned());
+        }
+        if is_selected(Kind::Generic) {
+            files.extend_from_slice(generic);
+        }
         if files.is_empty() {
             return Ok(());
         }
+
         let workloads = super::run::load(&files, &[], Some(*self.seeds.start()))?;
         let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
         super::doctor::refuse(files, &self.out, &Default::default())?;

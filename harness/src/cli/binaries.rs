@@ -38,20 +38,23 @@ impl BinaryArguments {
         for (node, path) in &self.node_bin {
             let path = program("--node-bin", path)?;
             match node {
-                Some(node) => drop(single.insert(node.clone(), path)),
+                Some(node) => {
+                    single.insert(node.clone(), path);
+                }
                 None => all = path,
             }
         }
         let next = self.next_bin.as_deref();
         let next = next.map(|path| program("--next-bin", path)).transpose()?;
+
         for workload in workloads {
             if workload.needs_next_binary() && next.is_none() {
                 let name = &workload.name;
                 return Err(format!("{name} upgrades nodes: name the new binary with --next-bin"));
             }
             let names = workload.system.node_names();
-            if let Some(stranger) = single.keys().find(|node| !names.contains(node)) {
-                return Err(format!("--node-bin {stranger}=…: {} has no such node", workload.name));
+            if let Some(unknown) = single.keys().find(|node| !names.contains(node)) {
+                return Err(format!("--node-bin {unknown}=…: {} has no such node", workload.name));
             }
         }
         Ok(Programs { all, single, next })
@@ -59,7 +62,7 @@ impl BinaryArguments {
 
     /// Makes sure that a replay runs no program only because a run directory names it.
     ///
-    /// `run.json` may come from anybody. So nodes that were this `faultline` (the same file, or the
+    /// `run.json` is not trusted. So nodes that were this `faultline` (the same file, or the
     /// same bytes elsewhere) are this `faultline` again, and every other program must be named on
     /// the command line. Returns what is worth a note.
     pub(super) fn check_recorded(&self, info: &RunInfo) -> Result<Option<String>, String> {
@@ -71,6 +74,7 @@ impl BinaryArguments {
         if !self.node_bin.is_empty() {
             return Ok(None);
         }
+
         let own_hash = fingerprint(Path::new(OURSELVES)).map_err(|error| format!("{error:#}"))?;
         let mut is_other_build = false;
         let single = info.node_binaries.iter().map(|(node, binary)| (format!("{node}="), binary));
@@ -82,10 +86,10 @@ impl BinaryArguments {
             is_other_build |= !is_same;
         }
         let note = "the run used another build of faultline; using this build instead";
-        Ok(is_other_build.then(|| note.to_string()))
+        Ok(if is_other_build { Some(note.to_string()) } else { None })
     }
 
-    /// Returns the program of all nodes for the trials of a search, if the command line names one.
+    /// Returns the program of all nodes for the runs of a search, if the command line names one.
     pub(super) fn for_runs(&self) -> Result<Option<PathBuf>, String> {
         match (self.node_bin.as_slice(), &self.next_bin) {
             ([], None) => Ok(None),

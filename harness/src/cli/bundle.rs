@@ -175,9 +175,10 @@ impl<'a> Request<'a> {
         if !info.images.is_empty() {
             bundle.keep_image_paths();
         }
+
         let system =
             system.map(|file| self.add_system(&mut bundle, file, place.path())).transpose()?;
-        let binaries = Some(&self.arguments.binaries).filter(|_| self.may_run);
+        let binaries = if self.may_run { Some(&self.arguments.binaries) } else { None };
         let violations = self.violations.clone();
         let failure = match failure::read(&self.stored_run, violations, system.as_deref(), binaries)
         {
@@ -192,6 +193,7 @@ impl<'a> Request<'a> {
             rate: evidence.rate,
             ..Repetition::of(&failure, &workload.system, seed, tries, trust)
         };
+
         let text = match (system, &workload.system.maelstrom) {
             (Some(_), _) => evidence.case.text_with_system(Path::new(SYSTEM)),
             (None, Some(program)) => {
@@ -203,12 +205,14 @@ impl<'a> Request<'a> {
         shown.retain(|found| self.violations.iter().any(|wanted| is_same(wanted, found)));
         let reproduces = Reproduction::key(&shown);
         bundle.add_workload(&format!("name: {}\n{text}{reproduces}", info.workload))?;
+
         let Evidence { directory, info, run_verdict, .. } = &evidence;
         let command = bundled_run(&failure, seed).command();
         let (bundled_info, bundled_verdict) =
             bundle.add_run(directory, info, run_verdict, &command)?;
         let about = About::of(workload, &repetition.check, info, self.may_run);
         bundle.add_texts(&about, &repetition, &bundled_info, &bundled_verdict)?;
+
         let file = format!("{name}.tar.gz");
         let file = self.arguments.output.clone().unwrap_or_else(|| file.into());
         for place in bundle.suspicious().iter().map(|place| sanitize::line(place)) {
@@ -219,12 +223,10 @@ impl<'a> Request<'a> {
         }
         bundle.pack(&name, &info.started, &file)?;
         written(&bundle, &file, &evidence);
+
         let is_reproduced = evidence.rate.is_none_or(|rate| rate.hits > 0);
-        Ok(if is_reproduced && self.runs(&bundle, &repetition)? {
-            ExitCode::Valid
-        } else {
-            ExitCode::Undecided
-        })
+        let is_usable = is_reproduced && self.runs(&bundle, &repetition)?;
+        Ok(if is_usable { ExitCode::Valid } else { ExitCode::Undecided })
     }
 
     /// Adds the system file with its files. Returns the copy for further runs.

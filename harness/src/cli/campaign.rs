@@ -236,7 +236,9 @@ impl CampaignArguments {
     }
 
     fn show(&self, record: &Record) {
-        if !self.output.json(record) && (record.outcome != RunOutcome::Valid || record.is_flaky()) {
+        let was_printed = self.output.json(record);
+        let is_notable = record.outcome != RunOutcome::Valid || record.is_flaky();
+        if !was_printed && is_notable {
             out!("{}", record_line(record, &Screen::of(&std::io::stdout())));
         }
     }
@@ -267,11 +269,13 @@ impl CampaignArguments {
                 }
             }
         }
+
         let (first_seed, last_seed) = match self.seeds.clone().or_else(|| file.seeds()) {
             Some(seeds) => (*seeds.start(), Some(*seeds.end())),
-            None => (1, self.time.is_none().then_some(SEEDS)),
+            None if self.time.is_some() => (1, None),
+            None => (1, Some(SEEDS)),
         };
-        let origin = Origin::new(&inventory, self.shard(), (first_seed, last_seed), super::COMMIT);
+        let origin = Origin::new(&inventory, self.shard(), first_seed, last_seed, super::COMMIT);
         Ok((CampaignPlan { cases, first_seed, last_seed, origin: Some(origin) }, jobs))
     }
 

@@ -99,30 +99,42 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
                 .into(),
         );
     }
-    if report.is_some() && !(path.is_dir() || located(path).is_file()) {
+    let can_be_reread = || path.is_dir() || located(path).is_file();
+    if report.is_some() && !can_be_reread() {
         return Some("--report reads the history twice, so it needs a regular file".into());
     }
+
     let inputs = [path.clone(), path.join("history.jsonl"), path.join("run.json")];
-    let same = |output: &PathBuf| inputs.iter().any(|input| output_file::is_same(output, input));
-    let mut outputs = [(certificate, "certificate"), (report, "report")].into_iter();
-    let (output, name) =
-        outputs.find_map(|(output, name)| Some((output.as_ref().filter(|o| same(o))?, name)))?;
-    Some(format!("{} is the history: the {name} would overwrite it", output.display()))
+    let is_input =
+        |output: &PathBuf| inputs.iter().any(|input| output_file::is_same(output, input));
+    for (output, name) in [(certificate, "certificate"), (report, "report")] {
+        if let Some(output) = output
+            && is_input(output)
+        {
+            return Some(format!(
+                "{} is the history: the {name} would overwrite it",
+                output.display()
+            ));
+        }
+    }
+    None
 }
 
 pub(super) fn check(arguments: &CheckArguments) -> Exit {
     if let Some(reason) = contradiction(arguments) {
         return Err(usage(reason));
     }
+
+    let shows_details = arguments.output.has_details() || arguments.report.is_some();
     let mut settings = arguments.checking.settings().map_err(usage_in_lines)?;
     settings.base = AnalysisOptions {
         limits: arguments.limits.limits(),
         input_limits: arguments.input_limits.limits(),
         certify: arguments.certificate.is_some(),
-        measure_power: !arguments.no_notices
-            && (arguments.output.has_details() || arguments.report.is_some()),
+        measure_power: !arguments.no_notices && shows_details,
         ..settings.base
     };
+
     if arguments.draft_map {
         settings.base.measure_power = false;
         out!("{}", map_file::draft(&arguments.path, &settings).map_err(usage)?.trim_end());
@@ -138,6 +150,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         }
         return Ok(run_verdict.verdict.into());
     }
+
     // Input that cannot be read is malformed.
     let analysis = objects::analyze(&arguments.path, &settings)
         .map_err(|error| usage(with_hint(arguments, error.to_string())))?;
@@ -157,6 +170,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
+
     let mut verdict = analysis.run_verdict().clone();
     if arguments.warnings.deny_warnings {
         report::deny_warnings(&mut verdict);
@@ -230,7 +244,7 @@ fn show(arguments: &CheckArguments, run_verdict: &RunVerdict) {
     let path = arguments.path.as_path();
     let screen = Screen::of(&io::stdout());
     if arguments.output.is_verbose() {
-        let directory = path.is_dir().then_some(path);
+        let directory = if path.is_dir() { Some(path) } else { None };
         arguments.output.report(None, directory, run_verdict);
     } else {
         out!("{}", report::result_line(run_verdict, &path.display().to_string(), &screen));

@@ -95,7 +95,7 @@ impl ClusterArguments {
             sabotage: None,
             limits: LimitArguments::default().limits(),
             trust: self.trust,
-            trial: None,
+            campaign_hash: None,
             command,
         })
     }

@@ -156,6 +156,7 @@ fn text(findings: &[ProbeResult]) -> String {
         let seen = sanitize::line(outcome.as_ref().unwrap_or_else(|why| why));
         tried.add_row([word(outcome.is_ok()), capability.name(), seen.as_str(), &needed]);
     }
+
     let mut faults = table(&["", "fault", "why not", "how to enable it"], &screen);
     for requirement in Fault::requirements() {
         let missing = missing_for(requirement, findings);
@@ -178,13 +179,20 @@ fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<(String, String
         return None;
     }
     let has_other_user = fault.needs.iter().copied().any(excludes_other_users);
-    let limits = [
-        has_other_user.then_some((OTHER_USER, OTHER_USER_REMEDY)),
-        (fault.name == "disk" && !can_shorten_writes()).then_some(NO_SHORT_WRITES),
-        limit_without_switch(fault, findings),
-    ];
-    let (limits, remedies): (Vec<_>, Vec<_>) = limits.into_iter().flatten().unzip();
-    (!limits.is_empty()).then(|| (limits.join("; "), remedies.join("; ")))
+    let mut all = Vec::new();
+    if has_other_user {
+        all.push((OTHER_USER, OTHER_USER_REMEDY));
+    }
+    if fault.name == "disk" && !can_shorten_writes() {
+        all.push(NO_SHORT_WRITES);
+    }
+    all.extend(limit_without_switch(fault, findings));
+    if all.is_empty() {
+        return None;
+    }
+
+    let (limits, remedies): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+    Some((limits.join("; "), remedies.join("; ")))
 }
 
 fn limit_without_switch(
@@ -193,9 +201,12 @@ fn limit_without_switch(
 ) -> Option<(&'static str, &'static str)> {
     let has_switch =
         findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
+    if has_switch {
+        return None;
+    }
+
     // The reference node has links of its own.
     let limit = match fault.name {
-        _ if has_switch => return None,
         "partition" | "partition, mode: reject" => "not for system files without `ports`",
         "packets" => "a system file gets only delays, and none without `ports`",
         "packets, ecn" | "messages" => "not for system files",
@@ -212,9 +223,10 @@ fn json(findings: &[ProbeResult]) -> Value {
     let capability = |ProbeResult { capability, outcome }: &ProbeResult| {
         let works = outcome.is_ok();
         let seen = outcome.as_ref().unwrap_or_else(|why| why);
+        let remedy = if works { None } else { Some(capability.remedy()) };
         json!({
             "name": capability.name(), "works": works, "seen": seen,
-            "needed_by": needed_by(*capability), "remedy": (!works).then(|| capability.remedy()),
+            "needed_by": needed_by(*capability), "remedy": remedy,
         })
     };
     let fault = |requirement: Requirement| {

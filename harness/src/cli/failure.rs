@@ -31,6 +31,7 @@ pub(super) fn read(
     {
         err!("faultline: {note}");
     }
+
     let program = binaries.map_or(Ok(None), BinaryArguments::for_runs)?;
     let original = Case::read(&workload.text, system).map_err(|error| error.to_string())?;
     // The runs have workloads in other directories.
@@ -40,12 +41,14 @@ pub(super) fn read(
     let rules = as_rules(&stored_run.schedule_text, workload.duration);
     let problem = simulation::problems(&stored_run.dir, workload);
     let history = History::read(&stored_run.dir.join("history.jsonl")).ok();
+    let explicit = if workload.is_reactive() { None } else { original.with_faults(rules) };
+
     Ok(Failure {
         timeline: history.and_then(|it| Timeline::of(&it, &stored_run.run_verdict, &violations)),
         name: info.workload.clone(),
         seed: info.seed,
         violations,
-        explicit: original.with_faults(rules).filter(|_| !workload.is_reactive()),
+        explicit,
         original,
         can_simulate: program.is_none() && problem.is_none(),
         variant: Variant {

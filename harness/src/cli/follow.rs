@@ -36,7 +36,7 @@ pub(super) enum FollowOutcome {
 pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOutcome> {
     let history = if path.is_dir() { &path.join("history.jsonl") } else { path };
     if located(history).extension().is_some_and(|name| name == "gz") {
-        return Ok(FollowOutcome::CheckAll); // Only a finished run is packed.
+        return Ok(FollowOutcome::CheckAll); // Only a finished run is compressed.
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -69,14 +69,17 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
 /// Whether the check of a whole history file contradicts a violation that its events showed. Only
 /// that check reads other fields, such as `owner`, and guesses the model from all the evidence.
 fn is_refuted(path: &Path, settings: &Settings) -> bool {
+    if path.is_dir() {
+        return false;
+    }
+
     let mut settings = settings.clone();
     settings.base.measure_power = false;
     settings.base.certify = false;
-    !path.is_dir()
-        && match analysis::analyze(path, &settings) {
-            Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,
-            Err(error) => matches!(error, analysis::Error::Operation { .. }),
-        }
+    match analysis::analyze(path, &settings) {
+        Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,
+        Err(error) => matches!(error, analysis::Error::Operation { .. }),
+    }
 }
 
 struct Follower {
@@ -129,7 +132,7 @@ impl Follower {
             self.count(&event);
             let taken = if self.is_checking { self.checker.push(&event) } else { Ok(None) };
             if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))? {
-                return Ok(Some(self.convict(report)));
+                return Ok(Some(self.violation_outcome(report)));
             }
             if is_end {
                 self.bar.finish_and_clear();
@@ -137,7 +140,7 @@ impl Follower {
             }
         }
         let report = if self.is_checking { self.checker.look()? } else { None };
-        Ok(report.map(|report| self.convict(report)))
+        Ok(report.map(|report| self.violation_outcome(report)))
     }
 
     fn count(&mut self, event: &Event) {
@@ -184,7 +187,7 @@ impl Follower {
     }
 
     /// Builds the verdict of a history that was followed up to its first violation.
-    fn convict(&self, mut check: CheckReport) -> FollowOutcome {
+    fn violation_outcome(&self, mut check: CheckReport) -> FollowOutcome {
         self.bar.finish_and_clear();
         check.detail = format!("followed up to line {}: {}", self.lines.count, check.detail);
         let operations = self.counts.clone();

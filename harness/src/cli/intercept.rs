@@ -39,7 +39,9 @@ fn operation(name: &str) -> Result<FileOperation, String> {
 pub(super) fn intercept(arguments: InterceptArguments) -> ExitCode {
     let [program, rest @ ..] = arguments.program.as_slice() else { return ExitCode::Usage };
     let mut groups = groups(&arguments.operations);
-    groups.extend(arguments.opens.then_some(seccomp::Group::Open));
+    if arguments.opens {
+        groups.push(seccomp::Group::Open);
+    }
     let installed = seccomp::install(&groups);
     // Until the harness has the descriptor, nothing responds, so nothing may be opened or written.
     let handed_over = installed.and_then(|filter| hand_over(std::io::stdin(), &filter));
@@ -47,6 +49,7 @@ pub(super) fn intercept(arguments: InterceptArguments) -> ExitCode {
         err!("faultline intercept: the system calls cannot be intercepted: {error}");
         return ExitCode::RunFailed;
     }
+
     let input = if arguments.input {
         take_over(std::io::stdin()).ok().flatten().map(Stdio::from)
     } else {

@@ -204,7 +204,7 @@ fn request(operation: &Operation) -> Option<Request> {
 /// The result of a request.
 #[derive(Debug, PartialEq, Eq)]
 enum Reply {
-    Answered(Response),
+    Received(Response),
     /// The request may have taken effect.
     Unknown(String),
     /// The request certainly had no effect.
@@ -213,27 +213,27 @@ enum Reply {
 
 fn print_reply(ended: Reply) -> ExitCode {
     match ended {
-        Reply::Answered(Response::Outcome(Ok(response))) => {
+        Reply::Received(Response::Outcome(Ok(response))) => {
             out!("{}", format_response(&response));
             ExitCode::Valid
         }
-        Reply::Answered(Response::Outcome(Err(refusal))) => {
+        Reply::Received(Response::Outcome(Err(refusal))) => {
             out!("{refusal}: nothing was changed");
             ExitCode::Violation
         }
-        Reply::Answered(Response::Changed(now)) => {
+        Reply::Received(Response::Changed(now)) => {
             out!("{}", members::format_members(&now));
             ExitCode::Valid
         }
-        Reply::Answered(Response::Transferred { term }) => {
+        Reply::Received(Response::Transferred { term }) => {
             out!("{term}");
             ExitCode::Valid
         }
-        Reply::Answered(Response::Declined { reason }) => {
+        Reply::Received(Response::Declined { reason }) => {
             out!("{}: nothing was changed", sanitize::line(&reason));
             ExitCode::Violation
         }
-        Reply::Answered(other) => {
+        Reply::Received(other) => {
             super::fail(ExitCode::RunFailed, &format!("unexpected response {other:?}"))
         }
         Reply::Unknown(reason) => {
@@ -282,7 +282,7 @@ impl Cluster {
                 Ok(Response::NotLeader { leader: None }) => reason = "there is no leader".into(),
                 Ok(Response::Refused { reason: why }) => reason = why,
                 Ok(Response::Unknown { reason }) => return Reply::Unknown(reason),
-                Ok(response) => return Reply::Answered(response),
+                Ok(response) => return Reply::Received(response),
                 Err(Reply::NotDone(why)) => reason = why,
                 Err(ended) => return ended,
             }

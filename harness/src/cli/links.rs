@@ -24,12 +24,15 @@ pub(super) fn adapt_links<E>(
         return settings.to_vec();
     }
     let is_default = workload.system.links.is_none() && workload.needs_switch();
-    let file = SystemFile::of(&workload.system).filter(|_| is_default && !assumed.has_switch());
-    let Some(file) = file else { return settings.to_vec() };
+    let Some(file) = SystemFile::of(&workload.system) else { return settings.to_vec() };
+    if !is_default || assumed.has_switch() {
+        return settings.to_vec();
+    }
     if let Some(key) = file.key_that_needs_namespaces(&workload.system) {
         err!("faultline: cannot run without namespaces, because the system file has `{key}`");
         return settings.to_vec();
     }
+
     for links in ["proxy", "loopback"] {
         let setting = Setting::parse(&format!("system.links={links}")).expect("it is well-formed");
         let settings = [settings, &[setting]].concat();

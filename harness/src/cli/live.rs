@@ -132,14 +132,19 @@ pub(super) fn status(live: &LiveArguments) -> Exit {
     let Status { nodes, leader, faults } = sanitize::texts(&status);
     let mut rows = table(&["node", "address", "state", "pid"], &Screen::of(&io::stdout()));
     for NodeStatus { name, address, state, pid, .. } in nodes {
-        let [address, pid] = [address, pid.map(|it| it.to_string())].map(Option::unwrap_or_default);
+        let address = address.unwrap_or_default();
+        let pid = pid.map(|it| it.to_string()).unwrap_or_default();
         rows.add_row([name, address, state, pid]);
     }
     out!("{}\nleader: {}", rows.trim_fmt(), leader.as_deref().unwrap_or("none"));
     for NodeStatus { name, ports, .. } in &status.nodes {
-        ports.iter().for_each(|(port, at)| out!("port {}:{port}: {at}", sanitize::line(name)));
+        for (port, at) in ports {
+            out!("port {}:{port}: {at}", sanitize::line(name));
+        }
     }
-    faults.iter().for_each(|fault| out!("fault {}: {}", fault.id, fault.action));
+    for fault in &faults {
+        out!("fault {}: {}", fault.id, fault.action);
+    }
     Ok(ExitCode::Valid)
 }
 

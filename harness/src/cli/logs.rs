@@ -68,9 +68,11 @@ pub(super) fn logs(arguments: &LogsArguments) -> Exit {
     } else {
         excerpt.lines().for_each(|line| out!("{line}"))
     }
+
     match excerpt.omitted {
         0 if excerpt.rows.is_empty() => notes.push("there is no line in that time".into()),
-        0 => notes.extend((!arguments.json).then(|| excerpt.legend())),
+        0 if arguments.json => {}
+        0 => notes.push(excerpt.legend()),
         _ => notes.push(excerpt.legend() + ": add --node or --all, or use --incident"),
     }
     for note in notes.iter().filter(|note| !note.is_empty()) {

@@ -154,7 +154,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
         sabotage: None,
         limits: Limits::default(),
         trust: false,
-        trial: None,
+        campaign_hash: None,
         command: &|_, _, seed| {
             again(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()), seed)
         },

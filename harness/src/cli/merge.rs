@@ -99,8 +99,10 @@ impl MergeArguments {
     }
 
     fn compare(&self, tonight: impl FnOnce() -> Night, known: &Known) -> Option<Nights> {
-        let read = || Nights::read(&tonight(), &self.earlier, &self.parts, self.rules(known));
-        (!self.earlier.is_empty()).then(read)
+        if self.earlier.is_empty() {
+            return None;
+        }
+        Some(Nights::read(&tonight(), &self.earlier, &self.parts, self.rules(known)))
     }
 
     fn rules<'a>(&self, known: &'a Known) -> Rules<'a> {

@@ -69,14 +69,15 @@ impl ModelArguments {
 
     /// Returns why these arguments cannot go with a run directory.
     pub(super) fn contradiction(&self, path: &Path) -> Option<String> {
-        (path.is_dir() && self.are_given()).then(|| {
-            let history = path.join("history.jsonl");
-            format!(
-                "a run directory defines its own checks: --model, --options and --initial apply \
-                 to {}",
-                history.display()
-            )
-        })
+        if !path.is_dir() || !self.are_given() {
+            return None;
+        }
+        let history = path.join("history.jsonl");
+        Some(format!(
+            "a run directory defines its own checks: --model, --options and --initial apply \
+             to {}",
+            history.display()
+        ))
     }
 
     /// Says which of these arguments had no effect, or are missing.

@@ -107,7 +107,8 @@ impl ReportOutput {
         verdict: &RunVerdict,
     ) {
         let stdout = std::io::stdout();
-        let is_short = self.short || !self.full && stdout.is_terminal();
+        let defaults_to_short = !self.full && stdout.is_terminal();
+        let is_short = self.short || defaults_to_short;
         let form = if is_short { report::short } else { report::terminal };
         out!("{}", form(info, directory, verdict, &Screen::of(&stdout)).trim_end());
     }
@@ -118,19 +119,15 @@ impl ReportOutput {
             return;
         }
         let screen = Screen::of(&std::io::stdout());
-        match &run.outcome {
-            _ if self.quiet => {
-                out!("{}", run.line(&screen));
-                warn(run.warnings());
+        if self.quiet {
+            out!("{}", run.line(&screen));
+            warn(run.warnings());
+        } else if let Outcome::Checked { directory, info, run_verdict } = &run.outcome {
+            // A run that failed has no report: standard error has the reason.
+            self.report(Some(info), Some(directory), run_verdict);
+            if run.is_flaky() {
+                out!("\n{}", run.line(&screen));
             }
-            Outcome::Checked { directory, info, run_verdict } => {
-                self.report(Some(info), Some(directory), run_verdict);
-                if run.is_flaky() {
-                    out!("\n{}", run.line(&screen));
-                }
-            }
-            // Standard error has the reason.
-            Outcome::Failed(_) => {}
         }
         if let Some(reproduction) = &run.reproduction {
             err!("faultline: the run {}", sanitize::line(reproduction));

@@ -109,6 +109,7 @@ async fn replay_all(
         // The first violation is the one that a report shows.
         let run = run.reproducing(run_verdict.first_fingerprint().as_slice());
         arguments.output.show(&run);
+
         code = code.merge(run.exit_code());
         done += 1;
         if let Outcome::Checked { directory, run_verdict: now, .. } = &run.outcome {
@@ -120,11 +121,14 @@ async fn replay_all(
             }
         }
     }
+
     let found = sanitize::line(&named(run_verdict)).to_string();
     let summary = json!({ "came_back": same, "other_violations": others, "runs": done, "recorded": run_verdict.verdict });
-    if !arguments.output.json(&summary) {
-        let others = (others > 0).then(|| format!("; {others} had another fingerprint"));
-        out!("replay: {found} reproduced in {same} of {done} runs{}", others.unwrap_or_default());
+    let was_printed = arguments.output.json(&summary);
+    if !was_printed {
+        let others =
+            if others > 0 { format!("; {others} had another fingerprint") } else { String::new() };
+        out!("replay: {found} reproduced in {same} of {done} runs{others}");
     }
     code
 }
@@ -140,7 +144,9 @@ fn command(arguments: &ReplayArguments, stored_run: &StoredRun) -> String {
 }
 
 fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Programs) -> Options {
-    let plant = stored_run.plant.filter(|_| !arguments.without_plant);
+    let plant = if arguments.without_plant { None } else { stored_run.plant };
+    let schedule =
+        if stored_run.workload.is_reactive() { None } else { Some(stored_run.schedule.clone()) };
     Options {
         out: arguments.out.clone(),
         programs: programs.clone(),
@@ -158,7 +164,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         tests_mutants: true,
         progress: arguments.output.is_verbose(),
         simulated: false,
-        schedule: (!stored_run.workload.is_reactive()).then(|| stored_run.schedule.clone()),
+        schedule,
         prepared: None,
         rules_must_take_effect: stored_run.info.checks_rules(),
         sabotage: None,
@@ -171,8 +177,10 @@ fn is_reproduced(then: &RunVerdict, now: &RunVerdict) -> bool {
         let invalid = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         invalid.map(|check| check.name.clone()).collect()
     };
-    then.verdict == now.verdict
-        && (then.verdict != Verdict::Invalid || !violated(then).is_disjoint(&violated(now)))
+    if then.verdict != now.verdict {
+        return false;
+    }
+    then.verdict != Verdict::Invalid || !violated(then).is_disjoint(&violated(now))
 }
 
 /// Formats a verdict as `a violation (linearizable)`.

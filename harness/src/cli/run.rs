@@ -141,7 +141,7 @@ pub(super) struct Request<'a> {
     /// Whether clusters that Faultline did not start may be broken without a question.
     pub(super) trust: bool,
     /// The SHA-256 of this program, if a campaign has prepared everything.
-    pub(super) trial: Option<String>,
+    pub(super) campaign_hash: Option<String>,
     /// Returns the command that repeats the run of one seed.
     pub(super) command: &'a dyn Fn(&Path, &Workload, u64) -> String,
 }
@@ -150,13 +150,18 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
     let options = &arguments.options;
     // Whatever is wrong with the request is found before anything runs.
     check_out(&options.out)?;
-    let only_seed = options.seed.filter(|_| options.repeat == Some(1));
+    let only_seed = if options.repeat == Some(1) { options.seed } else { None };
     let mut workloads = load(&arguments.files, &arguments.settings(), only_seed)?;
+
     // A campaign has chosen the links of its runs.
-    for (file, workload) in workloads.iter_mut().filter(|_| arguments.trial.is_none()) {
-        let load = |settings: &[Setting]| load::load_with(file, settings, only_seed);
-        adapt_links(workload, &arguments.settings(), &options.assumed, load);
+    let is_in_campaign = arguments.trial.is_some();
+    if !is_in_campaign {
+        for (file, workload) in &mut workloads {
+            let load = |settings: &[Setting]| load::load_with(file, settings, only_seed);
+            adapt_links(workload, &arguments.settings(), &options.assumed, load);
+        }
     }
+
     let programs = arguments.binaries.programs(workloads.iter().map(|(_, workload)| workload));
     let programs = programs.map_err(usage)?;
     options.run(&Request {
@@ -166,8 +171,8 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
         sabotage: arguments.sabotage,
         limits: arguments.limits.limits(),
         // A campaign has asked before its first run.
-        trust: arguments.trust || arguments.trial.is_some(),
-        trial: arguments.trial.clone(),
+        trust: arguments.trust || is_in_campaign,
+        campaign_hash: arguments.trial.clone(),
         command: &|file, workload, seed| arguments.command(file, workload, seed),
     })
 }
@@ -176,8 +181,9 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
 pub(super) fn own_namespaces<'a>(
     workloads: impl IntoIterator<Item = (&'a Path, &'a Workload)>,
 ) -> Result<(), Refused> {
-    let local =
-        Vec::from_iter(workloads.into_iter().filter(|it| !it.1.system.is_existing_cluster()));
+    let local = Vec::from_iter(
+        workloads.into_iter().filter(|(_, workload)| !workload.system.is_existing_cluster()),
+    );
     if local.is_empty() {
         return Ok(());
     }
@@ -188,7 +194,7 @@ pub(super) fn own_namespaces<'a>(
             .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
     }
     own_user_namespace();
-    if let Some((file, workload)) = local.iter().find(|it| it.1.needs_switch())
+    if let Some((file, workload)) = local.iter().find(|(_, workload)| workload.needs_switch())
         && let Err(error) = enter_network_namespace()
     {
         let why = format!("cannot create a network namespace: {error} (see `faultline doctor`)");
@@ -198,7 +204,8 @@ pub(super) fn own_namespaces<'a>(
 }
 
 fn refuse_mixed_clusters(workloads: &[(PathBuf, Workload)]) -> Result<(), ExitCode> {
-    let existing = workloads.iter().filter(|it| it.1.system.is_existing_cluster()).count();
+    let existing =
+        workloads.iter().filter(|(_, workload)| workload.system.is_existing_cluster()).count();
     if existing == 0 || existing == workloads.len() {
         return Ok(());
     }
@@ -261,6 +268,7 @@ pub(super) async fn perform(
     let clock = Instant::now();
     let outcome = faultline_run::run(workload, seed, options, interrupt, held).await;
     let shortage = outcome.as_ref().err().and_then(|it| it.downcast_ref()).map(Shortage::resource);
+
     let outcome = match outcome.and_then(|finished| store(finished, options)) {
         Ok(Finished { directory, info, run_verdict }) => {
             Outcome::Checked { directory: directory.path().into(), info: info.into(), run_verdict }
@@ -274,6 +282,7 @@ pub(super) async fn perform(
             Outcome::Failed(sanitize::line(&format!("{error:#}")))
         }
     };
+
     let name = workload.name.clone();
     let command = options.command.clone();
     let took = clock.elapsed();
@@ -336,13 +345,13 @@ impl RunOptions {
         out: &Path,
         seed: Option<u64>,
         publish: &[Publication],
-        packed: bool,
+        compresses: bool,
         ready: Sender<PathBuf>,
     ) -> Self {
         let out = out.into();
         let publish = publish.into();
         let ready = Some(ready);
-        Self { out, seed, publish, packed, ready, ..Self::default() }
+        Self { out, seed, publish, packed: compresses, ready, ..Self::default() }
     }
 
     /// Runs workloads with their seeds, one after the other.
@@ -375,6 +384,7 @@ impl RunOptions {
             let warnings = SystemFile::of(&workload.system).map(|file| &file.conversion_warnings);
             warnings.into_iter().flatten().for_each(|it| err!("faultline: {}", sanitize::line(it)));
         }
+
         let report = |mut refused: Refused| {
             for run in &mut refused.0 {
                 run.seed = self.seed.unwrap_or(run.seed);
@@ -385,18 +395,20 @@ impl RunOptions {
             }
             refused.report(self.planned(request), self.report_files())
         };
-        match &request.trial {
+
+        match &request.campaign_hash {
             Some(hash) => set_own_fingerprint(hash.clone()),
             None => super::doctor::refuse(workloads(), &self.out, &self.assumed).map_err(report)?,
         }
-        super::trust::ask_before_faults(workloads().map(|it| it.1), request.trust)?;
+        super::trust::ask_before_faults(workloads().map(|(_, workload)| workload), request.trust)?;
         super::cleanup::clean_before_run(&self.out);
         refuse_mixed_clusters(&request.workloads)?;
         own_namespaces(workloads()).map_err(report)
     }
 
     fn check_ports(&self, workload: &Workload) -> Result<(), ExitCode> {
-        if !self.publish.is_empty() && !self.hold && !workload.is_test() {
+        let may_publish = self.hold || workload.is_test();
+        if !self.publish.is_empty() && !may_publish {
             return Err(usage(
                 "--publish needs --hold, because other clients would disturb the checks",
             ));
@@ -416,12 +428,15 @@ impl RunOptions {
                 if interrupt.is_cancelled() {
                     break;
                 }
+
                 self.output.announce(&format!("{} with seed {seed}", workload.name));
                 let options = self.options(request, file, (request.command)(file, workload, seed));
                 let mut held = None;
                 let run = self.attempt(workload, file, seed, &options, &interrupt, &mut held).await;
                 self.output.show(&run);
-                if self.hold && held.is_none() && run.exit_code() != ExitCode::Valid {
+
+                let wants_hold = self.hold && run.exit_code() != ExitCode::Valid;
+                if wants_hold && held.is_none() {
                     err!(
                         "faultline: nothing is held, because no check failed while the cluster ran"
                     );
@@ -436,6 +451,7 @@ impl RunOptions {
                 pushed.map_err(run_failed)?;
             }
         }
+
         self.output.finish(&invocation);
         if let Some(Err(error)) = GitHub::detect().map(|github| github.show(&invocation)) {
             err!("faultline: cannot write the job summary: {error}");
@@ -548,7 +564,7 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
     err!("verdict      none: {culprit}, and nothing was checked");
 }
 
-/// Draws a seed that is short enough to type.
+/// Generates a seed that is short enough to type.
 pub(super) fn fresh_seed() -> u64 {
     let random = std::hash::RandomState::new().build_hasher().finish();
     random % 1_000_000_000

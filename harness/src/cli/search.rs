@@ -208,7 +208,10 @@ pub(super) fn show(
 
 /// Repeats what the run of a system that did not start has printed, such as the end of a log.
 fn explain_failed_start(directory: &Path, summary: &Summary) {
-    let failed = summary.unknown.first().filter(|_| summary.exit_code == ExitCode::RunFailed);
+    if summary.exit_code != ExitCode::RunFailed {
+        return;
+    }
+    let failed = summary.unknown.first();
     let run = failed.and_then(|note| note.run.as_ref()?.parent());
     if let Some(Ok(text)) = run.map(|run| read_text(&directory.join(run).join(MESSAGES), 1)) {
         err!("{}", sanitize::message(text.trim_end()));
@@ -232,17 +235,19 @@ fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()
 
 fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyhow::Result<()> {
     let directory = archive.directory();
-    let [file, bundle] =
-        ["yaml", "tar.gz"].map(|end| Path::new(FINDINGS).join(format!("finding-{number}.{end}")));
+    let file = Path::new(FINDINGS).join(format!("finding-{number}.yaml"));
+    let bundle = Path::new(FINDINGS).join(format!("finding-{number}.tar.gz"));
     let workload = directory.join(&file);
     let text = finding.workload.clone() + &Reproduction::key(&fingerprints(directory, finding));
     let written = std::fs::create_dir_all(directory.join(FINDINGS))
         .and_then(|()| output_file::write_text(&workload, &text));
     written.with_context(|| format!("cannot write {}", workload.display()))?;
     finding.workload_file = Some(file);
+
     let Some(run) = finding.run.as_ref().map(|run| directory.join(run)) else { return Ok(()) };
     let seed = RunInfo::read(&run).map_or(1, |info| info.seed);
     finding.command = Some(RunPlan { workload, seed, variant: archive.variant() }.command());
+
     // The finding stands without its bundle.
     match super::bundle::of_finding(&run, finding, &directory.join(&bundle)) {
         Ok(()) => finding.bundle = Some(bundle),

@@ -81,11 +81,11 @@ fn read(arguments: &ShrinkArguments) -> Result<(StoredRun, BTreeSet<String>), St
                    shrink the workload by hand";
         return Err(why.into());
     }
+
     let run_verdict = stored_run.comparable_verdict(&arguments.limits)?;
-    let violations = match unchecked_outage(&run_verdict).filter(|_| arguments.violation.is_none())
-    {
-        Some(outage) => [outage].into(),
-        None => wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?,
+    let violations = match unchecked_outage(&run_verdict) {
+        Some(outage) if arguments.violation.is_none() => [outage].into(),
+        _ => wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?,
     };
     Ok((stored_run, violations))
 }

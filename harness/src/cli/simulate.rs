@@ -60,7 +60,7 @@ pub(super) struct SimulateArguments {
 
 pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
     check_out(&arguments.out)?;
-    let only_seed = arguments.seed.filter(|_| arguments.repeat == 1);
+    let only_seed = if arguments.repeat == 1 { arguments.seed } else { None };
     let workloads = load(&arguments.files, &arguments.settings, only_seed)?;
     let problems: Vec<_> = workloads
         .iter()
@@ -261,8 +261,10 @@ impl Summary<'_> {
         for (check, (count, seed)) in &self.violated {
             text += &format!("\n  {check}: violated in {count} runs, first with seed {seed}");
         }
-        let [simulated, recording, took] =
-            [self.virtual_time, self.recording, self.took].map(|time| time.as_secs_f64());
+
+        let simulated = self.virtual_time.as_secs_f64();
+        let recording = self.recording.as_secs_f64();
+        let took = self.took.as_secs_f64();
         text + &format!(
             "\n  {simulated:.0} s simulated and checked in {took:.1} s ({:.0} times real time); \
              one CPU simulates {:.0} times real time",

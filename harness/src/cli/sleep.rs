@@ -24,8 +24,12 @@ pub(super) struct SleepArguments {
 
 /// Prints the pid of the process to watch once it runs, and sleeps.
 pub(super) fn sleep(arguments: &SleepArguments) -> Exit {
-    let start = || Sleeper::of(guarded(OURSELVES.as_ref(), vec!["sleep".into()]));
-    let child = arguments.with_guarded_child.then(start).transpose().map_err(run_failed)?;
+    let child = if arguments.with_guarded_child {
+        let command = guarded(OURSELVES.as_ref(), vec!["sleep".into()]);
+        Some(Sleeper::of(command).map_err(run_failed)?)
+    } else {
+        None
+    };
     out!("{}", child.as_ref().map_or_else(std::process::id, Sleeper::pid));
     std::thread::sleep(LIFETIME);
     Ok(ExitCode::Valid)

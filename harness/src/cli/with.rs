@@ -51,7 +51,8 @@ impl WithArguments {
     fn command_without_secrets(&self, system: &SystemSection) -> Vec<Value> {
         let with_references = |(index, word): (usize, &String)| {
             // The password `test` is in `./run-test.sh` only by chance.
-            let is_file = index == 0 || word.contains(['/', '.']) && Path::new(word).exists();
+            let is_existing_path = || word.contains(['/', '.']) && Path::new(word).exists();
+            let is_file = index == 0 || is_existing_path();
             match SystemFile::of(system) {
                 Some(file) if !is_file => file.with_references(system, word),
                 _ => word.clone(),

@@ -65,15 +65,18 @@ pub(crate) struct ProbeResult {
 impl ProbeSettings<'_> {
     /// Probes a capability.
     pub(crate) fn of(&self, capability: Capability) -> ProbeResult {
-        let outcome = match capability {
-            _ if self.missing.contains(&capability) => {
-                Err("disabled by --pretend-missing".to_string())
-            }
-            _ if self.system.is_some_and(SystemFile::has_own_user)
-                && excludes_other_users(capability) =>
-            {
-                Err(OTHER_USER.to_string())
-            }
+        ProbeResult { capability, outcome: self.outcome(capability) }
+    }
+
+    fn outcome(&self, capability: Capability) -> Result<String, String> {
+        if self.missing.contains(&capability) {
+            return Err("disabled by --pretend-missing".to_string());
+        }
+        if self.system.is_some_and(SystemFile::has_own_user) && excludes_other_users(capability) {
+            return Err(OTHER_USER.to_string());
+        }
+
+        match capability {
             Capability::Udp => sockets::udp(),
             Capability::Descriptors => sockets::descriptors(self.nodes),
             Capability::Signals => processes::signals(),
@@ -91,8 +94,7 @@ impl ProbeSettings<'_> {
             Capability::Switch => namespaces::switch(),
             Capability::LossyDisk => namespaces::lossy_disk(),
             Capability::FileCalls => FILE_CALLS.clone(),
-        };
-        ProbeResult { capability, outcome }
+        }
     }
 }
 
@@ -102,8 +104,12 @@ pub(crate) fn needed_by(capability: Capability) -> Vec<&'static str> {
         return vec!["every run"];
     }
     let needing = Fault::requirements().filter(|fault| fault.needs.contains(&capability));
-    let systems = (capability == Capability::Switch).then_some("custom systems");
-    systems.into_iter().chain(needing.map(|fault| fault.name)).collect()
+    let mut names = Vec::new();
+    if capability == Capability::Switch {
+        names.push("custom systems");
+    }
+    names.extend(needing.map(|fault| fault.name));
+    names
 }
 
 /// Returns the missing capabilities of a run with this fault.
@@ -129,7 +135,9 @@ pub(crate) fn refusal(
     let faults = workload.faults.iter().flat_map(FaultRule::faults);
     let mut needed: Vec<_> = faults.flat_map(needs).copied().collect();
     needed.extend(EVERY_RUN);
-    needed.extend(workload.needs_switch().then_some(Capability::Switch));
+    if workload.needs_switch() {
+        needed.push(Capability::Switch);
+    }
     let for_copies = match workload.expect.copies {
         Some(_) => FOLLOWED_DISKS,
         None => &[],
@@ -140,14 +148,16 @@ pub(crate) fn refusal(
     needed.extend(for_copies.iter().chain(for_files).chain(&for_requests));
     needed.sort_unstable();
     needed.dedup();
+
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(capability)).collect();
     let problem = |who: &str, needs: &[Capability]| {
         let description = |finding: &ProbeResult| {
             format!("{who} needs {} ({})", finding.reason(), finding.remedy())
         };
         let reasons: Vec<_> = missing(needs, &findings).into_iter().map(description).collect();
-        (!reasons.is_empty()).then(|| reasons.join("; "))
+        if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
     };
+
     let of_system = if workload.needs_switch() {
         problem("a system in network namespaces", &[Capability::Switch]).map(|why| {
             why + "; for what runs without it, see docs/faults.md#without-network-namespaces"
@@ -155,10 +165,11 @@ pub(crate) fn refusal(
     } else {
         None
     };
-    let of_copies = problem("`copies`", for_copies);
-    let of_copies = of_copies.or_else(|| problem("watching files", for_files));
-    let of_copies = of_copies.or_else(|| problem("`prepare_for`", &for_requests));
-    object(file, workload, problem("every run", EVERY_RUN).or(of_system).or(of_copies), |fault| {
+    let of_options = problem("`copies`", for_copies)
+        .or_else(|| problem("watching files", for_files))
+        .or_else(|| problem("`prepare_for`", &for_requests));
+    let of_workload = problem("every run", EVERY_RUN).or(of_system).or(of_options);
+    object(file, workload, of_workload, |fault| {
         problem(&format!("`{}`", fault.requirement().name), needs(fault))
     })
 }

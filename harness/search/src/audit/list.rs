@@ -96,10 +96,10 @@ impl AuditList {
                 }
             })
         };
-        let sound = Variant { program: self.program.clone(), ..Variant::default() };
+        let unmodified = Variant { program: self.program.clone(), ..Variant::default() };
         let bugs = self.bugs.iter().flat_map(|(name, bug)| {
             let expect = self.expect.union(&bug.expect).cloned().collect();
-            let variant = bug.variant(name, &sound);
+            let variant = bug.variant(name, &unmodified);
             all(Subject::Bug(name.clone()), expect, bug.recipe.as_slice(), variant)
         });
         let mutants = self.harness.iter().map(|(mutant, file)| Series {
@@ -109,12 +109,12 @@ impl AuditList {
             plans: plans(
                 std::slice::from_ref(file),
                 seeds,
-                &Variant { sabotage: Some(*mutant), ..sound.clone() },
+                &Variant { sabotage: Some(*mutant), ..unmodified.clone() },
             ),
         });
         let recipes: Vec<_> =
             self.recipes().cloned().collect::<BTreeSet<_>>().into_iter().collect();
-        let correct = all(Subject::Correct, Names::new(), &recipes, sound.clone());
+        let correct = all(Subject::Correct, Names::new(), &recipes, unmodified.clone());
         let series = bugs.chain(mutants).chain(correct);
         series.filter(|series| kind.is_none_or(|kind| kind == series.kind)).collect()
     }
@@ -162,8 +162,11 @@ impl AuditList {
         let planted = PlantedBug::ALL.map(|bug| bug.name().to_string());
         let unknown = |word: &str, known: &[String], what: &str, place| {
             let known: Vec<_> = known.iter().map(String::as_str).collect();
+            if known.contains(&word) {
+                return None;
+            }
             let message = format!("unknown {what} `{word}`{}", suggest(word, &known));
-            (!known.contains(&word)).then_some(Diagnostic { place: Some(place), message })
+            Some(Diagnostic { place: Some(place), message })
         };
         let wrong = |check: &String, place| unknown(check, checks, "check", place);
         let place = map.at(&[Segment::Key("expect".into())]).place;
@@ -192,10 +195,10 @@ impl ListedBug {
     }
 
     /// Returns what a run of the program with this bug changes.
-    fn variant(&self, name: &str, sound: &Variant) -> Variant {
+    fn variant(&self, name: &str, unmodified: &Variant) -> Variant {
         Variant {
-            plant: self.is_planted().then(|| name.to_string()),
-            program: self.program.clone().or_else(|| sound.program.clone()),
+            plant: if self.is_planted() { Some(name.to_string()) } else { None },
+            program: self.program.clone().or_else(|| unmodified.program.clone()),
             settings: self.set.clone(),
             ..Variant::default()
         }
@@ -231,8 +234,8 @@ mod tests {
         )
         .unwrap();
         assert!(!list.is_of_reference_node());
-        let sound = Variant::default();
-        let variant = |name: &str| list.bugs[name].variant(name, &sound);
+        let unmodified = Variant::default();
+        let variant = |name: &str| list.bugs[name].variant(name, &unmodified);
         assert_eq!(variant("double-vote").plant.as_deref(), Some("double-vote"));
         assert_eq!(variant("double-vote").program, None);
         assert_eq!(variant("mine").plant, None);

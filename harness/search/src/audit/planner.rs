@@ -78,7 +78,7 @@ impl Audit {
         for series in series {
             let tally = series.tally(&self.outcomes);
             match &series.subject {
-                Subject::Correct => *detection.sound.of_mut(series.kind) = tally,
+                Subject::Correct => *detection.correct.of_mut(series.kind) = tally,
                 Subject::Bug(bug) => {
                     *detection.bugs.entry(bug.clone()).or_default().of_mut(series.kind) = tally;
                 }
@@ -112,7 +112,10 @@ impl Planner for AuditPlanner<'_> {
                 Subject::Correct => plan.seed != series.plans[0].seed,
                 Subject::Bug(_) | Subject::Mutant(_) => series.tally(outcomes).found > 0,
             };
-            !(outcomes.contains_key(*plan) || self.until_found && is_enough())
+            if outcomes.contains_key(*plan) {
+                return false;
+            }
+            !self.until_found || !is_enough()
         })?;
         Some(plan.clone())
     }

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn any_violation_of_the_correct_program_is_a_false_alarm() {
+    fn any_violation_of_the_correct_program_is_a_false_positive() {
         assert_eq!(tally(Subject::Correct).found, 2);
     }
 

@@ -36,9 +36,9 @@ pub fn summary(detection: &Detection) -> String {
         if !tallies.is_empty() {
             let _ = writeln!(text, "* {name}: {}", detections(&tallies));
         }
-        let sound = detection.sound.of(kind);
-        if sound.runs > 0 {
-            let _ = writeln!(text, "* {name}, correct binary: {}", false_alarms(sound));
+        let correct = detection.correct.of(kind);
+        if correct.runs > 0 {
+            let _ = writeln!(text, "* {name}, correct binary: {}", false_positives(correct));
         }
     }
     if !detection.harness.is_empty() {
@@ -62,7 +62,7 @@ fn detections(tallies: &[&Tally]) -> String {
     )
 }
 
-fn false_alarms(Tally { runs, found, unknown, .. }: &Tally) -> String {
+fn false_positives(Tally { runs, found, unknown, .. }: &Tally) -> String {
     let decided = runs - unknown;
     let bound = (1000.0 * upper_bound(*found, decided)).ceil() / 10.0; // a bound rounds up
     format!(
@@ -121,7 +121,7 @@ mod tests {
                 ("new".into(), sets(tally(5, 4, 2), tally(0, 0, 0))),
             ]
             .into(),
-            sound: sets(tally(15, 0, 0), tally(20, 1, 7)),
+            correct: sets(tally(15, 0, 0), tally(20, 1, 7)),
             harness: [("kill-kills-nothing".into(), tally(1, 1, 1))].into(),
             ..Detection::default()
         };

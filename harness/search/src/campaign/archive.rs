@@ -28,7 +28,10 @@ impl Contents for Results {
     }
 
     fn results(&self) -> Option<String> {
-        (!self.runs.is_empty()).then(|| format!("{} runs", self.runs.len()))
+        if self.runs.is_empty() {
+            return None;
+        }
+        Some(format!("{} runs", self.runs.len()))
     }
 
     fn kept(&self) -> BTreeSet<PathBuf> {
@@ -131,14 +134,18 @@ impl Archive {
                 [self.directory()].into_iter().chain(parts.iter().map(PathBuf::as_path));
             directories.find_map(|directory| Some((directory, record.run_within(directory)?)))
         };
+
         let mut seen = BTreeSet::new();
         let mut wanted = self.state.runs();
         wanted.retain(|record| {
             let before = seen.len();
-            seen.extend(record.violations.iter().filter(|_| source(record).is_some()));
+            if !record.violations.is_empty() && source(record).is_some() {
+                seen.extend(&record.violations);
+            }
             seen.len() > before
         });
         wanted.extend(summary.sections().flat_map(|(_, groups)| groups).map(|it| &it.example));
+
         for (part, run) in wanted.into_iter().filter_map(source) {
             // Its directory also has the earlier attempts.
             let entry = run.parent().unwrap_or(&run);

@@ -42,8 +42,11 @@ impl Assertions {
             0 => format!("none: {}", sanitize::line(message)),
             runs => format!("{runs}: {}", sanitize::line(message)),
         };
-        let more = (all.len() > LISTED_MAX).then(|| format!("and {} more", all.len() - LISTED_MAX));
-        all.iter().take(LISTED_MAX).map(line).chain(more).collect()
+        let mut lines = Vec::from_iter(all.iter().take(LISTED_MAX).map(line));
+        if all.len() > LISTED_MAX {
+            lines.push(format!("and {} more", all.len() - LISTED_MAX));
+        }
+        lines
     }
 
     /// Returns a paragraph for the terminal, or nothing.

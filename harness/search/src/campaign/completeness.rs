@@ -37,12 +37,17 @@ impl Completeness {
             Some(_) => {
                 let latest = plans.iter().max_by_key(|plan| &plan.origin);
                 let is_open = latest.is_some_and(|plan| may_be_cut_short(results, plan));
-                shortfalls.extend(is_open.then(|| "The campaign has not ended.".into()));
+                if is_open {
+                    shortfalls.push("The campaign has not ended.".into());
+                }
             }
         }
+
         let untested = untested.iter().map(|title| format!("no run of {title} finished"));
-        let untested = Some(listed(untested)).filter(|list| !list.is_empty());
-        shortfalls.extend(untested.map(|list| format!("Within --time, {list}.")));
+        let list = listed(untested);
+        if !list.is_empty() {
+            shortfalls.push(format!("Within --time, {list}."));
+        }
         Self { missing, shortfalls, notes: notes(results, &plans) }
     }
 }

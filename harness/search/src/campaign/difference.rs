@@ -62,7 +62,8 @@ pub enum Change {
 impl Difference {
     /// Compares two campaigns. A figure may get worse by the share `tolerance`.
     pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
-        let [old_runs, new_runs] = [base, new].map(by_input);
+        let old_runs = by_input(base);
+        let new_runs = by_input(new);
         let pairs: Vec<_> = new_runs
             .iter()
             .filter_map(|(input, after)| Some((*old_runs.get(input)?, *after)))
@@ -99,9 +100,9 @@ impl Difference {
 /// What two runs must have in common to be compared.
 type Input<'a> = (&'a Path, u64, &'a [String]);
 
+/// Returns the runs that passed.
 fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
-    let input = |record: &'_ Record| -> bool { record.outcome == RunOutcome::Valid };
-    let runs = results.runs().into_iter().filter(|record| input(record));
+    let runs = results.runs().into_iter().filter(|record| record.outcome == RunOutcome::Valid);
     runs.map(|record| {
         let plan = &record.plan;
         ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
@@ -126,12 +127,14 @@ fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
     let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.figures.keys()).collect();
     let effect = |name: &String| {
         let ratio = |(old, new): &(&Record, &Record)| {
-            let [old, new] = [old, new].map(|record| record.figures.get(name).copied());
-            let ratio = new?.max(1) as f64 / old?.max(1) as f64;
+            let old = *old.figures.get(name)?;
+            let new = *new.figures.get(name)?;
+            let ratio = new.max(1) as f64 / old.max(1) as f64;
             Some(if name == OPERATIONS { 1.0 / ratio } else { ratio })
         };
         let mut ratios: Vec<f64> = pairs.iter().filter_map(ratio).collect();
         ratios.shared_sort_by(f64::total_cmp);
+
         let interval = median_interval(&ratios);
         let limit = 1.0 + tolerance;
         let change = match interval {
@@ -162,7 +165,10 @@ fn median_interval(sorted: &[f64]) -> Option<[f64; 2]> {
         outside = heads + 1;
         logarithm += ((count - heads) as f64 / (heads + 1) as f64).ln();
     }
-    (outside > 0).then(|| [sorted[outside - 1], sorted[count - outside]])
+    if outside == 0 {
+        return None;
+    }
+    Some([sorted[outside - 1], sorted[count - outside]])
 }
 
 #[cfg(test)]

@@ -21,7 +21,8 @@ pub fn mixed() -> Results {
 }
 
 pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Record {
-    let reason = (outcome == RunOutcome::Undecided).then(|| "host: too slow".to_string());
+    let reason =
+        if outcome == RunOutcome::Undecided { Some("host: too slow".to_string()) } else { None };
     Record {
         outcome,
         plan: RunPlan { workload: "w.yaml".into(), seed, variant: Variant::default() },
@@ -69,7 +70,7 @@ pub(super) fn shard(
     let outcome = if violations.is_empty() { RunOutcome::Valid } else { RunOutcome::Violation };
     let mut run = record(shard.index + 1, outcome, violations);
     run.plan.variant.build = Some(build.clone());
-    let mut origin = Origin::new(&Inventory::default(), shard, (1, last_seed), None);
+    let mut origin = Origin::new(&Inventory::default(), shard, 1, last_seed, None);
     origin.started = format!("2027-01-{day:02}T02:00:00.000Z");
     origin.build = build;
     origin.systems.insert("store".into(), system.into());

@@ -36,11 +36,14 @@ impl Inventory {
     /// Adds the system of a workload, and returns its build.
     pub(crate) fn add_system(&mut self, system: &SystemSection, variant: &Variant) -> Build {
         let mut texts = Vec::from_iter(variant.settings.iter().map(|it| ("--set", it.clone())));
-        texts.extend(variant.plant.clone().map(|bug| ("--plant", bug)));
+        if let Some(bug) = &variant.plant {
+            texts.push(("--plant", bug.clone()));
+        }
         if system.is_reference() || variant.program.is_some() {
             let program = variant.program.as_deref().unwrap_or_else(|| Path::new(OURSELVES));
             texts.push(("the node binary", self.hash_of(program)));
         }
+
         let files = match (SystemFile::of(system), &system.maelstrom) {
             (Some(file), _) => {
                 texts.push(("the system file", file.text.clone()));
@@ -53,6 +56,7 @@ impl Inventory {
             (None, Some(it)) => command_inputs(&it.program, &it.arguments, &it.directory),
             (None, None) => BTreeSet::new(),
         };
+
         let fingerprint = self.add(&texts, &files);
         self.systems.insert(identity(system, variant), fingerprint.clone());
         Build { system: fingerprint, label: self.label.clone() }
@@ -64,7 +68,10 @@ impl Inventory {
         let texts = Vec::from_iter(object);
         let file = SystemFile::of(&workload.system);
         let files = file.map(|file| file.inputs_of_workload(workload)).unwrap_or_default();
-        (texts.len() + files.len() > 0).then(|| self.add(&texts, &files))
+        if texts.is_empty() && files.is_empty() {
+            return None;
+        }
+        Some(self.add(&texts, &files))
     }
 
     /// Returns the build of all systems together.
@@ -75,7 +82,8 @@ impl Inventory {
     /// Adds inputs, and returns one hash of them.
     fn add(&mut self, texts: &[(&str, String)], files: &BTreeSet<PathBuf>) -> String {
         let name = |file: &Path| file.file_name().unwrap_or_default().to_string_lossy().into();
-        let mut inputs = Vec::from_iter(texts.iter().map(|it| (it.0.to_string(), hash(&it.1))));
+        let mut inputs =
+            Vec::from_iter(texts.iter().map(|(name, text)| (name.to_string(), hash(text))));
         inputs.extend(files.iter().map(|file| (name(file), self.hash_of(file))));
         let mut own = Hashes::new();
         for (name, hash) in inputs {

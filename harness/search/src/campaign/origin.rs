@@ -43,7 +43,8 @@ impl Origin {
     pub fn new(
         inventory: &Inventory,
         shard: Shard,
-        (first_seed, last_seed): (u64, Option<u64>),
+        first_seed: u64,
+        last_seed: Option<u64>,
         commit: Option<&str>,
     ) -> Self {
         Self {
@@ -107,8 +108,12 @@ impl Origin {
     pub(crate) fn difference(&self, other: &Self) -> String {
         let names = self.inputs.keys().chain(other.inputs.keys());
         let differing = names.filter(|name| self.inputs.get(*name) != other.inputs.get(*name));
-        let label = (self.build.label != other.build.label).then(|| "label".to_string());
-        listed(label.into_iter().chain(differing.cloned()))
+        let mut parts = Vec::new();
+        if self.build.label != other.build.label {
+            parts.push("label".to_string());
+        }
+        parts.extend(differing.cloned());
+        listed(parts.into_iter())
     }
 }
 
@@ -117,5 +122,6 @@ pub(super) fn listed(items: impl Iterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut items = Vec::from_iter(items.filter(|item| seen.insert(item.clone())));
     let more = items.split_off(items.len().min(NAMED_MAX)).len();
-    items.join(", ") + &if more > 0 { format!(" and {more} more") } else { String::new() }
+    let named = items.join(", ");
+    if more > 0 { format!("{named} and {more} more") } else { named }
 }

@@ -35,7 +35,7 @@ impl Campaign {
     /// Returns the plan whose runs count as missing until they have a result. With a time limit,
     /// the runs are not known in advance, so none can be missing.
     pub fn required(&self) -> CampaignPlan {
-        let last_seed = self.plan.last_seed.filter(|_| self.time.is_none());
+        let last_seed = if self.time.is_none() { self.plan.last_seed } else { None };
         CampaignPlan { last_seed, ..self.plan.clone() }
     }
 

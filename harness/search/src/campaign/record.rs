@@ -108,7 +108,7 @@ impl Record {
             violations: violations(run),
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
-            figures: run_verdict.zip(run_directory.as_deref()).map(figures).unwrap_or_default(),
+            figures: run.result.as_ref().map(figures).unwrap_or_default(),
             notices: run_verdict.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
@@ -150,7 +150,8 @@ impl Record {
         let run_directory = self.run_directory.as_deref()?;
         let entry = run_directory.parent()?.file_name()?;
         let run = run_directory.file_name()?;
-        Some(Path::new(RUNS).join(entry).join(run)).filter(|path| directory.join(path).is_dir())
+        let path = Path::new(RUNS).join(entry).join(run);
+        if directory.join(&path).is_dir() { Some(path) } else { None }
     }
 
     /// Returns what the run has in common with others of the same cause: the fingerprint of its
@@ -198,14 +199,19 @@ fn violations(run: &Run) -> Vec<String> {
 }
 
 /// Returns the figures by which systems are compared.
-fn figures((run_verdict, run_directory): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
+fn figures(result: &RunResult) -> BTreeMap<String, u64> {
+    let RunResult { directory, run_verdict } = result;
     let mut figures = BTreeMap::new();
     let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
     figures.insert(SUCCEEDED.to_string(), ok);
+
     let named = |name: &str| run_verdict.checks.iter().find(|check| check.name == name);
     let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
-    figures.extend(gap.and_then(Value::as_u64).map(|gap| ("longest_gap_ns".to_string(), gap)));
-    if let Ok(history) = History::read(&run_directory.join("history.jsonl")) {
+    if let Some(gap) = gap.and_then(Value::as_u64) {
+        figures.insert("longest_gap_ns".to_string(), gap);
+    }
+
+    if let Ok(history) = History::read(&directory.join("history.jsonl")) {
         figures.extend(latencies(&latency::check(&history, &BTreeMap::new())));
     }
     figures

@@ -52,13 +52,15 @@ impl Shard {
             let count = number("FAULTLINE_SHARDS")?;
             return Self::new(task.checked_rem(count).unwrap_or_default(), count);
         }
+
         let first = number("SLURM_ARRAY_TASK_MIN")?;
         let count = number("SLURM_ARRAY_TASK_COUNT")?;
         // Without the last number, there are no gaps.
         let last = number("SLURM_ARRAY_TASK_MAX").unwrap_or_else(|_| first + count - count.min(1));
         let step = number("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
-        let is_whole = last.saturating_sub(first) / step + 1 == count && (count > 1 || first <= 1);
-        if !is_whole {
+        let has_gaps = last.saturating_sub(first) / step + 1 != count;
+        let is_single_later_task = count <= 1 && first > 1;
+        if has_gaps || is_single_later_task {
             let why = "this job array has gaps, or is part of an earlier array: set FAULTLINE_SHARDS \
                  to the total number of shards, as in FAULTLINE_SHARDS=50 sbatch --array=7 …";
             return Err(why.into());
@@ -102,8 +104,10 @@ impl FromStr for Shard {
         }
         let shape = "write I/N, such as 2/8, or auto";
         let (number, count) = text.split_once('/').ok_or(shape)?;
-        let [number, count] = [number, count].map(|text| text.parse::<u64>().map_err(|_| shape));
-        Self::new(number?.checked_sub(1).ok_or("shards are numbered from 1")?, count?)
+        let number: u64 = number.parse().map_err(|_| shape)?;
+        let index = number.checked_sub(1).ok_or("shards are numbered from 1")?;
+        let count: u64 = count.parse().map_err(|_| shape)?;
+        Self::new(index, count)
     }
 }
 

@@ -63,7 +63,7 @@ fn start_failure(record: &Record) -> Option<&str> {
         RunOutcome::Undecided => record.figures.get("succeeded_operations") == Some(&0),
         RunOutcome::Valid | RunOutcome::Violation => false,
     };
-    record.reason.as_deref().filter(|_| has_failed)
+    if has_failed { record.reason.as_deref() } else { None }
 }
 
 #[cfg(test)]

@@ -74,7 +74,7 @@ impl<C: Contents> Archive<C> {
         let mut state = C::default();
         let replay = |line: &str| state.add_line(line).map(drop);
         let mut log = Log::open(&C::OWNER.log(directory), C::OWNER.name(), replay)?;
-        if let Some(results) = state.results().filter(|_| !resumes) {
+        if !resumes && let Some(results) = state.results() {
             bail!(
                 "{name} already has {results}: continue with --resume {name}, or name another --out"
             );
@@ -149,10 +149,14 @@ fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
     let name = directory.display();
     let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
     ensure!(!other.log(directory).exists(), "{name} has a {}: name another --out", other.name());
+
     // A campaign starts over without its log, and removes all directories there.
     let is_run = |path: &Path| {
         let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
-        owner == Owner::Campaign && (!path.is_dir() || path.join(MESSAGES).exists() || is_empty())
+        if owner != Owner::Campaign {
+            return false;
+        }
+        !path.is_dir() || path.join(MESSAGES).exists() || is_empty()
     };
     let mut entries = directory.join(RUNS).read_dir().into_iter().flatten().flatten();
     ensure!(

@@ -68,7 +68,8 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
 /// single node without namespaces may listen on 0.0.0.0, where they would collide.
 pub fn default_jobs(workload: &Workload) -> Option<usize> {
     let system = &workload.system;
-    (system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1).then_some(1)
+    let may_collide = system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1;
+    may_collide.then_some(1)
 }
 
 /// The limits within which runs are executed.

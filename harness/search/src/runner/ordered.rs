@@ -20,8 +20,16 @@ impl Runner {
         let record = &mut record;
         let ahead_max = self.jobs * AHEAD_PER_JOB;
         let mut planner = Ordered { plans, record, ahead_max, first: 0, window: VecDeque::new() };
-        self.run(&mut planner, |(index, plan), _| Ok((index, execute(plan))))
+        self.run(&mut planner, |Indexed { index, item }, _| {
+            Ok(Indexed { index, item: execute(item) })
+        })
     }
+}
+
+/// A plan or a result, with the place of its run in the list.
+struct Indexed<T> {
+    index: usize,
+    item: T,
 }
 
 struct Ordered<'a, Plan, Output> {
@@ -34,18 +42,18 @@ struct Ordered<'a, Plan, Output> {
     window: VecDeque<Option<Output>>,
 }
 
-impl<Plan, Output> Planner<(usize, Plan), (usize, Output)> for Ordered<'_, Plan, Output> {
-    fn next(&mut self) -> Option<(usize, Plan)> {
+impl<Plan, Output> Planner<Indexed<Plan>, Indexed<Output>> for Ordered<'_, Plan, Output> {
+    fn next(&mut self) -> Option<Indexed<Plan>> {
         if self.window.len() >= self.ahead_max {
             return None;
         }
-        let next = (self.first + self.window.len(), self.plans.next()?);
+        let next = Indexed { index: self.first + self.window.len(), item: self.plans.next()? };
         self.window.push_back(None);
         Some(next)
     }
 
-    fn record(&mut self, (index, output): (usize, Output)) -> anyhow::Result<()> {
-        self.window[index - self.first] = Some(output);
+    fn record(&mut self, result: Indexed<Output>) -> anyhow::Result<()> {
+        self.window[result.index - self.first] = Some(result.item);
         while let Some(output) = self.window.front_mut().and_then(Option::take) {
             // An error leaves the empty slot in front, which holds back all later results.
             (self.record)(output)?;

@@ -26,17 +26,25 @@ impl Runner {
         planner: &mut dyn Planner,
         out: &Path,
     ) -> anyhow::Result<()> {
-        let pace =
-            Pace { capacity: self.fits_host.then(|| Capacity::new(out)), ..Pace::new(self.jobs) };
-        let (again, pending) = Default::default();
+        let capacity = if self.fits_host { Some(Capacity::new(out)) } else { None };
+        let pace = Pace { capacity, ..Pace::new(self.jobs) };
         let tests_mutants = planner.needs_mutation_score();
-        let mut paced = Paced { planner, runner: self, pace, running: 0, again, pending };
+        let mut paced = Paced {
+            planner,
+            runner: self,
+            pace,
+            running: 0,
+            again: Default::default(),
+            pending: Default::default(),
+        };
+
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
         forget_clusters();
         let ran =
             self.run(&mut paced, |plan: RunPlan, stop| plan.execute(out, tests_mutants, stop));
         forget_clusters();
+
         // The runner has stopped before it repeated these.
         let recorded = paced.pending.into_values().try_for_each(|run| paced.planner.record(run));
         ran.and(recorded)

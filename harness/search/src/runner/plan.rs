@@ -85,10 +85,13 @@ impl RunPlan {
     pub fn title(&self) -> String {
         let Variant { plant, sabotage, simulated, program, settings, .. } = &self.variant;
         let program = program.iter().map(|program| program.display().to_string());
-        let simulated = simulated.then(|| "simulated".to_string());
         let sabotage = sabotage.map(|mutant| mutant.name());
         let changes = plant.iter().cloned().chain(sabotage).chain(program).chain(settings.clone());
-        let changes: Vec<_> = changes.chain(simulated).collect();
+        let mut changes: Vec<_> = changes.collect();
+        if *simulated {
+            changes.push("simulated".to_string());
+        }
+
         if changes.is_empty() {
             self.name()
         } else {

@@ -103,7 +103,9 @@ impl RunPlan {
         resources::check(out)?;
         let directory = out.join(self.id());
         std::fs::create_dir_all(&directory)?;
-        let [output, messages] = ["result.json", MESSAGES].map(|name| directory.join(name));
+        let output = directory.join("result.json");
+        let messages = directory.join(MESSAGES);
+
         let mut command = self.child(&directory, &out.join(PREPARED), tests_mutants)?;
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
         let clock = Instant::now();
@@ -112,6 +114,7 @@ impl RunPlan {
         let was_terminated = status.signal() == Some(Signal::TERM.as_raw());
         let took = clock.elapsed();
         let was_interrupted = stop.is_cancelled() || was_terminated;
+
         let result: Option<RunResult> = last_line(&output);
         let error = match result {
             Some(_) => None,
@@ -141,8 +144,11 @@ impl RunPlan {
             let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
             arguments.push(format!("--trial={hash}"));
             arguments.push(format!("--prepared={}", prepared.display()));
-            arguments.extend((!tests_mutants).then(|| "--no-notices".into()));
+            if !tests_mutants {
+                arguments.push("--no-notices".into());
+            }
         }
+
         let mut command = guarded(Path::new(OURSELVES), arguments);
         command.envs(sanitize::secrets::variables());
         for variable in CI_VARIABLES {
@@ -198,11 +204,11 @@ impl Run {
     /// If it passed, notes its kinds of log lines in the `directory` of its campaign or search.
     pub(crate) fn note_logs(&self, directory: &Path) {
         let has_passed = self.exit_code == ExitCode::Valid && !self.plan.variant.simulated;
-        let noted = self
-            .directory()
-            .filter(|_| has_passed)
-            .map(|run| kinds::add_passing_run(directory, &run));
-        if let Some(Err(error)) = noted {
+        if !has_passed {
+            return;
+        }
+        let Some(run) = self.directory() else { return };
+        if let Err(error) = kinds::add_passing_run(directory, &run) {
             err!("faultline: warning: cannot compare logs with those of a passing run: {error}");
         }
     }
@@ -238,7 +244,9 @@ fn wait(mut child: Child, stop: &CancellationToken) -> io::Result<ExitStatus> {
         if stop.is_cancelled() && !interrupted {
             interrupted = true;
             let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-            let _ = pid.map(|pid| kill_process(pid, Signal::TERM));
+            if let Some(pid) = pid {
+                let _ = kill_process(pid, Signal::TERM);
+            }
         }
         std::thread::sleep(POLL);
     }

@@ -26,7 +26,7 @@ pub(crate) struct Progress {
 
 impl Progress {
     pub(crate) fn new(is_shown: bool, total: Option<u64>, end: Option<Instant>) -> Self {
-        let bar = progress_bar().filter(|_| is_shown);
+        let bar = if is_shown { progress_bar() } else { None };
         if let Some(bar) = &bar {
             bar.enable_steady_tick(Duration::from_millis(250));
         }

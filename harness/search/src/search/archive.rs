@@ -38,7 +38,7 @@ impl Contents for State {
     }
 
     fn results(&self) -> Option<String> {
-        (!self.is_obsolete()).then(|| "a search".into())
+        if self.is_obsolete() { None } else { Some("a search".into()) }
     }
 
     fn kept(&self) -> BTreeSet<PathBuf> {

@@ -45,6 +45,7 @@ pub(super) fn scenarios(
     ]
     .concat();
     all.extend(subject.swarms().into_iter().map(|name| swarm(usual, name)));
+
     for writer in &writers[1..] {
         let resized = |scenario: Scenario| {
             let name = format!("{} nodes: {}", writer.nodes, scenario.name);
@@ -54,10 +55,11 @@ pub(super) fn scenarios(
             [returns::returns(writer), returns::crashes(writer)].concat().into_iter().map(resized),
         );
     }
+
     all.retain(|scenario| {
         let sets_version = scenario.setup.0.contains_key(VERSION);
-        scenario.needs.kinds().all(|kind| subject.allows(kind))
-            && (!sets_version || subject.options.contains_key(VERSION))
+        let lacks_versions = sets_version && !subject.options.contains_key(VERSION);
+        !lacks_versions && scenario.needs.kinds().all(|kind| subject.allows(kind))
     });
     if points.is_some_and(crash_points::never_syncs) {
         all.iter_mut().filter(|it| is_about_syncs(it)).for_each(Scenario::postpone);

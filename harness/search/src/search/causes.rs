@@ -19,6 +19,7 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     all.shared_sort_by_key(|it| {
         (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced())
     });
+
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
@@ -27,6 +28,7 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
             None => groups.push(group),
         }
     }
+
     while let Some((first, other)) = link(&groups, known) {
         for group in groups.iter_mut().filter(|it| are_variants(it, &other, known)) {
             group.title.clone_from(&first);
@@ -48,25 +50,34 @@ fn are_alike(one: &Group, other: &Group, known: &Known) -> bool {
 /// Whether two groups have one fingerprint, were never reproduced, and have faults that can lose
 /// data in the same ways. An outage that was kept is shown anyway: they all look alike.
 fn is_repetition(first: &Group, other: &Group) -> bool {
-    let is_kept_outage = other.stall().is_some() && other.is_established();
-    !(first.is_reproduced() || other.is_reproduced())
-        && has(first, &other.fingerprint)
+    let is_established_outage = other.stall().is_some() && other.is_established();
+    let is_kept_outage = is_established_outage && other.example.directory.is_some();
+    if first.is_reproduced() || other.is_reproduced() || is_kept_outage {
+        return false;
+    }
+    has(first, &other.fingerprint)
         && first.needs.losses() == other.needs.losses()
         && first.observation == other.observation
-        && !(is_kept_outage && other.example.directory.is_some())
 }
 
 /// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,
 /// so sharing one says nothing about them.
 fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
+    let is_other_symptom = first.fingerprint != other.fingerprint && first.needs == other.needs;
+    let is_as_certain = first.is_reproduced() || !other.is_reproduced();
+    if !is_other_symptom || !is_as_certain {
+        return false;
+    }
+    if have_one_check(first, other) {
+        return true;
+    }
+
     let run = &first.example.directory;
-    let is_same_run = run.is_some() && *run == other.example.directory
-        || findings.rate(&first.workload, &other.fingerprint).hits > 0;
-    first.fingerprint != other.fingerprint
-        && first.needs == other.needs
-        && first.is_reproduced() >= other.is_reproduced()
-        && (have_one_check(first, other)
-            || has_fault(first) && is_same_run && signature(other).is_none())
+    let has_same_example = run.is_some() && *run == other.example.directory;
+    let is_same_run =
+        has_same_example || findings.rate(&first.workload, &other.fingerprint).hits > 0;
+    let is_crash = signature(other).is_some();
+    has_fault(first) && is_same_run && !is_crash
 }
 
 fn absorb(first: &mut Group, other: Group) {
@@ -90,16 +101,20 @@ fn link(groups: &[Group], known: &Known) -> Option<(String, Group)> {
 }
 
 fn have_one_cause(one: &Group, other: &Group) -> bool {
-    // Until its own faults are known, the fewer faults of the other may be all that it needs.
-    let may_need_same_faults =
-        one.needs == other.needs || !other.is_shrunk && one.needs.is_subset(&other.needs);
     let is_same_crash = signature(one).is_some() && signature(one) == signature(other);
+    if is_same_crash {
+        return true;
+    }
+
+    // Until its own faults are known, the fewer faults of the other may be all that it needs.
+    let may_shrink_to_same = !other.is_shrunk && one.needs.is_subset(&other.needs);
+    let may_need_same_faults = one.needs == other.needs || may_shrink_to_same;
     let is_same_anomaly = has(one, &other.fingerprint) || may_need_same_faults;
-    is_same_crash
-        || is_same_anomaly && have_one_check(one, other) && loses_data(one) == loses_data(other)
+    is_same_anomaly && have_one_check(one, other) && loses_data(one) == loses_data(other)
 }
 
-/// Each invariant and each assertion is a check of its own, and so is each kind of crash or stall.
+/// Whether two groups violate the same check. Each invariant and each assertion is a check of its
+/// own, and so is each kind of crash or stall.
 fn have_one_check(one: &Group, other: &Group) -> bool {
     let check = check_of(&one.fingerprint);
     let is_anomaly = |it: &Group| signature(it).is_none() && it.stall().is_none();
@@ -124,7 +139,7 @@ fn has(group: &Group, fingerprint: &str) -> bool {
     group.fingerprint == fingerprint || group.also.contains(fingerprint)
 }
 
-/// Every check calls it so, and fingerprints never change.
+/// Whether a group is a loss of data. Every check calls that "lost", and fingerprints never change.
 fn loses_data(group: &Group) -> bool {
     group.fingerprint == DATA_LOSS || group.fingerprint.split(' ').any(|word| word == "lost")
 }

@@ -20,6 +20,19 @@ use super::state::{Spent, Uses};
 const SCENARIOS_MAX: usize = 20;
 /// A family comes first until one of its scenarios is complete, or it has had so many clusters.
 const ATTEMPTS_MAX: u64 = 2;
+/// The fraction of the remaining time that the scenarios of one cluster may fill.
+const TIME_LEFT_FRACTION: f64 = 0.7;
+/// A family gets one second of a turn for each unit of its weight and so many seconds of search.
+const SEARCH_SECONDS_PER_WEIGHT: f64 = 400.0;
+/// The bounds on the life of a cluster, in multiples of the time that its start takes.
+const LIFE_STARTS_MIN: f64 = 5.0;
+const LIFE_STARTS_MAX: f64 = 12.0;
+/// The upper bound is at least so many seconds, however quickly a cluster starts.
+const ALLOWED_LIFE_SECONDS: f64 = 40.0;
+/// The first estimate for a swarm on a system from a system file.
+const SWARM_SECONDS: f64 = 25.0;
+/// So many runs in any family count as much as one in the family that a value is chosen for.
+const RUNS_PER_USE: u64 = 4;
 
 /// A scenario of this shard, with its random place among those of equal priority.
 pub(super) type Shuffled = (Scenario, u64);
@@ -103,7 +116,8 @@ impl Chooser<'_> {
     fn scenarios(&self, family: Family, open: Vec<&Shuffled>) -> Vec<Scenario> {
         let each = self.seconds_each(family);
         // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
-        let fitting = ((self.life(family) + each / 2.0).min(0.7 * self.jobs.left) / each) as usize;
+        let seconds = (self.life(family) + each / 2.0).min(TIME_LEFT_FRACTION * self.jobs.left);
+        let fitting = (seconds / each) as usize;
         let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
         match family {
             Family::Random => {
@@ -117,8 +131,9 @@ impl Chooser<'_> {
     fn attempts(&self, family: Family) -> u64 {
         let state = self.jobs.state;
         let purpose = Purpose::Explore(family);
-        let is_served = state.scenarios.values().any(|it| it.family == family && it.complete > 0)
-            || self.jobs.running.iter().any(|job| job.purpose == purpose);
+        let has_completed =
+            state.scenarios.values().any(|it| it.family == family && it.complete > 0);
+        let is_served = has_completed || self.jobs.running.iter().any(|job| job.purpose == purpose);
         if is_served { ATTEMPTS_MAX } else { state.spent(purpose).runs.min(ATTEMPTS_MAX) }
     }
 
@@ -127,9 +142,9 @@ impl Chooser<'_> {
     fn life(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
         let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
-        let turn = turns * time * family.weight() / 400.0;
+        let turn = turns * time * family.weight() / SEARCH_SECONDS_PER_WEIGHT;
         let start = self.jobs.state.timing.start;
-        turn.clamp(5.0 * start, (12.0 * start).max(40.0))
+        turn.clamp(LIFE_STARTS_MIN * start, (LIFE_STARTS_MAX * start).max(ALLOWED_LIFE_SECONDS))
     }
 
     fn is_available(&self, scenario: &Scenario) -> bool {
@@ -137,10 +152,11 @@ impl Chooser<'_> {
         let is_given_up = |choice: &String| self.uses(choice).and_then(Uses::failure).is_some();
         // If its cluster never serves, that must be due to its faults.
         let has_safe_setup = !scenario.is_first || choices.iter().all(|it| self.works(it));
-        has_safe_setup
-            && (scenario.needs_no_timing() || self.jobs.knows_timing())
-            && !self.jobs.is_running(scenario)
-            && !choices.iter().any(is_given_up)
+        let can_be_timed = scenario.needs_no_timing() || self.jobs.knows_timing();
+        if !has_safe_setup || !can_be_timed {
+            return false;
+        }
+        !self.jobs.is_running(scenario) && !choices.iter().any(is_given_up)
     }
 
     fn uses(&self, choice: &str) -> Option<&Uses> {
@@ -164,7 +180,7 @@ impl Chooser<'_> {
         };
         let all = Vec::from_iter(state.spent.values().copied());
         let guess = match family {
-            Family::Swarm if self.jobs.subject.file.is_some() => 25.0,
+            Family::Swarm if self.jobs.subject.file.is_some() => SWARM_SECONDS,
             _ => mean(state.timing.scenario_seconds(), &all),
         };
         mean(guess, &[state.spent(Purpose::Explore(family))])
@@ -178,7 +194,8 @@ impl Chooser<'_> {
         let rounds = scenarios.iter().map(|(scenario, _)| self.tries(scenario)).min();
         let is_repeat = rounds > Some(0) && !matches!(family, Family::Swarm | Family::Message);
         let seconds = self.jobs.state.spent(purpose).seconds + running as f64 * self.life(family);
-        seconds / family.weight() * if is_repeat { 2.0 } else { 1.0 }
+        let penalty = if is_repeat { 2.0 } else { 1.0 };
+        seconds / family.weight() * penalty
     }
 
     /// Takes scenarios that can share a cluster.
@@ -194,10 +211,10 @@ impl Chooser<'_> {
         let mut chosen = Vec::new();
         while chosen.len() < count {
             let rated = open.iter().map(|(it, place)| (novelty.rate(it), place, it));
-            let Some((.., next)) = rated.max_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(b.1)))
-            else {
-                break;
-            };
+            let best = rated.max_by(|(rate, place, _), (other_rate, other_place, _)| {
+                rate.total_cmp(other_rate).then(place.cmp(other_place))
+            });
+            let Some((.., next)) = best else { break };
             open.retain(|(other, _)| other.can_share_cluster(next));
             novelty.add(next, 1);
             chosen.push(next.clone());
@@ -284,14 +301,16 @@ impl Chooser<'_> {
             // One cluster at a time is enough to find out whether it works.
             return if may_be_new && running == 0 { Some(1) } else { None };
         };
-        let is_allowed = uses.failure().is_none() && (may_be_new || uses.works);
-        if !is_allowed {
+        let is_given_up = uses.failure().is_some();
+        let is_too_new = !may_be_new && !uses.works;
+        if is_given_up || is_too_new {
             return None;
         }
 
         let all: u64 = uses.runs.values().sum();
         let in_family = uses.runs.get(&Purpose::Explore(family)).copied().unwrap_or_default();
         // Runs without a verdict count twice.
-        Some(1 + (running + 2 * all - uses.checked) / 4 + in_family)
+        let anywhere = running + 2 * all - uses.checked;
+        Some(1 + anywhere / RUNS_PER_USE + in_family)
     }
 }

@@ -135,10 +135,13 @@ pub(super) fn own_keys(subject: &Subject, name: &str) -> Value {
 
 /// Returns the sections `workload` for a kind, the one with the most operations first.
 fn workloads(kind: &str, own: &Value) -> Vec<Value> {
+    if own["object"].is_string() {
+        return vec![json!({ "keys": 10 })];
+    }
+
     let of = |keys: u32, mix: Value| json!({ "kind": kind, "keys": keys, "mix": mix });
     let any_mix = |keys| vec![of(keys, Value::Null)];
     match kind {
-        _ if own["object"].is_string() => vec![json!({ "keys": 10 })],
         // With many keys, a lost write is read before the next one hides it.
         "register" => vec![
             of(40, json!({ "read": 3, "write": 2, "cas": 1 })),

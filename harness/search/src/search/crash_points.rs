@@ -63,16 +63,14 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
 
 /// Returns the scenarios that take a node through every phase, each named after its phase.
 pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
-    let scenario = |(place, (phase, steps))| {
+    let mut tour = Vec::new();
+    for (place, (phase, steps)) in phases(writer).into_iter().enumerate() {
         let load = if place == 0 { wait(2 * OBSERVED) } else { vec![] };
         let stay = [writer.ready(), wait(OBSERVED.max(writer.timing.t(1.0)))].concat();
-        writer.scenario(
-            Family::CrashPoint,
-            phase,
-            vec![load, name("victim", &writer.follower()), steps, stay],
-        )
-    };
-    let mut tour: Vec<_> = phases(writer).into_iter().enumerate().map(scenario).collect();
+        let steps = vec![load, name("victim", &writer.follower()), steps, stay];
+        tour.push(writer.scenario(Family::CrashPoint, phase, steps));
+    }
+
     let allows = |kind: &str| writer.subject.allows(kind);
     tour.retain(|scenario| allows("disk") && scenario.needs.kinds().all(allows));
     tour
@@ -86,41 +84,40 @@ pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
     let mut victim = None;
     for event in events {
         let rule = FaultLine::of(event).rule().unwrap_or_default() as usize;
-        match event.f.as_str() {
-            _ if Note::RuleStarted.is(event) && rule == 1 => phase = Some(LOAD),
-            _ if Note::Named.is(event) && FaultLine::of(event).name() == Some("victim") => {
-                phase = phases.get(rule.wrapping_sub(1)).copied();
-                victim = event.node.as_ref();
-            }
-            _ if Note::RuleEnded.is(event) => phase = None,
-            "file-operations" => {
-                for entry in list(&event.value) {
-                    let point = ["on", "files"].map(|key| entry[key].as_str().unwrap_or_default());
-                    let count = entry["count"].as_u64().unwrap_or_default();
-                    *totals.entry(point).or_default() += count;
-                    if let Some(phase) =
-                        phase.filter(|it| *it == LOAD || event.node.as_ref() == victim)
-                    {
-                        *counts
-                            .entry((phase, point))
-                            .or_default()
-                            .entry(&event.node)
-                            .or_default() += count;
-                    }
+        if Note::RuleStarted.is(event) && rule == 1 {
+            phase = Some(LOAD);
+        } else if Note::Named.is(event) && FaultLine::of(event).name() == Some("victim") {
+            phase = phases.get(rule.wrapping_sub(1)).copied();
+            victim = event.node.as_ref();
+        } else if Note::RuleEnded.is(event) {
+            phase = None;
+        } else if event.f == "file-operations" {
+            for entry in list(&event.value) {
+                let on = entry["on"].as_str().unwrap_or_default();
+                let files = entry["files"].as_str().unwrap_or_default();
+                let count = entry["count"].as_u64().unwrap_or_default();
+                *totals.entry((on, files)).or_default() += count;
+
+                // Every node is under load, but only the victim goes through the other phases.
+                let Some(phase) = phase else { continue };
+                if phase == LOAD || event.node.as_ref() == victim {
+                    let by_node = counts.entry((phase, on, files)).or_default();
+                    *by_node.entry(&event.node).or_default() += count;
                 }
             }
-            _ => {}
         }
     }
-    let point =
-        |((phase, [on, files]), by_node): ((&str, [&str; 2]), BTreeMap<_, u64>)| CrashPoint {
+
+    let mut points = Vec::new();
+    for ((phase, on, files), by_node) in counts {
+        points.push(CrashPoint {
             count: by_node.into_values().max().unwrap_or_default(),
-            total: totals[&[on, files]],
+            total: totals[&(on, files)],
             phase: phase.into(),
             on: on.into(),
             files: files.into(),
-        };
-    let mut points: Vec<_> = counts.into_iter().map(point).collect();
+        });
+    }
     points.shared_sort_by_key(|point| point.total);
     points
 }
@@ -158,25 +155,33 @@ pub(super) fn scenarios(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scena
 }
 
 fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
+    // Each setting is an `nth` and a `third`.
     let mut settings = vec![(None, None)];
     if (2..=FEW).contains(&point.count) && point.phase != LOAD {
         // The count varies from run to run, so the very last one often does not come.
         settings.push((Some((2 * point.count / 3).max(2)), None));
     }
     // In the other phases, a node is missing already.
-    if writer.voters() > 2 && (point.phase == LOAD || point.phase.starts_with("hook")) {
+    let has_all_nodes = point.phase == LOAD || point.phase.starts_with("hook");
+    if writer.voters() > 2 && has_all_nodes {
         settings.extend([(None, Some("partition")), (None, Some("kill"))]);
     }
+
+    // Each way is a fault, and whether it comes after the operation.
     let mut ways = vec![("power_loss", false), ("kill", false), ("fail", false)];
     // A power loss undoes a write, and a kill is the same on both sides of a sync.
     ways.push((if point.on == "write" { "tear" } else { "power_loss" }, true));
     if point.on != "fsync" {
         ways.push(("kill", true));
     }
-    let with = |(nth, third)| {
-        ways.iter().map(move |&(how, is_after)| Crash { point, how, is_after, nth, third })
-    };
-    settings.into_iter().flat_map(with).collect()
+
+    let mut crashes = Vec::new();
+    for (nth, third) in settings {
+        for &(how, is_after) in &ways {
+            crashes.push(Crash { point, how, is_after, nth, third });
+        }
+    }
+    crashes
 }
 
 impl Crash<'_> {
@@ -240,8 +245,8 @@ impl Crash<'_> {
     /// Brings the victim back, and makes the majority depend on it.
     fn ending(&self, writer: &Writer<'_>, victim: &str) -> Vec<Value> {
         let has_survived = self.how == "fail";
-        let steps = match (self.third, self.point.phase == ELECTION, has_survived) {
-            (Some(_), ..) => vec![
+        if self.third.is_some() {
+            let steps = [
                 inject("kill", "$other"),
                 heal(VICTIM),
                 if has_survived { writer.restart() } else { vec![] },
@@ -249,11 +254,19 @@ impl Crash<'_> {
                 // A system may wait for its last leader after it has lost its majority.
                 writer.run_on(),
                 writer.run_on(),
-            ],
-            (None, true, true) => vec![heal("all"), writer.run_on(), writer.expose_again()],
-            (None, true, false) => vec![heal(VICTIM), writer.ready(), writer.depend()],
-            (None, false, true) => vec![heal(VICTIM), writer.run_on(), writer.expose(victim)],
-            (None, false, false) => vec![heal(VICTIM), writer.ready(), writer.depend_on(victim)],
+            ];
+            return steps.concat();
+        }
+
+        let is_election = self.point.phase == ELECTION;
+        let steps = if has_survived && is_election {
+            [heal("all"), writer.run_on(), writer.expose_again()]
+        } else if has_survived {
+            [heal(VICTIM), writer.run_on(), writer.expose(victim)]
+        } else if is_election {
+            [heal(VICTIM), writer.ready(), writer.depend()]
+        } else {
+            [heal(VICTIM), writer.ready(), writer.depend_on(victim)]
         };
         steps.concat()
     }

@@ -41,11 +41,14 @@ pub(super) fn first_loss(history: &History, faults: &[FaultReport]) -> Option<Lo
     let losers = BTreeSet::from_iter(all.iter().map(|loss| loss.node.as_str()));
     let reads = history.views().filter(|it| it.f() == "read" && it.outcome() == Outcome::Ok);
     let is_everywhere = reads.filter_map(|it| it.node()).all(|node| losers.contains(node));
+
     let elections = Vec::from_iter(history.nemesis().iter().filter(|it| it.f == "leader"));
     let leader = |time| elections.iter().rfind(|it| it.time <= time)?.node.as_ref();
-    let has_led =
-        |loss: &Loss| [loss.accepting, loss.time.end].map(leader) == [Some(&loss.node); 2];
-    all.into_iter().find(|loss| has_led(loss) || is_everywhere && elections.is_empty())
+    let has_led = |loss: &Loss| {
+        leader(loss.accepting) == Some(&loss.node) && leader(loss.time.end) == Some(&loss.node)
+    };
+    let is_lost_without_leader = is_everywhere && elections.is_empty();
+    all.into_iter().find(|loss| has_led(loss) || is_lost_without_leader)
 }
 
 /// Returns the acknowledged writes that a node lacks after a fault, although it acknowledges new
@@ -58,6 +61,7 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
     let sources = BTreeMap::from_iter(writes.iter().map(|it| (it.version(), it.time.end)));
     let by_key = Writes::by(&writes, |it| &it.key);
     let by_node = Writes::by(&writes, |it| it.node);
+
     let mut missed_before = BTreeSet::new();
     let lost = reads.iter().filter_map(|read| {
         let missed = by_key.last(&read.key, read.time.start)?;
@@ -67,13 +71,17 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
         if !is_gone {
             return None;
         }
+
         let newer = by_node.last(read.node, read.time.start)?;
         let mut changes = faults.iter().flat_map(|it| it.began.into_iter().chain(it.ended));
         changes.find(|time| (missed.time.end..newer.time.start).contains(time))?;
-        if missed_before.insert(missed.version()) {
+        let is_first_miss = missed_before.insert(missed.version());
+        if is_first_miss {
             return None;
         }
-        let [acknowledged, lacking] = [missed, read].map(|it| it.time.end as f64 / 1e9);
+
+        let acknowledged = missed.time.end as f64 / 1e9;
+        let lacking = read.time.end as f64 / 1e9;
         let key = &read.key;
         let value = missed.value?;
         let node = read.node;

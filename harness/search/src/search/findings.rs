@@ -70,8 +70,25 @@ struct Repetitions {
     /// Whether a cluster has served. Otherwise the runs say nothing about a violation.
     has_served: bool,
     has_verdict: bool,
-    /// The number of runs with each fingerprint, and the first of them.
-    hits: BTreeMap<String, (u32, Example)>,
+    /// The runs with a violation, by its fingerprint.
+    hits: BTreeMap<String, Hits>,
+}
+
+/// The confirming runs of one workload that showed one fingerprint.
+#[derive(Debug)]
+struct Hits {
+    count: u32,
+    first: Example,
+}
+
+impl Example {
+    fn new(record: &Record, sighting: &Sighting) -> Self {
+        Self {
+            summary: sighting.summary.clone(),
+            directory: record.directory.clone(),
+            seconds: record.took - record.timing.start,
+        }
+    }
 }
 
 /// What is left to do for a finding, the most urgent first.
@@ -116,57 +133,68 @@ impl Findings {
         if record.purpose == Purpose::Confirm || !record.violations.is_empty() {
             self.groups.take();
         }
-        let example = |sighting: &Sighting| Example {
-            summary: sighting.summary.clone(),
-            directory: record.directory.clone(),
-            seconds: record.took - record.timing.start,
-        };
+
         let is_cut_short = record.outcome == Outcome::Interrupted && record.violations.is_empty();
         if record.purpose == Purpose::Confirm && !is_cut_short {
-            let repetitions = self.repetitions.entry(record.workload.to_string()).or_default();
-            repetitions.runs += 1;
-            repetitions.has_served |= !matches!(record.outcome, Outcome::Failed(_));
-            repetitions.has_verdict |= record.outcome == Outcome::Checked;
-            let all = record.violations.iter();
-            let certain = all.filter(|it| it.observation.certainty != Certainty::Unexplained);
-            let distinct = BTreeMap::from_iter(certain.map(|it| (&it.fingerprint, it)));
-            for (fingerprint, sighting) in distinct {
-                let hits = repetitions.hits.entry(fingerprint.clone());
-                hits.or_insert_with(|| (0, example(sighting))).0 += 1;
-            }
+            self.add_repetition(record);
         }
         for sighting in &record.violations {
-            let count = u64::from(record.purpose != Purpose::Confirm);
-            // A repetition may be that of a run in which the cluster did not have to serve.
-            if count == 0 && Stall::of(&sighting.fingerprint) == Some(Stall::Other) {
-                continue;
-            }
-            match self.seen.iter_mut().find(|seen| seen.is(sighting)) {
-                Some(seen) => {
-                    seen.count += count;
-                    // The former name of some stale reads must not accept the others.
-                    if is_stale_read(&seen.fingerprint) && sighting.alias.is_none() {
-                        seen.alias = None;
-                    }
-                    // That an earlier outage ended says nothing about this one.
-                    let is_open = seen.observation.certainty == Certainty::Suspected
-                        && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
-                    if count > 0 && is_open {
-                        seen.workloads.extend(reproducers(record, sighting));
-                    }
-                }
-                None => self.seen.push(Seen {
-                    fingerprint: sighting.fingerprint.clone(),
-                    alias: sighting.alias.clone(),
-                    is_timeout: sighting.is_timeout,
-                    observation: sighting.observation,
-                    needs: sighting.needs.clone(),
-                    example: example(sighting),
-                    first: record.ended,
-                    count,
-                    workloads: reproducers(record, sighting),
-                }),
-            }
+            self.add_sighting(record, sighting);
+        }
+    }
+
+    /// Counts a confirming run for its workload, with the violations that it showed.
+    fn add_repetition(&mut self, record: &Record) {
+        let repetitions = self.repetitions.entry(record.workload.to_string()).or_default();
+        repetitions.runs += 1;
+        repetitions.has_served |= !matches!(record.outcome, Outcome::Failed(_));
+        repetitions.has_verdict |= record.outcome == Outcome::Checked;
+
+        let all = record.violations.iter();
+        let certain = all.filter(|it| it.observation.certainty != Certainty::Unexplained);
+        let distinct = BTreeMap::from_iter(certain.map(|it| (&it.fingerprint, it)));
+        for (fingerprint, sighting) in distinct {
+            let entry = repetitions.hits.entry(fingerprint.clone());
+            let hits =
+                entry.or_insert_with(|| Hits { count: 0, first: Example::new(record, sighting) });
+            hits.count += 1;
+        }
+    }
+
+    /// Notes a new violation, or counts one that was seen before. Repetitions do not count.
+    fn add_sighting(&mut self, record: &Record, sighting: &Sighting) {
+        let is_repetition = record.purpose == Purpose::Confirm;
+        // A repetition may be that of a run in which the cluster did not have to serve.
+        if is_repetition && Stall::of(&sighting.fingerprint) == Some(Stall::Other) {
+            return;
+        }
+
+        let count = u64::from(!is_repetition);
+        let Some(seen) = self.seen.iter_mut().find(|seen| seen.is(sighting)) else {
+            self.seen.push(Seen {
+                fingerprint: sighting.fingerprint.clone(),
+                alias: sighting.alias.clone(),
+                is_timeout: sighting.is_timeout,
+                observation: sighting.observation,
+                needs: sighting.needs.clone(),
+                example: Example::new(record, sighting),
+                first: record.ended,
+                count,
+                workloads: reproducers(record, sighting),
+            });
+            return;
+        };
+
+        seen.count += count;
+        // The former name of some stale reads must not accept the others.
+        if is_stale_read(&seen.fingerprint) && sighting.alias.is_none() {
+            seen.alias = None;
+        }
+        // That an earlier outage ended says nothing about this one.
+        let is_open = seen.observation.certainty == Certainty::Suspected
+            && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
+        if !is_repetition && is_open {
+            seen.workloads.extend(reproducers(record, sighting));
         }
     }
 
@@ -176,11 +204,14 @@ impl Findings {
         let repetitions = self.repetitions_of(&record.workload);
         let is_new = |sighting: &Sighting| {
             let Sighting { fingerprint, needs, observation, .. } = sighting;
-            let earlier = self.seen.iter().filter(|seen| seen.fingerprint == *fingerprint);
-            !groups.iter().any(|group| {
+            let is_explained = groups.iter().any(|group| {
                 group.is_reproduced() && group.explains(fingerprint, needs, *observation)
-            }) && !self.seen.iter().any(|seen| seen.is(sighting))
-                && earlier.filter(|seen| seen.example.directory.is_some()).count() < EXAMPLES_MAX
+            });
+            if is_explained || self.seen.iter().any(|seen| seen.is(sighting)) {
+                return false;
+            }
+            let earlier = self.seen.iter().filter(|seen| seen.fingerprint == *fingerprint);
+            earlier.filter(|seen| seen.example.directory.is_some()).count() < EXAMPLES_MAX
         };
         record.violations.iter().any(|it| match record.purpose {
             Purpose::Confirm => {
@@ -201,8 +232,9 @@ impl Findings {
             // One that did not reproduce says nothing about the next. Nor do the last faults of an
             // outage, which may be due to earlier ones.
             let may_explain = |it: &&mut Group| {
-                it.is_reproduced()
-                    || it.awaits_repetition() && it.observation.certainty == Certainty::Suspected
+                let is_open_suspicion =
+                    it.awaits_repetition() && it.observation.certainty == Certainty::Suspected;
+                it.is_reproduced() || is_open_suspicion
             };
             let mut earlier = groups.iter_mut().filter(may_explain);
             match earlier.find(|it| it.explains(&seen.fingerprint, &seen.needs, seen.observation)) {
@@ -211,6 +243,7 @@ impl Findings {
             }
         }
         groups.shared_sort_by(|a, b| a.first.total_cmp(&b.first));
+
         // Any group of stale reads may have absorbed one that never had the former name.
         let is_plain = |seen: &Seen| is_stale_read(&seen.fingerprint) && seen.alias.is_none();
         if self.seen.iter().any(is_plain) {
@@ -229,7 +262,7 @@ impl Findings {
         let Some(repetitions) = self.repetitions_of(workload) else { return Rate::default() };
         Rate {
             runs: repetitions.runs,
-            hits: repetitions.hits.get(fingerprint).map_or(0, |(hits, _)| *hits),
+            hits: repetitions.hits.get(fingerprint).map_or(0, |hits| hits.count),
         }
     }
 
@@ -272,7 +305,7 @@ impl Findings {
         // A stall that stays a suspicion is not worth a minute for each smaller workload.
         let shrinks = stall.is_none_or(Stall::is_outage);
         let candidates = |workload: &Value| match hit(workload) {
-            Some((_, example)) if shrinks => smaller(workload, example.seconds),
+            Some(hits) if shrinks => smaller(workload, hits.first.seconds),
             _ => Vec::new(),
         };
         let mut all = reproducers.to_vec();
@@ -287,7 +320,7 @@ impl Findings {
         }
 
         self.count_runs(group, &all);
-        group.example = self.repetitions[&smallest.to_string()].hits[fingerprint].1.clone();
+        group.example = self.repetitions[&smallest.to_string()].hits[fingerprint].first.clone();
         group.rate = self.rate(&smallest, fingerprint);
         group.needs = Needs::of(&smallest);
 
@@ -348,7 +381,8 @@ impl Findings {
     fn count_runs(&self, group: &mut Group, workloads: &[Value]) {
         let distinct = BTreeSet::from_iter(workloads.iter().map(Value::to_string));
         for repetitions in distinct.iter().filter_map(|it| self.repetitions.get(it)) {
-            group.confirming.hits += repetitions.hits.get(&group.fingerprint).map_or(0, |it| it.0);
+            group.confirming.hits +=
+                repetitions.hits.get(&group.fingerprint).map_or(0, |it| it.count);
             group.confirming.runs += repetitions.runs;
             group.was_checked |= repetitions.has_verdict;
         }
@@ -391,10 +425,13 @@ impl Group {
             without_signature(fingerprint),
         ];
         spellings.extend(self.former_fingerprint());
-        spellings.iter().any(|it| known.contains(it))
-            || self.alias.as_deref().is_some_and(|alias| known.names(alias))
-            || self.is_shrunk
-                && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
+
+        let is_listed = spellings.iter().any(|it| known.contains(it))
+            || self.alias.as_deref().is_some_and(|alias| known.names(alias));
+        if is_listed {
+            return true;
+        }
+        self.is_shrunk && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }
 
     /// Whether a line has its fingerprint, alone or with the faults that it needs.
@@ -410,16 +447,20 @@ impl Group {
 
     /// Returns the next run that measures how often it reproduces, if one is needed.
     fn measurement(&self) -> Option<(Stage, Value)> {
-        let is_open = !self.rate.is_measured(MEASURING_RUNS);
-        is_open.then(|| (Stage::Measure, self.workload.clone()))
+        if self.rate.is_measured(MEASURING_RUNS) {
+            return None;
+        }
+        Some((Stage::Measure, self.workload.clone()))
     }
 
+    /// Whether a violation with this fingerprint and these faults belongs to this group.
     fn explains(&self, fingerprint: &str, needs: &Needs, observation: Observation) -> bool {
         // A loss of data shows as stale reads too.
         let is_loss_behind = self.is_reproduced() && of_checker(&self.fingerprint) == fingerprint;
         let is_as_certain =
             self.is_reproduced() || self.observation.certainty >= observation.certainty;
-        (self.fingerprint == fingerprint || is_loss_behind)
+        let is_same_symptom = self.fingerprint == fingerprint || is_loss_behind;
+        is_same_symptom
             && self.needs.is_subset(needs)
             && self.observation.is_leaderless == observation.is_leaderless
             && is_as_certain
@@ -437,10 +478,12 @@ fn add_group(groups: &mut Vec<Group>, mut group: Group) {
         cause.is_reproduced() && cause.explains(&it.fingerprint, &it.needs, it.observation)
     };
     if let Some(known) = groups.iter_mut().find(|it| causes(it, &group)) {
-        return known.count += group.count;
+        known.count += group.count;
+        return;
     }
     for other in Vec::from_iter(groups.extract_if(.., |it| causes(&group, it))) {
-        (group.count, group.first) = (group.count + other.count, group.first.min(other.first));
+        group.count += other.count;
+        group.first = group.first.min(other.first);
     }
     groups.push(group);
 }
@@ -449,16 +492,16 @@ fn add_group(groups: &mut Vec<Group>, mut group: Group) {
 fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
     let whole = &record.workload;
     let rules = list(&record.workload["faults"]);
+    let has_several_scenarios =
+        rules.len() > 1 && rules.iter().all(|rule| rule["after"].is_string());
     let mut workloads = Vec::new();
     if let Some(schedule) = &record.schedule {
         workloads.push(with_rules(whole, schedule.clone()));
-    } else if rules.len() > 1
-        && rules.iter().all(|rule| rule["after"].is_string())
-        && sighting.rules.len() <= ALONE_MAX
-    {
+    } else if has_several_scenarios && sighting.rules.len() <= ALONE_MAX {
         let suspects = sighting.rules.iter().filter_map(|rule| rules.get(*rule));
         workloads.extend(suspects.map(|rule| with_rules(whole, vec![rule.clone()])));
     }
+
     let Some(stall) = Stall::of(&sighting.fingerprint) else {
         workloads.push(whole.clone());
         return workloads;

@@ -38,7 +38,7 @@ impl Search {
             seed: self.seed,
             shard: self.shard,
             gaps: gaps::gaps(&self.subject),
-            origin: Some(Origin::new(&inventory, self.shard, (self.seed, Some(self.seed)), commit)),
+            origin: Some(Origin::new(&inventory, self.shard, self.seed, Some(self.seed), commit)),
         })
     }
 

@@ -43,12 +43,16 @@ impl Subject {
     ) -> Value {
         let client = self.client(setup);
         let mut random = stream(seed, "search load");
-        let writes = match *random.pick(&WRITES).expect("there are rates") {
-            _ if setup.0.contains_key(IDLE) => IDLE_WRITES,
-            _ if needs.crash_point().is_some() => CRASH_POINT_WRITES,
-            drawn => drawn,
+        let sampled = *random.pick(&WRITES).expect("there are rates");
+        let writes = if setup.0.contains_key(IDLE) {
+            IDLE_WRITES
+        } else if needs.crash_point().is_some() {
+            CRASH_POINT_WRITES
+        } else {
+            sampled
         };
         let routing = self.routing(setup, &mut random);
+
         // More processes of a slow library would only compete, until none starts in time.
         let tests_library = self.tests_library(setup, client);
         let more_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
@@ -57,28 +61,34 @@ impl Subject {
         let accepted = if routing == "leader" { 1.0 } else { timing.accepting.unwrap_or(1.0) };
         let served = served.min(client.rate_max().into());
         let rate = (served / accepted).min(served.max(WITH_REFUSALS_MAX)).ceil();
+
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
-        let is_crowd =
-            !tests_library && routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
+        let may_be_crowd = !tests_library && routing == "pinned";
+        let has_refusals = accepted < 1.0;
+        let is_crowd = may_be_crowd && (has_refusals || random.chance(0.5));
         let few = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD_RATE) as usize).min(CROWD_MAX) } else { 0 };
         let count = crowd.max(few * more.round() as usize);
+
         let may_retry = needs.has("responses") && self.is_program(client);
         let retries = if may_retry { RETRIES } else { Duration::ZERO };
         let timeout = duration_words(timing.timeout(few) + retries);
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
+        let reroute_after =
+            if is_routed { Some(duration_words(timing.wait_limit() / 2)) } else { None };
+
         json!({
             "count": count,
             "rate": format!("{rate}/s"),
             "routing": routing,
-            "reroute_after": is_routed.then(|| duration_words(timing.wait_limit() / 2)),
+            "reroute_after": reroute_after,
             "timeout": timeout,
         })
     }
 
-    /// Pinned clients keep talking to a deposed leader, and those that follow the leader waste no
-    /// requests.
+    /// Chooses the routing. Pinned clients keep talking to a deposed leader, and those that follow
+    /// the leader waste no requests.
     fn routing<'a>(&'a self, setup: &'a Setup, random: &mut Random) -> &'a str {
         let moving = if self.has_leader() { "leader" } else { "any" };
         let drawn = match random.below(6) {

@@ -72,6 +72,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         assertions: BTreeMap::new(),
         directory: None,
     };
+
     let mut began = 0;
     if let Some(RunResult { directory, run_verdict }) = &run.result {
         // Without the history, no scenario counts, but the violations still do.
@@ -84,6 +85,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         // Other clusters have started, so this one may have met a bug.
         record.suspicions = log_lines::crash_messages(&directory, &BTreeSet::new());
     }
+
     if run.was_interrupted {
         record.outcome = Outcome::Interrupted;
         record.scenarios = Vec::new();
@@ -94,6 +96,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
     } else if record.scenarios.is_empty() {
         record.scenarios = job.scenarios.iter().map(never_began).collect();
     }
+
     if job.purpose == Purpose::Confirm {
         record.workload = job.workload.clone();
     } else if !record.violations.is_empty() {
@@ -113,6 +116,7 @@ fn never_began(scenario: &Scenario) -> Played {
     }
 }
 
+/// Returns the time from the start of each rule to that of the next, or to the final reads.
 fn spans(history: &History) -> Vec<Range<u64>> {
     let started = Note::RuleStarted.lines(history);
     let starts: Vec<_> = started.map(|event| event.time).collect();
@@ -121,6 +125,7 @@ fn spans(history: &History) -> Vec<Range<u64>> {
     starts.iter().zip(ends).map(|(start, end)| *start..end).collect()
 }
 
+/// Converts to seconds, rounded down to whole milliseconds.
 fn seconds(nanoseconds: u64) -> f64 {
     (nanoseconds / 1_000_000) as f64 / 1e3
 }
@@ -137,9 +142,11 @@ impl Observed<'_> {
         let refusals =
             self.run_verdict.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
+
         record.suspicions = log_lines::crash_messages(self.directory, &self.with_known_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
         self.fill_for_purpose(record);
+
         if self.is_swarm() && !record.violations.is_empty() {
             let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);
             let duration = self.job.workload["duration"].as_str().unwrap_or_default();
@@ -151,10 +158,12 @@ impl Observed<'_> {
     fn final_outcome(&self, record: &Record) -> (Outcome, Option<UnknownCause>) {
         let is_outage =
             self.stall().is_some_and(|it| it.observation.certainty == Certainty::Violation);
+        let has_stopped_serving = is_outage && self.successes() > 0;
         let is_violated = !record.violations.is_empty()
             || self.is_violated(progress::NAME)
-            || is_outage && self.successes() > 0;
+            || has_stopped_serving;
         let (outcome, cause) = if is_violated { (Outcome::Checked, None) } else { self.outcome() };
+
         let mut checks = self.run_verdict.checks.iter();
         match checks.find_map(|it| verdict::withheld(it, self.is_users_limit(it))) {
             Some(why) if !matches!(outcome, Outcome::Failed(_)) => {
@@ -168,24 +177,33 @@ impl Observed<'_> {
         record.scenarios = self.played(record.took);
         // A crash often keeps the rest of its scenario from happening.
         for sighting in record.violations.iter().filter(|it| it.rules.len() == 1) {
-            record.scenarios.get_mut(sighting.rules[0]).into_iter().for_each(|it| it.missed = None);
+            if let Some(played) = record.scenarios.get_mut(sighting.rules[0]) {
+                played.missed = None;
+            }
         }
+
         let reached = situations::reached(
             self.directory,
             &self.history,
             &self.run_verdict.faults,
             &self.spans[..self.spans.len().min(record.scenarios.len())],
         );
-        record.scenarios.iter_mut().zip(reached).for_each(|(it, reached)| it.situations = reached);
+        for (played, reached) in record.scenarios.iter_mut().zip(reached) {
+            played.situations = reached;
+        }
     }
 
     fn fill_for_purpose(&self, record: &mut Record) {
         match self.job.purpose {
-            Purpose::Baseline => return record.cannot_pass = self.why_cannot_pass(record),
+            Purpose::Baseline => {
+                record.cannot_pass = self.why_cannot_pass(record);
+                return;
+            }
             // A system need not fail over, but it has to recover.
             Purpose::Failover if self.final_outage().or_else(|| self.unready_node()).is_none() => {}
             _ => record.violations.extend(self.stall()),
         }
+
         // A short fault, or one on another node, may just have met nothing.
         let hit_leader = self.job.scenarios.iter().all(|it| it.choices.contains("leader"));
         match self.job.purpose {
@@ -205,12 +223,18 @@ impl Observed<'_> {
         let Outcome::Unknown(why) = &record.outcome else { return None };
         let unknown = Unknown::of(self.run_verdict)?;
         let may_need_faults = [commands::NAME, invariants::NAME].contains(&&*unknown.check.name);
-        let may_differ = record.timing.rate > 0.0 && (may_need_faults || unknown.is_due_to_host());
+        let has_served = record.timing.rate > 0.0;
+        let may_differ = may_need_faults || unknown.is_due_to_host();
+        if has_served && may_differ {
+            return None;
+        }
+
         let error = unknown.common_error().map(|it| format!(" (clients got: {})", it.reason));
-        (!may_differ).then(|| format!("{why}{}", error.unwrap_or_default()))
+        Some(format!("{why}{}", error.unwrap_or_default()))
     }
 
-    /// A limit that the search has chosen gives a stall instead (`stalls.rs`).
+    /// Whether the user has set the time limit of a check. A limit that the search has chosen gives
+    /// a stall instead (`stalls.rs`).
     fn is_users_limit(&self, check: &Report) -> bool {
         match check.name.as_str() {
             recovery::NAME => self.job.requires_recovery,
@@ -292,8 +316,11 @@ impl Observed<'_> {
         let Some(check) = self.run_verdict.checks.iter().filter(is_open).min_by_key(rank) else {
             return (Outcome::Checked, None);
         };
+
         let mut operations = self.run_verdict.operations.iter();
-        if operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0) {
+        let has_written =
+            operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0);
+        if has_written {
             let (name, detail) = if self.gave_up() {
                 (recovery::NAME, STALLED)
             } else {
@@ -302,6 +329,7 @@ impl Observed<'_> {
             let why = format!("{name}: {detail}");
             return (Outcome::Unknown(why), Some(UnknownCause::Check(name.into())));
         }
+
         let problem = self.lines(Note::Problem).find_map(|event| FaultLine::of(event).what());
         let error = self.run_verdict.failures.first().map(|failure| failure.reason.as_str());
         let why = error.or(problem).unwrap_or(&check.detail);
@@ -309,13 +337,15 @@ impl Observed<'_> {
     }
 
     fn timing(&self) -> Timing {
-        let [drive, heal] =
-            ["drive", "heal"].map(|name| self.history.phase(name).map(|it| it.time));
+        let drive = self.history.phase("drive").map(|it| it.time);
+        let heal = self.history.phase("heal").map(|it| it.time);
         let mut timing = Timing { start: seconds(drive.unwrap_or_default()), ..Timing::default() };
+
         // An outage must not raise the limit for the next one.
         if self.lines(Note::Operator).next().is_none() && !self.is_violated(progress::NAME) {
             timing.longest_wait = self.longest_wait();
         }
+
         match (self.job.purpose, drive.zip(heal)) {
             (Purpose::Baseline, Some((drive, heal))) => {
                 let rate = |count: u64| (count as f64 / seconds(heal - drive).max(0.1)).ceil();
@@ -323,7 +353,8 @@ impl Observed<'_> {
                 timing.writes = Some(rate(self.writes().count() as u64));
                 let asked = BTreeSet::from_iter(self.history.views().map(|it| it.node())).len();
                 let accepting = BTreeSet::from_iter(self.writes().map(|it| it.node())).len();
-                timing.accepting = (accepting > 0).then(|| accepting as f64 / asked as f64);
+                timing.accepting =
+                    if accepting > 0 { Some(accepting as f64 / asked as f64) } else { None };
             }
             (Purpose::Failover, _) => self.measure_failover(&mut timing),
             _ => {}
@@ -337,8 +368,10 @@ impl Observed<'_> {
             let scenario = self.job.scenarios.get(rule_of(event));
             let Some(fault) = scenario.and_then(|it| it.needs.kinds().next()) else { continue };
             let waited = wait.waited_ns().unwrap_or_default();
-            timing.failover.insert(fault.into(), wait.missed().is_none().then(|| seconds(waited)));
-            if wait.missed().is_some() {
+            if wait.missed().is_none() {
+                timing.failover.insert(fault.into(), Some(seconds(waited)));
+            } else {
+                timing.failover.insert(fault.into(), None);
                 let election = self.first_election(event.time.saturating_sub(waited)..event.time);
                 let missed = MissedFailover { waited: seconds(waited), election };
                 timing.missed.insert(fault.into(), missed);
@@ -359,7 +392,8 @@ impl Observed<'_> {
         let waits =
             self.lines(Note::Waited).chain(self.lines(Note::RuleStarted)).map(FaultLine::of);
         let waits = waits.filter(|it| it.missed().is_none() && it.event()["file"].is_null());
-        let [heal, end] = ["heal", "final-reads"].map(|name| self.history.phase(name));
+        let heal = self.history.phase("heal");
+        let end = self.history.phase("final-reads");
         let has_passed = self.run_verdict.verdict == Verdict::Valid;
         let last = match (heal, end) {
             (Some(heal), Some(end)) if has_passed => Some(end.time.saturating_sub(heal.time)),
@@ -376,10 +410,12 @@ impl Observed<'_> {
         }
         let played = scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| {
             let has_operator = self.lines(Note::Operator).any(|event| span.contains(&event.time));
+            let is_last = rule + 1 == self.spans.len();
+            let ends_in_stall = || is_last && self.stall().is_some();
             Played {
                 seconds: seconds(span.end - span.start).min(took),
                 missed: self.missed(rule, &scenario.needs),
-                stalled: has_operator || rule + 1 == self.spans.len() && self.stall().is_some(),
+                stalled: has_operator || ends_in_stall(),
                 ..never_began(scenario)
             }
         });
@@ -399,11 +435,13 @@ impl Observed<'_> {
             ["connections", "responses"].contains(&kind)
                 && faults().any(|it| it.kind == kind && it.effective)
         };
-        let fault = faults()
-            .find(|it| !it.effective && !is_cut_short(&it.kind) && !had_other_hit(&it.kind))?;
+        let is_tolerated = |kind: &str| is_cut_short(kind) || had_other_hit(kind);
+
+        let fault = faults().find(|it| !it.effective && !is_tolerated(&it.kind))?;
         Some(format!("{}: {}", fault.kind, fault.effect))
     }
 
+    /// Returns the fewest durable copies that an acknowledged write had.
     fn copies(&self) -> Option<u64> {
         let counts = self.check(durable_copies::NAME)?.figures.get("writes_by_copies")?;
         counts.as_object()?.keys().filter_map(|copies| copies.parse().ok()).min()

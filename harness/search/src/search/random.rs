@@ -35,11 +35,12 @@ pub(super) fn scenarios(
         let Some(next) = combination::scenario(jobs, pool, &seeds) else { continue };
         let is_known =
             jobs.state.findings.groups().iter().any(|it| it.needs.is_subset(&next.needs));
-        if is_available(&next)
-            && chosen.iter().all(|it| next.can_share_cluster(it))
-            && (!is_known || random.chance(KNOWN))
-        {
-            chosen.push(next);
+        let fits = is_available(&next) && chosen.iter().all(|it| next.can_share_cluster(it));
+        if fits {
+            let is_wanted = !is_known || random.chance(KNOWN);
+            if is_wanted {
+                chosen.push(next);
+            }
         }
         if chosen.len() == count {
             break;

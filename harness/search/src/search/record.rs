@@ -61,11 +61,18 @@ impl Header {
     /// Names what differs if another search has tested another build.
     pub(super) fn difference(&self, other: &Self) -> Option<String> {
         match (&self.origin, &other.origin) {
-            (Some(own), Some(other)) => (own.build != other.build).then(|| own.difference(other)),
+            (Some(own), Some(other)) if own.build == other.build => None,
+            (Some(own), Some(other)) => Some(own.difference(other)),
             (Some(one), None) | (None, Some(one)) if one.build.label.is_some() => {
                 Some("label".into())
             }
-            _ => (self.revision != other.revision).then(|| "system file, program or --set".into()),
+            _ => {
+                if self.revision == other.revision {
+                    None
+                } else {
+                    Some("system file, program or --set".into())
+                }
+            }
         }
     }
 }

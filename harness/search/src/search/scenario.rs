@@ -136,15 +136,21 @@ impl Scenario {
         self.setup.clone().prepared_for(self.needs.kinds())
     }
 
-    /// Both or neither cut the power, because a loss that shows only in the final reads would be
-    /// blamed on that.
+    /// Whether two scenarios can run on one cluster. Both or neither must cut the power, because a
+    /// loss that shows only in the final reads would be blamed on that.
     pub(super) fn can_share_cluster(&self, other: &Self) -> bool {
         let needs_whole_cluster = |it: &Self| it.is_first && it.is_last;
-        let want_same_place = self.is_first && other.is_first || self.is_last && other.is_last;
-        self.name != other.name
-            && self.setup == other.setup
-            && self.needs.has("power_loss") == other.needs.has("power_loss")
-            && !(want_same_place || needs_whole_cluster(self) || needs_whole_cluster(other))
+        if needs_whole_cluster(self) || needs_whole_cluster(other) {
+            return false;
+        }
+        let both_are_first = self.is_first && other.is_first;
+        let both_are_last = self.is_last && other.is_last;
+        if both_are_first || both_are_last {
+            return false;
+        }
+
+        let agree_on_power_loss = self.needs.has("power_loss") == other.needs.has("power_loss");
+        self.name != other.name && self.setup == other.setup && agree_on_power_loss
     }
 
     pub(super) fn rule(&self) -> Value {

@@ -33,6 +33,7 @@ pub(super) fn sightings(
     let violated = run_verdict.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
     let mut found = BTreeMap::new();
     for (place, check) in violated.filter(counts).enumerate() {
+        // A violated check that lists no violation still gives one sighting.
         let unexplained = check.violations.is_empty().then_some(None);
         for violation in check.violations.iter().map(Some).chain(unexplained) {
             let mut sighting = sighting(job, check, violation, spans);
@@ -44,6 +45,7 @@ pub(super) fn sightings(
             found.entry(key).or_insert(sighting);
         }
     }
+
     let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
     let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
     let loss = if may_have_lost { first_loss(history, &run_verdict.faults) } else { None };
@@ -61,8 +63,8 @@ fn sighting(
     spans: &[Range<u64>],
 ) -> Sighting {
     let summary = violation.map_or(&check.detail, |violation| &violation.summary).clone();
-    let is_timeout =
-        check.name == convergence::NAME || check.name == progress::NAME && !job.requires_progress;
+    let is_own_progress_limit = check.name == progress::NAME && !job.requires_progress;
+    let is_timeout = check.name == convergence::NAME || is_own_progress_limit;
     let time = violation.and_then(time_of);
     let fingerprint = violation.map_or_else(|| check.name.clone(), |it| check.fingerprint(it));
     Sighting { is_timeout, ..attributed(job, fingerprint, summary, time, spans) }

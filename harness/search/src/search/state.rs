@@ -144,7 +144,9 @@ impl State {
         match line {
             Line::Search(header) => self.headers.push(*header.clone()),
             Line::Scenarios(scenarios) => {
-                scenarios.iter().for_each(|(family, name)| self.list(*family, name));
+                for (family, name) in scenarios {
+                    self.list(*family, name);
+                }
             }
             Line::Run(record) => self.add_run(record),
             Line::End(ending) => {
@@ -183,9 +185,11 @@ impl State {
         let is_new = |groups: &BTreeMap<_, _>, group: &String| {
             groups.len() < GROUPS_MAX && !groups.contains_key(group)
         };
-        reasons(record).any(|it| is_new(&self.reasons, &it.group))
-            || self.suspicions_of(record).iter().any(|it| is_new(&self.suspicions, &it.group))
-            || !record.violations.is_empty() && self.findings.wants(record)
+        let has_new_reason = reasons(record).any(|it| is_new(&self.reasons, &it.group));
+        let has_new_suspicion =
+            || self.suspicions_of(record).iter().any(|it| is_new(&self.suspicions, &it.group));
+        let has_new_violation = || !record.violations.is_empty() && self.findings.wants(record);
+        has_new_reason || has_new_suspicion() || has_new_violation()
     }
 
     fn list(&mut self, family: Family, name: &str) {
@@ -295,7 +299,8 @@ impl State {
         for plays in self.scenarios.values_mut() {
             let is_explained =
                 |needs: &mut Needs| groups.iter().any(|it| it.needs.is_subset(needs));
-            if plays.outage.take_if(is_explained).is_some() {
+            let explained = plays.outage.take_if(is_explained);
+            if explained.is_some() {
                 plays.has_failed = true;
                 plays.complete = plays.complete.max(1);
             }
@@ -310,6 +315,7 @@ impl State {
         }
         self.requests.extend(record.requests.clone());
         self.pointless.extend(record.pointless.clone());
+
         match (record.purpose, &record.outcome) {
             (Purpose::Baseline, Outcome::Failed(why)) => self.failure = Some(why.clone()),
             (Purpose::Baseline, _) => {
@@ -338,16 +344,19 @@ impl State {
 
     fn add_played(&mut self, record: &Record, rule: usize) {
         let played = &record.scenarios[rule];
-        let outcome = &record.outcome;
         let Some(plays) = self.scenarios.get_mut(&played.name) else { return };
-        let unchecked = (*outcome != Outcome::Checked).then(|| "its run had no verdict".into());
-        plays.missed = played.missed.clone().or(unchecked);
+        plays.missed = played.missed.clone();
+        if plays.missed.is_none() && record.outcome != Outcome::Checked {
+            plays.missed = Some("its run had no verdict".into());
+        }
+
         plays.tries += 1;
         plays.complete += u64::from(plays.missed.is_none());
         let breaks_cluster =
             |it: &Sighting| it.is_timeout || check_of(&it.fingerprint) == nodes_alive::NAME;
         plays.has_passed |= plays.missed.is_none() && !record.violations.iter().any(breaks_cluster);
         plays.futile += u64::from(played.stalled || played.missed.is_some());
+
         let is_outage = |it: &&Sighting| {
             Stall::of(&it.fingerprint).is_some_and(Stall::is_outage) && it.rules == [rule]
         };
@@ -369,7 +378,8 @@ impl State {
             *uses.runs.entry(record.purpose).or_default() += 1;
             uses.checked += u64::from(record.outcome == Outcome::Checked);
             match &record.outcome {
-                Outcome::Failed(why) => uses.failures.extend(is_only_new.then(|| why.clone())),
+                Outcome::Failed(why) if is_only_new => uses.failures.push(why.clone()),
+                Outcome::Failed(_) => {}
                 _ => uses.works = true,
             }
         }
@@ -377,12 +387,18 @@ impl State {
     }
 
     fn suspicions_of(&self, record: &Record) -> Vec<Suspicion> {
-        let fewer = record.copies.zip(self.copies).filter(|(now, usual)| now < usual);
-        let fewer = fewer.map(|(now, usual)| Suspicion {
-            group: "durable copies".into(),
-            text: format!("a write was acknowledged with {now} durable copies instead of {usual}"),
-        });
-        record.suspicions.iter().cloned().chain(fewer).collect()
+        let mut suspicions = record.suspicions.clone();
+        if let (Some(now), Some(usual)) = (record.copies, self.copies)
+            && now < usual
+        {
+            suspicions.push(Suspicion {
+                group: "durable copies".into(),
+                text: format!(
+                    "a write was acknowledged with {now} durable copies instead of {usual}"
+                ),
+            });
+        }
+        suspicions
     }
 }
 

@@ -147,16 +147,20 @@ impl Summary {
         let (unconfirmed, groups): (Vec<_>, Vec<_>) =
             groups.into_iter().partition(verdict::is_suspicion);
         let unconfirmed = unconfirmed.into_iter().map(suspicion);
+
         let fingerprints = groups.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
         let mut warnings = Vec::from_iter(verdict::no_failover(state));
         warnings
             .extend(BTreeSet::from_iter(fingerprints).iter().filter_map(|it| known.broad_line(it)));
+
         let findings = groups.into_iter().zip(1..).map(|(it, number)| finding(it, number, known));
         let busy: f64 = state.spent.values().map(|spent| spent.seconds).sum();
         let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
+        let notes = if has_old_shard { vec![Origin::UNKNOWN.into()] } else { Vec::new() };
+
         Self {
             origins: state.headers.iter().filter_map(|header| header.origin.clone()).collect(),
-            notes: Vec::from_iter(has_old_shard.then(|| Origin::UNKNOWN.into())),
+            notes,
             format: FORMAT,
             system: header.map(|header| header.system.clone()).unwrap_or_default(),
             seed: header.map_or(0, |header| header.seed),
@@ -246,14 +250,17 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
 /// Blames faults only if they have caused it again on a new cluster.
 fn suspicion(group: Group) -> Note {
     let summary = group.example.summary;
-    let text = match group.confirming {
-        _ if group.observation.certainty == Certainty::Unexplained => {
-            format!("unexplained: {summary}")
+    let text = if group.observation.certainty == Certainty::Unexplained {
+        format!("unexplained: {summary}")
+    } else {
+        match group.confirming {
+            Rate { runs: 0, .. } => format!("not repeated yet: {summary}"),
+            Rate { hits: 0, .. } if group.next.is_some() => {
+                format!("not reproduced yet: {summary}")
+            }
+            Rate { hits: 0, .. } => format!("not reproduced: {summary}"),
+            _ => format!("reproduced by {}: {summary}", group.needs),
         }
-        Rate { runs: 0, .. } => format!("not repeated yet: {summary}"),
-        Rate { hits: 0, .. } if group.next.is_some() => format!("not reproduced yet: {summary}"),
-        Rate { hits: 0, .. } => format!("not reproduced: {summary}"),
-        _ => format!("reproduced by {}: {summary}", group.needs),
     };
     Note { text, count: group.count, run: group.example.directory, command: None }
 }

@@ -17,39 +17,50 @@ const FREQUENT: u64 = 3;
 
 /// Returns the exit code with its reason.
 pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitCode, String) {
-    let (timeouts, findings): (Vec<_>, Vec<_>) =
+    let (suspicions, findings): (Vec<_>, Vec<_>) =
         groups.iter().filter(|it| !it.is_known(known)).partition(|it| is_suspicion(it));
-    let played = state.scenarios.values().filter(|plays| plays.complete > 0).count();
+
+    let complete = state.scenarios.values().filter(|plays| plays.complete > 0).count();
     let scope = if state.lacks_disk_faults() { ", without disk faults" } else { "" };
     let all = counted(state.scenarios.len() as u64, "scenario");
-    let played = format!("{played} of {all}{scope}");
+    let played = format!("{complete} of {all}{scope}");
+
     if !findings.is_empty() {
         return (ExitCode::Violation, format!("{} in {played}", count_findings(findings)));
     }
     if let Some(why) = &state.failure {
         return (ExitCode::RunFailed, format!("the system did not start: {why}"));
     }
-    match unfinished(state).or_else(|| timeouts.into_iter().find_map(open_question)) {
-        Some(why_unknown) => (ExitCode::Undecided, why_unknown),
-        None if groups.iter().any(|it| it.is_known(known)) => {
-            (ExitCode::Valid, format!("no new violation in {played}"))
-        }
-        None => (ExitCode::Valid, format!("no violation in {played}")),
+    if let Some(why) = why_unfinished(state) {
+        return (ExitCode::Undecided, why);
+    }
+    if let Some(why) = suspicions.into_iter().find_map(why_unresolved) {
+        return (ExitCode::Undecided, why);
+    }
+
+    if groups.iter().any(|it| it.is_known(known)) {
+        (ExitCode::Valid, format!("no new violation in {played}"))
+    } else {
+        (ExitCode::Valid, format!("no violation in {played}"))
     }
 }
 
-/// Groups with one title are variants of one finding.
+/// Returns the count in words: `2 findings`. Groups with one title are variants of one finding.
 pub(super) fn count_findings<'a>(groups: impl IntoIterator<Item = &'a Group>) -> String {
     let violated = BTreeSet::from_iter(groups.into_iter().map(|it| &it.title));
     counted(violated.len() as u64, "finding")
 }
 
-/// The other warnings of runs are about workloads, which the search has written itself.
+/// Warns if no node ever took over from the leader. The other warnings of runs are about workloads,
+/// which the search has written itself.
 pub(super) fn no_failover(state: &State) -> Option<Warning> {
+    if !state.timing.has_no_failover() {
+        return None;
+    }
     let failover = &state.timing.failover;
     let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
     let message = format!("no other node took over after any fault of the leader ({faults})");
-    state.timing.has_no_failover().then(|| Warning::no_failover(message))
+    Some(Warning::no_failover(message))
 }
 
 /// Whether a group proves no violation, such as a time limit that was exceeded rarely.
@@ -58,66 +69,89 @@ pub(super) fn is_suspicion(group: &Group) -> bool {
         Some(Stall::Outage | Stall::Majority | Stall::Replica) => !group.is_established(),
         Some(Stall::Node | Stall::Other) => true,
         Some(Stall::Degraded) | None => {
-            group.is_timeout && !group.is_reproduced() && group.count < FREQUENT
+            let is_rare = !group.is_reproduced() && group.count < FREQUENT;
+            group.is_timeout && is_rare
         }
     }
 }
 
 /// Returns why a suspicion keeps the search from passing, if it does.
-fn open_question(group: &Group) -> Option<String> {
-    let summary = &group.example.summary;
-    let needs = &group.needs;
-    match group.stall() {
-        Some(Stall::Other) => None,
-        _ if group.observation.certainty == Certainty::Unexplained => {
-            Some(format!("an outage is unexplained: {summary}"))
-        }
-        _ if group.awaits_repetition() => {
-            Some("an outage is still to be repeated: resume with more --time".into())
-        }
-        Some(_) if group.is_reproduced() => Some(format!("twice after {needs}: {summary}")),
-        Some(_) if !group.was_checked => {
-            Some(format!("{summary}, and no repetition had a verdict"))
-        }
-        Some(_) | None => None,
+fn why_unresolved(group: &Group) -> Option<String> {
+    let stall = group.stall();
+    if stall == Some(Stall::Other) {
+        return None;
     }
+
+    let summary = &group.example.summary;
+    if group.observation.certainty == Certainty::Unexplained {
+        return Some(format!("an outage is unexplained: {summary}"));
+    }
+    if group.awaits_repetition() {
+        return Some("an outage is still to be repeated: resume with more --time".into());
+    }
+
+    let is_stall = stall.is_some();
+    if is_stall && group.is_reproduced() {
+        return Some(format!("twice after {}: {summary}", group.needs));
+    }
+    if is_stall && !group.was_checked {
+        return Some(format!("{summary}, and no repetition had a verdict"));
+    }
+    None
 }
 
 /// Describes a violation that a check saw, but could not blame on the system. Bugs are rare, so
 /// other runs that pass do not outweigh it.
 pub(super) fn withheld(check: &Report, is_users_limit: bool) -> Option<String> {
     let is_late = is_users_limit && check.is_excused();
-    (check.verdict == Verdict::Unknown && (is_late || check.has_possible_violation)).then(|| {
-        format!("{}: {}: {}", UnknownCause::PossibleViolation.name(), check.name, check.detail)
-    })
+    let may_be_violated = is_late || check.has_possible_violation;
+    if check.verdict != Verdict::Unknown || !may_be_violated {
+        return None;
+    }
+    Some(format!("{}: {}: {}", UnknownCause::PossibleViolation.name(), check.name, check.detail))
 }
 
 /// Returns why the runs of one shard prove too little, if so.
 pub(super) fn why_unknown(state: &State) -> Option<String> {
-    let explored = state.spent.iter().filter(|(purpose, _)| matches!(purpose, Purpose::Explore(_)));
-    let (runs, checked) =
-        explored.fold((0, 0), |sum, (_, it)| (sum.0 + it.runs, sum.1 + it.checked));
     if let Some(why) = &state.cannot_pass {
-        Some(format!("a run without faults cannot pass, so no fault was injected: {why}"))
-    } else if state.points.as_ref().is_some_and(Vec::is_empty) {
+        return Some(format!("a run without faults cannot pass, so no fault was injected: {why}"));
+    }
+    let wrote_no_files = state.points.as_ref().is_some_and(Vec::is_empty);
+    if wrote_no_files {
         let why = "the nodes wrote nothing to `node.data`, so no disk fault can have an effect: keep \
                    their state there, or set `search: { skip: [disk, power_loss] }`";
-        Some(why.into())
-    } else if let Some(why) = state.possible_violation.as_ref().or(state.missing_evidence.as_ref())
-    {
-        Some(why.clone())
-    } else if runs == 0 {
-        Some("no scenario was played: raise --time".into())
-    } else if 2 * checked <= runs {
-        Some(format!("only {checked} of {} had a verdict", counted(runs, "run")))
-    } else {
-        let is_complete = state.scenarios.values().any(|plays| plays.complete > 0);
-        (!is_complete).then(|| "no scenario was reached".into())
+        return Some(why.into());
     }
+    if let Some(why) = state.possible_violation.as_ref().or(state.missing_evidence.as_ref()) {
+        return Some(why.clone());
+    }
+
+    // Only the runs that explore scenarios count, and most of them need a verdict.
+    let mut runs = 0;
+    let mut checked = 0;
+    for (purpose, spent) in &state.spent {
+        if matches!(purpose, Purpose::Explore(_)) {
+            runs += spent.runs;
+            checked += spent.checked;
+        }
+    }
+    if runs == 0 {
+        return Some("no scenario was played: raise --time".into());
+    }
+    let most_have_verdict = 2 * checked > runs;
+    if !most_have_verdict {
+        return Some(format!("only {checked} of {} had a verdict", counted(runs, "run")));
+    }
+
+    let has_complete_scenario = state.scenarios.values().any(|plays| plays.complete > 0);
+    if !has_complete_scenario {
+        return Some("no scenario was reached".into());
+    }
+    None
 }
 
 /// Returns why some shard proves too little. Merged results need every shard.
-fn unfinished(state: &State) -> Option<String> {
+fn why_unfinished(state: &State) -> Option<String> {
     let begun: BTreeSet<_> =
         state.headers.iter().map(|it| (it.shard.count, it.shard.index)).collect();
     for (count, index) in &begun {
@@ -131,8 +165,19 @@ fn unfinished(state: &State) -> Option<String> {
             return Some(shard + why_unknown);
         }
     }
-    let lacking =
-        |(count, _): &(u64, u64)| count - begun.iter().filter(|it| it.0 == *count).count() as u64;
-    let missing = if state.is_merged { begun.iter().map(lacking).max().unwrap_or(1) } else { 0 };
-    (missing > 0).then(|| format!("no results of {}", counted(missing, "shard")))
+
+    if !state.is_merged {
+        return None;
+    }
+    match missing_shards(&begun) {
+        0 => None,
+        missing => Some(format!("no results of {}", counted(missing, "shard"))),
+    }
+}
+
+/// Counts the shards that have not begun. `begun` has the number of shards and the index of each
+/// one that has. Without any, at least one is missing.
+fn missing_shards(begun: &BTreeSet<(u64, u64)>) -> u64 {
+    let begun_of = |count: u64| begun.iter().filter(|(other, _)| *other == count).count() as u64;
+    begun.iter().map(|&(count, _)| count - begun_of(count)).max().unwrap_or(1)
 }

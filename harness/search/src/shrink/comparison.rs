@@ -16,7 +16,7 @@ const ODDS: f64 = 9.0;
 ///
 /// This is Wald's sequential probability ratio test (1945): does the violation reproduce at the
 /// known rate, or at a quarter of it? A hopeless case is clear after few runs.
-pub(super) fn comes_back(runs: Rate, before: Rate, runs_max: u32) -> Option<bool> {
+pub(super) fn reproduces_as_often(runs: Rate, before: Rate, runs_max: u32) -> Option<bool> {
     let rate = before.share().clamp(RATE_MIN, RATE_MAX);
     let rarer = rate * MUCH_RARER;
 
@@ -37,7 +37,8 @@ mod tests {
     fn clear_cases_need_two_runs_and_rare_violations_more() {
         let responses = |percent: u32, runs: &[(u32, u32)]| {
             let before = Rate { hits: percent, runs: 100 };
-            let response = |&(hits, runs): &(u32, u32)| comes_back(Rate { hits, runs }, before, 10);
+            let response =
+                |&(hits, runs): &(u32, u32)| reproduces_as_often(Rate { hits, runs }, before, 10);
             Vec::from_iter(runs.iter().map(response))
         };
         assert_eq!(responses(100, &[(1, 1), (2, 2), (0, 2)]), [None, Some(true), Some(false)]);

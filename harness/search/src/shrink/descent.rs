@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::case::{Case, text};
 use super::change::change;
-use super::comparison::comes_back;
+use super::comparison::reproduces_as_often;
 use super::journal::Attempt;
 use super::merge::merge;
 use super::rate::{HITS, Rate};
@@ -336,7 +336,7 @@ impl Descent {
         let original = self.original_rate();
         // Until the original has ended, its one failure is all that is known.
         let before = if original.runs == 0 { Rate { hits: 1, runs: 1 } } else { original };
-        comes_back(self.candidates[candidate].rate, before, self.runs_max)
+        reproduces_as_often(self.candidates[candidate].rate, before, self.runs_max)
     }
 
     fn needs_run(&self, candidate: CandidateId) -> bool {

@@ -68,7 +68,10 @@ fn merge_items(base: &[Value], one: &[Value], other: &[Value]) -> Option<Value> 
 
 fn tidy_steps(steps: Value) -> Option<Value> {
     let Value::Array(steps) = steps else { return None };
-    steps.iter().any(has_faults).then(|| tidy(steps).into())
+    if !steps.iter().any(has_faults) {
+        return None;
+    }
+    Some(tidy(steps).into())
 }
 
 /// Returns what has become of each item of `base` in a list that has changed some, or lacks some.
@@ -78,7 +81,8 @@ fn aligned<'a>(base: &[Value], changed: &'a [Value]) -> Option<Vec<Option<&'a Va
     }
     let mut left = changed.iter().peekable();
     let items = base.iter().map(|item| left.next_if(|it| *it == item)).collect();
-    left.peek().is_none().then_some(items)
+    let matched_all = left.peek().is_none();
+    matched_all.then_some(items)
 }
 
 #[cfg(test)]

@@ -36,8 +36,10 @@ impl Reproduction {
         found.extend(outages(verdict).map(String::from));
         let same =
             wanted.into_iter().find_map(|wanted| found.iter().find(|it| is_same(wanted, it)));
-        let other = || verdict.first_fingerprint().map(Self::Other);
-        same.cloned().map(Self::Same).or_else(other).unwrap_or(Self::None)
+        if let Some(same) = same {
+            return Self::Same(same.clone());
+        }
+        verdict.first_fingerprint().map_or(Self::None, Self::Other)
     }
 
     pub fn is_same(&self) -> bool {
@@ -63,9 +65,14 @@ impl fmt::Display for Reproduction {
 /// Returns what to reproduce of a run that has an outage, but no violation. A slow host may have
 /// excused that outage, but one that it excuses is no reproduction.
 pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
+    if verdict.verdict == Verdict::Invalid {
+        return None;
+    }
+    if let Some(outage) = outages(verdict).next() {
+        return Some(outage.into());
+    }
     let is_excused = deadlines(verdict).any(Report::is_excused);
-    let outage = outages(verdict).next().or_else(|| is_excused.then_some(OUTAGE));
-    outage.filter(|_| verdict.verdict != Verdict::Invalid).map(String::from)
+    if is_excused { Some(OUTAGE.into()) } else { None }
 }
 
 fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
@@ -98,8 +105,8 @@ pub fn is_same(wanted: &str, found: &str) -> bool {
     let has_wanted_status =
         wanted.strip_suffix(ANY_MESSAGE).is_some_and(|it| status_only(found) == Some(it));
     let is_same_crash = is_named_by(found, wanted) || has_wanted_status;
-    is_same_crash
-        || without_signature(found) == wanted
-        || wanted == FORMER_STALE_READ && found == STALE_READ
-        || found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
+    let is_renamed = wanted == FORMER_STALE_READ && found == STALE_READ;
+    let is_of_wanted_kind =
+        found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "));
+    is_same_crash || without_signature(found) == wanted || is_renamed || is_of_wanted_kind
 }

@@ -133,7 +133,8 @@ impl<'a> Shrinker<'a> {
         // If the original showed the violation rarely, no more can be asked of a smaller case.
         let found = self.measure(last, file)?;
         let was_rare = original.runs > 0 && original.share() < FREQUENT;
-        let is_good_enough = is_frequent(&found) || (was_rare && found.rate.hits > 0);
+        let is_like_original = was_rare && found.rate.hits > 0;
+        let is_good_enough = is_frequent(&found) || is_like_original;
         if is_good_enough || before.is_empty() {
             return Ok(Some(found));
         }

@@ -150,7 +150,10 @@ fn smaller(key: &str, value: &Value) -> Vec<Value> {
 /// Returns one node of a role for a target that means several.
 fn one_of_role(text: &str) -> Option<Value> {
     let Ok(Target::OfRole(part, role)) = Target::parse(text) else { return None };
-    (part != Part::Any).then(|| Target::OfRole(Part::Any, role).to_string().into())
+    if part == Part::Any {
+        return None;
+    }
+    Some(Target::OfRole(Part::Any, role).to_string().into())
 }
 
 /// Returns a smaller duration or rate.

@@ -29,23 +29,21 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
     let mut all = Vec::new();
     for client in writer.subject.clients.iter().filter(|client| !client.holds_locks()) {
         let is_program = writer.subject.is_program(client);
-        let kinds = requests.iter().filter(|(name, _)| *name == client.name).map(|it| &it.1);
+        let kinds = requests.iter().filter(|(name, _)| *name == client.name).map(|(_, kind)| kind);
         // If a library has no commit, as with INCR, each of its writes is one.
         let commits_each_write =
             writer.subject.tests_library(&writer.subject.default_setup(), client)
                 && kinds.clone().all(|kind| kind.purpose != RequestPurpose::Commit);
         // Requests between nodes may have been seen in a cluster of another size.
         for kind in kinds.filter(|kind| kind.of_clients || writer.has_peers()) {
-            let is_commit = kind.purpose == RequestPurpose::Commit
-                || (commits_each_write && kind.purpose == RequestPurpose::Write);
+            let is_committing_write = commits_each_write && kind.purpose == RequestPurpose::Write;
+            let is_commit = kind.purpose == RequestPurpose::Commit || is_committing_write;
             // Built-in clients never retry, so only the server has anything to get wrong.
-            let family = if is_commit && (is_program || !kind.of_clients) {
-                Family::Commit
-            } else {
-                Family::Response
-            };
+            let may_retry = is_program || !kind.of_clients;
+            let family = if is_commit && may_retry { Family::Commit } else { Family::Response };
             // A node may know what a 500 of its peer means, but not one of an object store.
-            let gets_status = kind.is_http && if kind.of_clients { is_program } else { is_commit };
+            let may_misread_status = if kind.of_clients { is_program } else { is_commit };
+            let gets_status = kind.is_http && may_misread_status;
             let ways =
                 WAYS.into_iter().filter(|it| gets_status || !matches!(it, Instead::Status(_)));
             for (way, is_late) in ways.flat_map(|way| [(way, true), (way, false)]) {
@@ -88,7 +86,9 @@ fn scenario(
 fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {
     let step = |limit, operations: u64, keys: &[(&str, Value)]| {
         let mut fault = fault.clone();
-        keys.iter().for_each(|(key, value)| fault[key] = value.clone());
+        for (key, value) in keys {
+            fault[key] = value.clone();
+        }
         let mut step = timed(limit, json!({ "responses": fault }));
         step[0]["until"] = json!({ "operations": operations });
         step

@@ -23,7 +23,8 @@ impl<'a> Wait<'a> {
         let is_after_rule = !Note::Waited.is(event);
         let is_for_cluster = if is_after_rule {
             // The cluster served in a wait for its baseline or its digests.
-            (Note::RuleStarted.is(event) || Note::NoRecovery.is(event)) && line.what().is_none()
+            let ends_wait = Note::RuleStarted.is(event) || Note::NoRecovery.is(event);
+            ends_wait && line.what().is_none()
         } else {
             ["served", "ready"].iter().any(|key| !line.event()[key].is_null())
         };

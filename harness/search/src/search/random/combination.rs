@@ -20,15 +20,23 @@ const NODES: [&str; 5] = ["$a", "$b", "$c", "$d", "$e"];
 const DRAWS_MAX: usize = 30;
 /// A fault that lasts less may meet nothing to affect.
 const EFFECTIVE: Duration = Duration::from_millis(500);
+/// The probability that the cluster is chosen at random, instead of being the first one.
+const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
+/// How much each active fault adds to the probability that a move is a heal.
+const HEAL_PROBABILITY_PER_FAULT: f64 = 0.35;
 
 /// Returns the scenario of some seeds, unless it has no fault.
 pub(super) fn scenario(jobs: &Jobs<'_>, pool: &Pool, seeds: &[u64]) -> Option<Scenario> {
     let (cluster, moves) = seeds.split_first()?;
     let mut random = stream(*cluster, "cluster");
     let writers = Writer::all(jobs.subject, &jobs.state.timing);
-    let writer = if random.chance(0.25) { *random.pick(&writers)? } else { writers[0] };
+    let writer =
+        if random.chance(ANY_CLUSTER_PROBABILITY) { *random.pick(&writers)? } else { writers[0] };
+
     let mut combination = Combination::new(jobs, pool, writer);
-    moves.iter().for_each(|seed| combination.add_move(&mut stream(*seed, "move")));
+    for seed in moves {
+        combination.add_move(&mut stream(*seed, "move"));
+    }
     let is_first = random.chance(0.5);
     Some(Scenario { seeds: seeds.into(), ..combination.finish(is_first, &mut random)? })
 }
@@ -48,19 +56,31 @@ struct Combination<'a> {
 impl<'a> Combination<'a> {
     fn new(jobs: &'a Jobs<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
         let nodes = &NODES[..writer.nameable().clamp(1, NODES.len())];
-        let target = |node| match node == NODES[0] {
-            true => writer.leader(),
-            false if writer.subject.is_sharded() => writer.any_voter(),
-            false => writer.follower(),
+        let target = |node| {
+            if node == NODES[0] {
+                writer.leader()
+            } else if writer.subject.is_sharded() {
+                writer.any_voter()
+            } else {
+                writer.follower()
+            }
         };
         let steps = nodes.iter().flat_map(|node| name(&node[1..], &target(*node))).collect();
-        let (words, used, active) = Default::default();
-        Self { jobs, pool, writer, nodes, steps, words, used, active }
+        Self {
+            jobs,
+            pool,
+            writer,
+            nodes,
+            steps,
+            words: Vec::new(),
+            used: Vec::new(),
+            active: Vec::new(),
+        }
     }
 
     fn add_move(&mut self, random: &mut Random) {
         // The more faults are active, the less a further one has to affect.
-        let heals = random.chance(0.35 * self.active.len() as f64);
+        let heals = random.chance(HEAL_PROBABILITY_PER_FAULT * self.active.len() as f64);
         if let Some(&(node, _)) = random.pick(&self.active)
             && heals
         {
@@ -92,17 +112,22 @@ impl<'a> Combination<'a> {
         let corrupts = |it: &Entry| matches!(it.effect, Effect::Breaks | Effect::Erases);
         let loses = |it: &Entry| corrupts(it) || it.kind == "power_loss";
         let conflicts = |a: &Entry, b: &Entry| {
-            corrupts(a) && loses(b) || a.kind == b.kind && a.setup != b.setup
+            let both_lose_data = corrupts(a) && loses(b);
+            let need_other_setups = a.kind == b.kind && a.setup != b.setup;
+            both_lose_data || need_other_setups
         };
+
         // Removing a member needs all the others.
-        (entry.effect != Effect::Erases || self.active.is_empty())
-            && !self.used.iter().any(|used| conflicts(used, entry) || conflicts(entry, used))
+        if entry.effect == Effect::Erases && !self.active.is_empty() {
+            return false;
+        }
+        !self.used.iter().any(|used| conflicts(used, entry) || conflicts(entry, used))
     }
 
     /// Returns the targets that are resolved when the fault begins.
     fn unnamed_targets(&self) -> Vec<&'static str> {
-        let may_have_leader =
-            self.writer.leader() == "leader" && 2 * self.active.len() < self.writer.voters();
+        let has_healthy_majority = 2 * self.active.len() < self.writer.voters();
+        let may_have_leader = self.writer.leader() == "leader" && has_healthy_majority;
         let all_run = self.active.iter().all(|(_, it)| it.effect == Effect::Impairs);
         let targets = [("leader", may_have_leader), ("all", all_run), ("any", all_run)];
         targets.into_iter().filter_map(|(target, applies)| applies.then_some(target)).collect()
@@ -111,8 +136,11 @@ impl<'a> Combination<'a> {
     fn add_fault(&mut self, entry: &'a Entry, target: &'static str, random: &mut Random) {
         let mut options = entry.options.clone();
         let place = options.as_object_mut().and_then(|it| it.values_mut().find(|it| *it == VICTIM));
-        let can_heal_by_name =
-            place.map(|place| *place = target.into()).is_some() && NODES.contains(&target);
+        let can_heal_by_name = place.is_some() && NODES.contains(&target);
+        if let Some(place) = place {
+            *place = target.into();
+        }
+
         let words = format!("{} {}", entry.kind, in_line(&options));
         let fault = json!({ &entry.kind: options });
         let time = self.writer.timing.t(if random.chance(0.5) { 0.3 } else { 1.5 }).max(EFFECTIVE);
@@ -170,7 +198,10 @@ impl<'a> Combination<'a> {
     }
 
     fn finish(mut self, is_first: bool, random: &mut Random) -> Option<Scenario> {
-        self.used.first()?;
+        if self.used.is_empty() {
+            return None;
+        }
+
         let writer = self.writer;
         let is_last =
             self.used.iter().any(|it| it.effect == Effect::Erases || !it.setup.0.is_empty());
@@ -178,6 +209,7 @@ impl<'a> Combination<'a> {
             self.heal_and_kill(is_last, random);
             self.steps.extend(if is_last { writer.wait(2.0) } else { writer.depend() });
         }
+
         let start = if is_first { ", from the start" } else { "" };
         let name = format!("{} nodes{start}: {}", writer.nodes, self.words.join("; "));
         let mut scenario = writer.scenario(Family::Random, name, vec![self.steps]);
@@ -191,6 +223,7 @@ impl<'a> Combination<'a> {
         let is_faulty = |node: &&str| self.active.iter().any(|(other, _)| other == node);
         let (faulty, healthy): (Vec<_>, Vec<_>) = self.nodes.iter().copied().partition(is_faulty);
         let heals = Vec::from_iter(faulty.iter().flat_map(|node| heal(node)));
+
         if let Some(node) = random.pick(&healthy)
             && !heals.is_empty()
             && random.chance(0.5)

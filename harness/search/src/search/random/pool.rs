@@ -84,7 +84,11 @@ impl Pool {
         let entry = random.pick(entries)?;
         let writer = Writer::all(jobs.subject, &jobs.state.timing)[0];
         let is_drawn = entry.may_affect(jobs) || random.chance(UNLIKELY);
-        (is_drawn && entry.can_work(&writer) && entry.is_supported(&writer)).then_some(entry)
+        if !is_drawn {
+            return None;
+        }
+        let is_possible = entry.can_work(&writer) && entry.is_supported(&writer);
+        is_possible.then_some(entry)
     }
 }
 

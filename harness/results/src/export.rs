@@ -86,8 +86,15 @@ struct Row<'a> {
 }
 
 fn row(history: &History, place: usize, end: u32) -> Row<'_> {
-    let ended = (end != NEVER).then(|| (end as usize, history.time(end as usize)));
+    let ended = if end == NEVER { None } else { Some((end as usize, history.time(end as usize))) };
     Row { place, operation: history.view(place), ended, argument: None }
+}
+
+/// Whether a column may have NULLs, as in [`SCHEMA`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Cells {
+    Required,
+    Optional,
 }
 
 fn write_rows(
@@ -97,30 +104,31 @@ fn write_rows(
     let text = |text: &str| Some(ByteArray::from(text));
     let value = |row: &Row<'_>| {
         let value = row.operation.value();
-        (!value.is_null()).then(|| ByteArray::from(value.to_string().as_str()))
+        if value.is_null() { None } else { Some(ByteArray::from(value.to_string().as_str())) }
     };
-    integers(group, false, rows, |row| Some(row.place as u64))?;
-    integers(group, false, rows, |row| Some(row.operation.process()))?;
-    texts(group, true, rows, |row| row.operation.node().and_then(text))?;
-    texts(group, false, rows, |row| text(row.operation.f()))?;
-    texts(group, true, rows, |row| row.operation.key().and_then(|key| text(&key)))?;
-    texts(group, true, rows, value)?;
-    texts(group, false, rows, |row| text(row.operation.outcome().name()))?;
-    texts(group, true, rows, |row| row.operation.error().and_then(text))?;
-    integers(group, false, rows, |row| Some(row.operation.invoked() as u64))?;
-    integers(group, true, rows, |row| row.ended.map(|(event, _)| event as u64))?;
-    integers(group, false, rows, |row| Some(row.operation.invoked_time()))?;
-    integers(group, true, rows, |row| row.ended.map(|(_, time)| time))?;
-    integers(group, true, rows, |row| {
+
+    integers(group, Cells::Required, rows, |row| Some(row.place as u64))?;
+    integers(group, Cells::Required, rows, |row| Some(row.operation.process()))?;
+    texts(group, Cells::Optional, rows, |row| row.operation.node().and_then(text))?;
+    texts(group, Cells::Required, rows, |row| text(row.operation.f()))?;
+    texts(group, Cells::Optional, rows, |row| row.operation.key().and_then(|key| text(&key)))?;
+    texts(group, Cells::Optional, rows, value)?;
+    texts(group, Cells::Required, rows, |row| text(row.operation.outcome().name()))?;
+    texts(group, Cells::Optional, rows, |row| row.operation.error().and_then(text))?;
+    integers(group, Cells::Required, rows, |row| Some(row.operation.invoked() as u64))?;
+    integers(group, Cells::Optional, rows, |row| row.ended.map(|(event, _)| event as u64))?;
+    integers(group, Cells::Required, rows, |row| Some(row.operation.invoked_time()))?;
+    integers(group, Cells::Optional, rows, |row| row.ended.map(|(_, time)| time))?;
+    integers(group, Cells::Optional, rows, |row| {
         row.ended.map(|(_, time)| time - row.operation.invoked_time())
     })?;
-    texts(group, true, rows, |row| text(&row.argument.as_ref()?.to_string()))
+    texts(group, Cells::Optional, rows, |row| text(&row.argument.as_ref()?.to_string()))
 }
 
 /// Writes the next column, of integers.
 fn integers(
     group: &mut SerializedRowGroupWriter<'_, impl Write + Send>,
-    is_optional: bool,
+    kind: Cells,
     rows: &[Row<'_>],
     of: impl Fn(&Row<'_>) -> Option<u64>,
 ) -> anyhow::Result<()> {
@@ -129,6 +137,7 @@ fn integers(
     let values: Result<Vec<_>, _> = cells.into_iter().flatten().map(i64::try_from).collect();
     let values = values.context("a number is above 2^63 - 1")?;
     let mut column = group.next_column()?.context("the schema has a column for each")?;
+    let is_optional = kind == Cells::Optional;
     column.typed::<Int64Type>().write_batch(&values, is_optional.then_some(&levels), None)?;
     Ok(column.close()?)
 }
@@ -136,7 +145,7 @@ fn integers(
 /// Writes the next column, of texts.
 fn texts(
     group: &mut SerializedRowGroupWriter<'_, impl Write + Send>,
-    is_optional: bool,
+    kind: Cells,
     rows: &[Row<'_>],
     of: impl Fn(&Row<'_>) -> Option<ByteArray>,
 ) -> anyhow::Result<()> {
@@ -144,6 +153,7 @@ fn texts(
     let levels: Vec<_> = cells.iter().map(|cell| i16::from(cell.is_some())).collect();
     let values: Vec<_> = cells.into_iter().flatten().collect();
     let mut column = group.next_column()?.context("the schema has a column for each")?;
+    let is_optional = kind == Cells::Optional;
     column.typed::<ByteArrayType>().write_batch(&values, is_optional.then_some(&levels), None)?;
     Ok(column.close()?)
 }

@@ -44,8 +44,10 @@ impl OldRun {
     /// Returns the result in a word, one of [`RESULTS`].
     pub fn result(&self) -> &'static str {
         let [valid, violation, unknown, failed, running] = RESULTS;
+        if self.is_running() {
+            return running;
+        }
         match self.verdict {
-            _ if self.is_running() => running,
             Some(Verdict::Valid) => valid,
             Some(Verdict::Invalid) => violation,
             Some(Verdict::Unknown) => unknown,

@@ -160,7 +160,9 @@ fn inner_keys(term: &str, entries: &[(&'static str, Entry)]) -> Vec<(&'static st
 
 /// Ignores case, spaces, `-`, `_` and the plural.
 fn is_same_term(a: &str, b: &str) -> bool {
-    let [a, b] = [a, b].map(|name| name.replace([' ', '_', '-'], "").to_ascii_lowercase());
+    let normalized = |name: &str| name.replace([' ', '_', '-'], "").to_ascii_lowercase();
+    let a = normalized(a);
+    let b = normalized(b);
     let plural = |noun: &str| match noun.strip_suffix('y') {
         Some(stem) if !stem.ends_with(['a', 'e']) => format!("{stem}ies"),
         _ if noun.ends_with("ch") || noun.ends_with('s') => format!("{noun}es"),

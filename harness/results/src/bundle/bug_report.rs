@@ -37,6 +37,7 @@ pub(super) fn text(
     let mut checks = run_verdict.checks.iter().filter(violated);
     let check = checks.clone().find(named).or_else(|| checks.next());
     let violation = check.and_then(|check| check.violations.first());
+
     let mut text =
         format!("# {}: {}\n\n", markdown(&about.name), markdown(&title(check, violation)));
     if let Some(bug) = &info.planted {
@@ -45,7 +46,7 @@ pub(super) fn text(
             markdown_code(bug)
         );
     }
-    text += &promised(about, &repetition.check);
+    text += &violated_guarantee(about, &repetition.check);
     text += &happened(about, info, run_verdict, check, violation);
     text += &logs(log);
     text += &unknown(run_verdict);
@@ -114,15 +115,16 @@ fn settings(about: &About) -> String {
     format!("## Settings\n\n`system/system.yaml` started the nodes and clients with:\n\n{lines}\n")
 }
 
-fn promised(about: &About, check: &str) -> String {
-    let promise = match &about.promise {
+/// Writes the section on the behaviour that was expected.
+fn violated_guarantee(about: &About, check: &str) -> String {
+    let guarantee = match &about.promise {
         Some(promise) => message(promise),
         None => format!(
             "{}\n\n*(Add a link to the documentation of this guarantee.)*",
             markdown(&expectation(check))
         ),
     };
-    format!("## Expected behaviour\n\n{promise}\n\n")
+    format!("## Expected behaviour\n\n{guarantee}\n\n")
 }
 
 /// Says what a check demands of a system.
@@ -137,6 +139,7 @@ fn expectation(check: &str) -> String {
     entry.map_or_else(|| check.into(), |entry| entry.text)
 }
 
+/// Writes the section on the faults, the operations, and why they are a violation.
 fn happened(
     about: &About,
     info: &RunInfo,
@@ -154,9 +157,12 @@ fn happened(
     let events: Vec<_> = run_verdict.faults.iter().filter(|fault| fault.began.is_some()).collect();
     if !events.is_empty() {
         text += "These faults were injected:\n\n";
-        events.iter().for_each(|fault| text += &event(fault));
+        for fault in events {
+            text += &event(fault);
+        }
         text.push('\n');
     }
+
     let Some(violation) = violation else {
         let detail = check.map_or("", |check| check.detail.as_str());
         return text + &format!("{}\n\n", markdown(&in_their_words(detail)));
@@ -218,7 +224,7 @@ fn operations(about: &About, violation: &Violation) -> String {
 
 fn row(operation: &OperationReport) -> String {
     let OperationReport { process, node, operation, outcome, invoked, completed } = operation;
-    let answered = completed.map_or_else(String::new, |time| format!("{} s", seconds(time)));
+    let completed = completed.map_or_else(String::new, |time| format!("{} s", seconds(time)));
     // `cas 1 -> 2` is what was asked, `read -> 1` has the response.
     let (request, value) = match operation.split_once(" -> ") {
         Some((request, value)) if !request.starts_with("cas") => (request, Some(value)),
@@ -235,7 +241,7 @@ fn row(operation: &OperationReport) -> String {
         _ => "none".into(),
     };
     format!(
-        "| {} s | {answered} | {process} | {} | {} | {response} |\n",
+        "| {} s | {completed} | {process} | {} | {} | {response} |\n",
         seconds(*invoked),
         markdown(node.as_deref().unwrap_or("")),
         markdown_code(request).replace('|', "\\|"),

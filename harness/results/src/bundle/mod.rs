@@ -75,7 +75,8 @@ impl Bundle {
     /// and system file, whose words reveal nothing about this machine.
     pub fn new(place: &Path, words: &str) -> Self {
         let machine = Machine::this();
-        let of_settings = secrets::variables().into_iter().filter(|it| is_distinctive(&it.1));
+        let of_settings =
+            secrets::variables().into_iter().filter(|(_, value)| is_distinctive(value));
         let passwords = Passwords::new(machine.secrets.iter().cloned().chain(of_settings), words);
         let mut redactor = Redactor::new(machine, words);
         redactor.know_directory(place, "bundle");

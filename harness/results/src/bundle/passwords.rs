@@ -39,7 +39,10 @@ impl Passwords {
         let configuration = without_literals(words);
         let is_ordinary_word = |(name, value): &(String, String)| {
             let is_word = !is_distinctive(value) && value.chars().all(char::is_lowercase);
-            is_word && (configuration.contains(value) || !looks_secret(name, value))
+            if !is_word {
+                return false;
+            }
+            configuration.contains(value) || !looks_secret(name, value)
         };
         let variables = variables.filter(|variable| !is_ordinary_word(variable));
         let mut passwords = Self { known: variables.map(entry).collect(), ..Self::default() };
@@ -100,16 +103,14 @@ impl Passwords {
 
     fn find_in_urls(&mut self, text: &str) {
         for (_, [password]) in IN_URL.captures_iter(text).map(|it| it.extract()) {
-            let is_reference = literals(&format!("://:{password}@")).is_empty()
-                || password.ends_with('}') && password.contains('{')
-                || password == "%s";
+            let is_template = password.ends_with('}') && password.contains('{');
+            let is_reference =
+                literals(&format!("://:{password}@")).is_empty() || is_template || password == "%s";
             // A short one, such as `app`, has other meanings elsewhere.
             let text =
                 if is_distinctive(password) { password.into() } else { format!(":{password}@") };
-            if !is_reference
-                && !self.known.contains_key(password)
-                && !self.known.contains_key(&text)
-            {
+            let is_known = self.known.contains_key(password) || self.known.contains_key(&text);
+            if !is_reference && !is_known {
                 self.urls += 1;
                 self.known.insert(text, (format!("URL_PASSWORD_{}", self.urls), password.into()));
             }

@@ -70,6 +70,7 @@ impl Redactor {
             r#"(^|file://|[^\w.}}/-])(/(?:{})(?:/[^\s"'<>|:;,()\[\]{{}}\\`]*|\b))"#,
             directories.join("|")
         );
+
         let is_word = |name: &str| pattern(&format!(r"\b{}\b", escape(name))).is_match(words);
         let names = host_names.into_iter().chain(users);
         let names = names.filter(|name| {
@@ -78,13 +79,19 @@ impl Redactor {
                 && !is_word(name)
         });
         let names: Vec<_> = names.map(|name| escape(&name)).collect();
+        let names = if names.is_empty() {
+            None
+        } else {
+            Some(pattern(&format!(r"\b(?:{})\b", names.join("|"))))
+        };
+
         Self {
             secrets: suspects(secrets, words),
             directories: Vec::new(),
             paths: pattern(&paths),
             has_images: false,
             nodes: BTreeMap::new(),
-            names: (!names.is_empty()).then(|| pattern(&format!(r"\b(?:{})\b", names.join("|")))),
+            names,
             others: Vec::new(),
             replaced: BTreeMap::new(),
         }
@@ -117,7 +124,8 @@ impl Redactor {
     pub(super) fn without_secrets(&mut self, text: &str, is_log: bool) -> String {
         let mut bytes = text.as_bytes().to_vec();
         for Suspect { what, pattern, is_ambiguous } in self.secrets.clone() {
-            if (is_log || !is_ambiguous) && pattern.is_in(&bytes) {
+            let is_safe_to_remove = is_log || !is_ambiguous;
+            if is_safe_to_remove && pattern.is_in(&bytes) {
                 self.note(&what, "removed", pattern.count(&bytes) as u64);
                 bytes = pattern.replace(&bytes, "removed");
             }
@@ -131,13 +139,19 @@ impl Redactor {
     pub(super) fn suspicious_lines(&self, text: &str) -> Vec<usize> {
         let mut starts = literals(text).into_iter().map(|it| it.start).peekable();
         let mut end = 0;
-        let is_suspicious = |(_, line): &(usize, &str)| {
+        let mut numbers = Vec::new();
+        for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             end += line.len();
-            std::iter::from_fn(|| starts.next_if(|start| *start < end)).count() > 0
+            let literals_in_line =
+                std::iter::from_fn(|| starts.next_if(|start| *start < end)).count();
+            let is_suspicious = literals_in_line > 0
                 || self.secrets.iter().any(|secret| secret.pattern.is_in(line.as_bytes()))
-                || secrets::masked(line) != *line
-        };
-        (1..).zip(text.split_inclusive('\n')).filter(is_suspicious).map(|it| it.0).collect()
+                || secrets::masked(line) != line;
+            if is_suspicious {
+                numbers.push(number);
+            }
+        }
+        numbers
     }
 
     /// Like [`Self::clean`], for a file that a user runs. Of paths only the names are left, so a
@@ -168,8 +182,10 @@ impl Redactor {
             // Programs write there on every machine.
             let is_common = path.starts_with("/tmp") || path.starts_with("/var");
             let is_personal = path.starts_with("/home/") || path.starts_with("/root/");
-            let is_in_image = own.has_images && !(is_personal && Path::new(path).exists());
-            if elsewhere.is_empty() && (is_common || is_in_image) {
+            let is_on_host = || is_personal && Path::new(path).exists();
+            let is_in_image = own.has_images && !is_on_host();
+            let is_portable = is_common || is_in_image;
+            if elsewhere.is_empty() && is_portable {
                 return None;
             }
             Some((directory_of(path), moved(path, elsewhere)))
@@ -271,7 +287,9 @@ fn moved(path: &str, elsewhere: &str) -> String {
     let mut parts = path.split('/').filter(|part| !part.is_empty());
     let is_home = matches!(parts.next(), Some("home" | "Users")) && parts.next().is_some();
     let last = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-    if parts.next().is_some() || !is_home && path.matches('/').count() > 1 {
+    let has_more_parts = parts.next().is_some();
+    let is_nested_outside_home = !is_home && path.matches('/').count() > 1;
+    if has_more_parts || is_nested_outside_home {
         format!("{elsewhere}{last}")
     } else {
         "elsewhere".into()

@@ -21,6 +21,7 @@ impl Bundle {
         let parent = root.parent().unwrap_or(&place);
         tar::Archive::new(GzDecoder::new(File::open(archive)?)).unpack(parent)?;
         self.needs.supply(&root)?;
+
         let mut script = Command::new("sh");
         script.arg("reproduce.sh").args(repetition.seeds.first().map(u64::to_string));
         script.current_dir(root).stdin(Stdio::null()).envs(secrets::variables());
@@ -30,9 +31,13 @@ impl Bundle {
         open_files::restore_limit_at_start(&mut script);
         let output =
             script.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY").output()?;
+
         let errors = String::from_utf8_lossy(&output.stderr);
         let has_verdict = matches!(output.status.code(), Some(1 | 3));
-        Ok((!has_verdict).then(|| sanitize::shortened_within(errors.trim(), 600)))
+        if has_verdict {
+            return Ok(None);
+        }
+        Ok(Some(sanitize::shortened_within(errors.trim(), 600)))
     }
 }
 

@@ -16,7 +16,9 @@ use crate::story::seconds;
 pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut add = |time: Option<u64>, name, node, text: String| {
-        lines.extend(time.map(|time| line(Origin::Event, time, name, node, &text)));
+        if let Some(time) = time {
+            lines.push(line(Origin::Event, time, name, node, &text));
+        }
     };
     for (number, incident) in (1..).zip(&verdict.incidents) {
         // A fault is recorded once it is active, which nodes may notice sooner.
@@ -58,22 +60,32 @@ fn of_observation(event: &history::Event) -> Option<Line> {
             ("leader", format!("{node} is the leader{}", term.unwrap_or_default()))
         }
         "leaders" => ("leader", format!("the leaders are {}", event.value)),
-        _ if Note::NodeDied.is(event) || Note::NodeExited.is(event) => (
-            "exit",
-            format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
-        ),
-        _ if Note::NodeRestarted.is(event) => {
-            let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
-            ("restart", format!("{} restarted", nodes.join(", ")))
-        }
-        _ if Note::ResponseLost.is(event) => ("response", field("what").into()),
-        _ if Note::Unsupported.is(event) => ("refused", format!("{node} used {}", field("what"))),
-        _ if Note::NotReady.is(event) || Note::Problem.is(event) => {
-            ("problem", format!("{node} {}", field("what")).trim().into())
-        }
-        _ => return None,
+        _ => describe_note(event)?,
     };
     Some(line(Origin::Event, event.time, name, event.node.as_deref(), &text))
+}
+
+/// Returns the name and the text for a note about a node, if it helps to read the logs.
+fn describe_note(event: &history::Event) -> Option<(&'static str, String)> {
+    let node = event.node.as_deref().unwrap_or_default();
+    let what = event.value["what"].as_str().unwrap_or_default();
+    if Note::NodeDied.is(event) || Note::NodeExited.is(event) {
+        Some((
+            "exit",
+            format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
+        ))
+    } else if Note::NodeRestarted.is(event) {
+        let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
+        Some(("restart", format!("{} restarted", nodes.join(", "))))
+    } else if Note::ResponseLost.is(event) {
+        Some(("response", what.into()))
+    } else if Note::Unsupported.is(event) {
+        Some(("refused", format!("{node} used {what}")))
+    } else if Note::NotReady.is(event) || Note::Problem.is(event) {
+        Some(("problem", format!("{node} {what}").trim().into()))
+    } else {
+        None
+    }
 }
 
 /// Returns when the harness began to stop all nodes.

@@ -164,10 +164,11 @@ impl Excerpt<'_> {
             ('!', "in no passing run"),
         ];
         let used = marks.iter().filter(|(mark, _)| self.rows.iter().any(|row| row.mark() == *mark));
-        let omitted =
-            (self.omitted > 0).then(|| format!("{} omitted", counted(self.omitted as u64, "line")));
-        Vec::from_iter(used.map(|(mark, meaning)| format!("{mark} {meaning}")).chain(omitted))
-            .join("; ")
+        let mut parts = Vec::from_iter(used.map(|(mark, meaning)| format!("{mark} {meaning}")));
+        if self.omitted > 0 {
+            parts.push(format!("{} omitted", counted(self.omitted as u64, "line")));
+        }
+        parts.join("; ")
     }
 }
 

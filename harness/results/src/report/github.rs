@@ -72,7 +72,10 @@ impl GitHub {
 
     /// Returns the command that puts the result of a run at its workload. None if it passed.
     fn annotation(&self, run: &RunRecord) -> Option<String> {
-        (run.exit_code() != ExitCode::Valid).then(|| self.command("error", run, &run.reason()))
+        if run.exit_code() == ExitCode::Valid {
+            return None;
+        }
+        Some(self.command("error", run, &run.reason()))
     }
 
     fn command(&self, level: &str, run: &RunRecord, text: &str) -> String {

@@ -125,8 +125,10 @@ impl RunRecord {
 
     /// Summarises the reason for the result in a line.
     pub fn reason(&self) -> String {
+        if self.is_flaky() {
+            return format!("passed at attempt {}", self.earlier.len() + 1);
+        }
         match &self.outcome {
-            _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
             Outcome::Checked { run_verdict, .. } => reason(run_verdict),
             Outcome::Failed(reason) => reason.clone(),
         }
@@ -142,11 +144,11 @@ impl RunRecord {
     /// Returns the result in one line: `PASS  leader-storm, seed 7`.
     pub fn line(&self, screen: &Screen) -> String {
         let run = format!("{}, seed {}", self.workload, self.seed);
+        if self.is_flaky() {
+            let line = format!("{}  {run}: {}", self.word(), self.reason());
+            return painted_rows(&sanitize::line(&line), screen);
+        }
         match &self.outcome {
-            _ if self.is_flaky() => painted_rows(
-                &sanitize::line(&format!("{}  {run}: {}", self.word(), self.reason())),
-                screen,
-            ),
             Outcome::Checked { run_verdict, .. } => result_line(run_verdict, &run, screen),
             Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
         }

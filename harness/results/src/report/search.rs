@@ -40,7 +40,9 @@ pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> S
         for item in items {
             let path = item.path.map(|path| format!(" {}", directory.join(path).display()));
             text += &format!("  {}\n", line(&(item.text + &path.unwrap_or_default())));
-            text.extend(item.again.map(|it| format!("    again: {}\n", line(&it))));
+            if let Some(command) = item.again {
+                text += &format!("    again: {}\n", line(&command));
+            }
         }
         text.extend(message(listing.unwrap_or_default()).lines().map(|it| format!("    {it}\n")));
         text += "\n";
@@ -93,7 +95,9 @@ fn in_markdown(compared: &Compared<'_, Summary>) -> String {
         for item in items {
             let path = item.path.map(|path| format!(" {}", markdown_code(&path.to_string_lossy())));
             text += &format!("* {}{}\n", markdown(&item.text), path.unwrap_or_default());
-            text.extend(item.again.map(|it| format!("  * again: {}\n", markdown_code(it))));
+            if let Some(command) = item.again {
+                text += &format!("  * again: {}\n", markdown_code(command));
+            }
         }
         if let Some(listing) = listing {
             text += "\nThe workload:\n\n";
@@ -108,10 +112,13 @@ fn sections(summary: &Summary) -> Vec<Section<'_>> {
     warnings(summary).into_iter().chain(findings).chain(lists(summary, true)).collect()
 }
 
-/// They come first, because they say what the rest is worth.
+/// Returns the warnings. They come first, because they say what the rest is worth.
 pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
     let items = Vec::from_iter(summary.warnings.iter().map(|it| plain(it.to_string())));
-    (!items.is_empty()).then(|| Section { title: "Warnings".into(), items, listing: None })
+    if items.is_empty() {
+        return None;
+    }
+    Some(Section { title: "Warnings".into(), items, listing: None })
 }
 
 /// Returns the sections after the findings. A page with charts needs no `figures`.
@@ -140,15 +147,20 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     let first = humantime::format_duration(Duration::from_secs(first));
     let all = variants.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
     let also = BTreeSet::from_iter(all.filter(|it| !finding.title.starts_with(*it)));
+
     let mut items = vec![plain(finding.summary.clone())];
     items.extend(also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
         plain(faults(finding)),
         plain(format!("first seen after {first}; {}", repeats(finding))),
     ]);
-    items.extend(finding.command.as_ref().map(|command| plain(format!("again: {command}"))));
+    if let Some(command) = &finding.command {
+        items.push(plain(format!("again: {command}")));
+    }
     for (text, path) in [("run:", &finding.run), ("bundle:", &finding.bundle)] {
-        items.extend(path.as_deref().map(|path| Item { path: Some(path), ..plain(text.into()) }));
+        if let Some(path) = path.as_deref() {
+            items.push(Item { path: Some(path), ..plain(text.into()) });
+        }
     }
     items.extend(variants[1..].iter().map(|it| Item {
         text: format!(
@@ -161,6 +173,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
         path: it.run.as_deref(),
         again: it.command.as_deref(),
     }));
+
     let title = format!("Finding {number}{}: {}", known(finding), finding.title);
     // A workload that was not shrunk fills pages, and one below other variants would seem theirs.
     let is_listed = finding.shrunk && variants.len() == 1;
@@ -181,7 +194,8 @@ fn faults(finding: &Finding) -> String {
     format!("{}: {}", if finding.shrunk { "needs" } else { "seen with" }, finding.needs)
 }
 
-/// Once it has reproduced, runs with fewer faults say nothing about its command.
+/// Says how often a finding reproduced. Once it has, runs with fewer faults say nothing about its
+/// command.
 fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
     match (reproduced.hits, confirming.runs) {
         (0, 0) => "not repeated yet".into(),
@@ -225,7 +239,7 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
 pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
     let all = summary.time.values().sum::<f64>().max(1.0);
     let mut parts = Vec::from_iter(&summary.time);
-    parts.shared_sort_by(|a, b| b.1.total_cmp(a.1));
+    parts.shared_sort_by(|(_, a), (_, b)| b.total_cmp(a));
     parts.into_iter().map(move |(name, seconds)| (*name, *seconds, 100.0 * seconds / all))
 }
 

@@ -40,6 +40,7 @@ pub fn terminal(
     let _ = writeln!(text, "\nOperations\n{}", operations(run_verdict, screen));
     text += &failures(run_verdict, screen);
     let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), run_verdict, screen));
+
     for check in &run_verdict.checks {
         for violation in check.violations.iter().take(VIOLATIONS_MAX) {
             let _ =
@@ -50,8 +51,11 @@ pub fn terminal(
             let _ = writeln!(text, "\n… and {more} more of {}", check.name);
         }
     }
+
     text += &story(&Story::of(run_verdict, &nodes_of(info.as_ref(), directory)), screen);
-    text.extend(logs_command(directory, run_verdict).map(|it| format!("\nnext         {it}\n")));
+    if let Some(command) = logs_command(directory, run_verdict) {
+        let _ = writeln!(text, "\nnext         {command}");
+    }
     text += &closing(info.as_ref(), directory, run_verdict, screen);
     text
 }
@@ -106,8 +110,12 @@ fn faults(run_verdict: &RunVerdict, screen: &Screen) -> String {
 fn operations(run_verdict: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["operation", "ok", "fail", "info"], screen);
     for (name, counts) in &run_verdict.operations {
-        let [ok, fail, info] = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
-        table.add_row([name.clone(), ok, fail, info]);
+        table.add_row([
+            name.clone(),
+            counts.ok.to_string(),
+            counts.fail.to_string(),
+            counts.info.to_string(),
+        ]);
     }
     table.trim_fmt()
 }
@@ -198,17 +206,22 @@ fn closing(
         }
         let _ = writeln!(text, "seed         {}\nagain        {}", info.seed, info.command);
     }
-    text.extend(report_path(info, directory).map(|path| format!("report       {path}\n")));
+    if let Some(path) = report_path(info, directory) {
+        let _ = writeln!(text, "report       {path}");
+    }
     let is_run = info.is_some() || directory.is_some();
     let summary = if is_run { cause(run_verdict) } else { finding(run_verdict) };
     let _ = writeln!(text, "verdict      {summary}");
     text
 }
 
-/// A run that was killed has no report.
+/// Returns the path of the HTML report. A run that was killed has none.
 pub(super) fn report_path(info: Option<&RunInfo>, directory: Option<&Path>) -> Option<String> {
     let report = directory?.join("report.html");
-    (info.is_some() || report.exists()).then(|| sanitize::line(&report.display()))
+    if info.is_none() && !report.exists() {
+        return None;
+    }
+    Some(sanitize::line(&report.display()))
 }
 
 #[cfg(test)]

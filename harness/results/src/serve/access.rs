@@ -27,17 +27,23 @@ impl Access {
                 let given = text(header::AUTHORIZATION).and_then(token_of);
                 let is_right =
                     given.is_some_and(|given| <[u8; 32]>::from(Sha256::digest(given)) == token);
+                if is_right {
+                    return None;
+                }
                 let ask = [(header::WWW_AUTHENTICATE, "Basic realm=\"faultline\"")];
                 let reason =
                     "the password is the token of `faultline serve`; any user name will do";
-                (!is_right).then(|| (StatusCode::UNAUTHORIZED, ask, reason).into_response())
+                Some((StatusCode::UNAUTHORIZED, ask, reason).into_response())
             }
             // The domain of another site may lead to this machine (DNS rebinding). Its scripts
             // could read the runs.
             None => {
                 let is_local = text(header::HOST).is_some_and(is_loopback);
+                if is_local {
+                    return None;
+                }
                 let reason = "without a token, use the address that `faultline serve` printed";
-                (!is_local).then(|| (StatusCode::FORBIDDEN, reason).into_response())
+                Some((StatusCode::FORBIDDEN, reason).into_response())
             }
         }
     }

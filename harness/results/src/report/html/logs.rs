@@ -55,7 +55,8 @@ fn first_difference(logs: &BTreeMap<&str, NodeLog>) -> Option<u64> {
     let mut hashes = BTreeMap::new();
     let entries = logs.values().flat_map(|log| &log.entries);
     let differs = |(index, (_, hash)): (&u64, &(u64, Hash))| {
-        (*hashes.entry(*index).or_insert(*hash) != *hash).then_some(*index)
+        let first = *hashes.entry(*index).or_insert(*hash);
+        (first != *hash).then_some(*index)
     };
     entries.filter_map(differs).min()
 }

@@ -87,7 +87,9 @@ fn shown(run_data: &RunData, run_verdict: &RunVerdict) -> Range<usize> {
 
 fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Value {
     let history = &run_data.history;
-    let [mut functions, mut nodes, mut errors] = [(); 3].map(|()| Names::default());
+    let mut functions = Names::default();
+    let mut nodes = Names::default();
+    let mut errors = Names::default();
     let mut keys = Names::default();
     let mut values = Names::default();
     let mut rows: [Vec<u32>; 7] = Default::default();
@@ -104,8 +106,11 @@ fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) ->
             outcome(view.outcome()),
             value(&mut values, history.values(), view.id()),
         ];
-        rows.iter_mut().zip(row).for_each(|(column, number)| column.push(number));
+        for (column, number) in rows.iter_mut().zip(row) {
+            column.push(number);
+        }
     }
+
     let points = &run_data.operations[shown.clone()];
     columns.table("operations", points.len());
     columns.times("invoked", points.iter().map(|point| point.invoked));
@@ -169,10 +174,13 @@ fn value(texts: &mut Names<ValueId>, values: &checker::history::Values, id: Valu
 
 fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
     let messages = &run_data.messages;
-    let [mut nodes, mut kinds, mut fates] = [(); 3].map(|()| Names::default());
+    let mut nodes = Names::default();
+    let mut kinds = Names::default();
+    let mut fates = Names::default();
     let number = |names: &mut Names<_>, text: &str| {
         names.number(text.to_string(), || shortened(text, NAME_CHARS_MAX))
     };
+
     columns.table("messages", messages.len());
     columns.times("time", messages.iter().map(|message| message.time));
     let tick = columns.tick;
@@ -183,6 +191,7 @@ fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
     columns.column("kind", messages.iter().map(|m| number(&mut kinds, &m.kind)).collect());
     let fate = |m: &Message| if m.fate.is_empty() { 0 } else { number(&mut fates, &m.fate) };
     columns.column("fate", messages.iter().map(fate).collect());
+
     // Each number has a column of its own, in which 0 means that a message lacks it.
     let mut numbers: Vec<(&str, Vec<u32>)> = Vec::new();
     for (place, message) in messages.iter().enumerate() {
@@ -192,9 +201,11 @@ fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
                 numbers.push((name, vec![0; messages.len()]));
                 numbers.len() - 1
             });
-            numbers[column].1[place] = u32::try_from(*number + 1).unwrap_or(u32::MAX);
+            let (_, cells) = &mut numbers[column];
+            cells[place] = u32::try_from(*number + 1).unwrap_or(u32::MAX);
         }
     }
+
     numbers.truncate(MESSAGE_NUMBERS_MAX);
     let names: Vec<_> = numbers.iter().map(|(name, _)| shortened(name, NAME_CHARS_MAX)).collect();
     for (place, (_, column)) in numbers.into_iter().enumerate() {

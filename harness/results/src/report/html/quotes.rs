@@ -52,6 +52,7 @@ impl Quotes {
             (from, self.log.excerpt(&Selection::between(from, from.saturating_add(length - 1))))
         };
         let mut parts = Vec::from_iter((0..=self.log.end()).step_by(length as usize).map(part));
+
         // Quiet parts leave their share to busy ones.
         parts.shared_sort_by_key(|(_, excerpt)| excerpt.rows.len());
         let mut rows = Vec::new();
@@ -59,7 +60,8 @@ impl Quotes {
             let excerpt = excerpt.within(ROWS_MAX.saturating_sub(rows.len()) / left);
             if excerpt.omitted > 0 {
                 let lines = counted(excerpt.omitted as u64, "line");
-                let [first, last] = [from, from.saturating_add(length)].map(seconds);
+                let first = seconds(from);
+                let last = seconds(from.saturating_add(length));
                 let note = format!(
                     "{lines} omitted since {first} s; see faultline logs RUN --from {first} --to {last}"
                 );

@@ -75,7 +75,7 @@ impl RunData {
         let point = |(operation, end): (&checker::history::Operation, u32)| Point {
             outcome: operation.outcome,
             invoked: history.time(operation.invoked as usize),
-            ended: (end != NEVER).then(|| history.time(end as usize)),
+            ended: if end == NEVER { None } else { Some(history.time(end as usize)) },
         };
         let operations: Vec<_> =
             history.operations().iter().zip(history.ends()).map(point).collect();
@@ -103,6 +103,7 @@ impl RunData {
                 *to = ended.min(*to);
             }
         }
+
         let failed = ends.filter(|(_, outcome, _)| *outcome != Outcome::Ok);
         let outages = failed.filter_map(|(f, _, ended)| {
             let [from, to] = gaps.get(f).copied().unwrap_or([0, self.end]);

@@ -13,7 +13,8 @@ const RUNS_MAX: usize = 500;
 /// is empty, they must have that result.
 pub(crate) fn page(campaigns: &[String], runs: &[OldRun], search: &str, result: &str) -> String {
     let fits = |run: &&OldRun| {
-        run.name().contains(search) && (result.is_empty() || run.result() == result)
+        let has_result = || result.is_empty() || run.result() == result;
+        run.name().contains(search) && has_result()
     };
     let found: Vec<_> = runs.iter().filter(fits).collect();
     let rows: Vec<_> = found.iter().take(RUNS_MAX).map(|run| row(run)).collect();

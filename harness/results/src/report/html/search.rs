@@ -65,7 +65,7 @@ fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
 
 fn timeline(run: &Path) -> Option<String> {
     let history = RunData::read(run, &ReadOptions::default()).ok()?;
-    let results = read_verdict(run).ok()??;
+    let Ok(Some(results)) = read_verdict(run) else { return None };
     let faults =
         Vec::from_iter(results.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));
     let faults = listing("The faults, which are shaded", faults.iter().map(String::as_str));

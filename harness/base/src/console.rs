@@ -52,7 +52,8 @@ impl Screen {
     /// Returns the screen behind a standard stream. Colours are for terminals only, and not wanted
     /// where `NO_COLOR` is set (no-color.org).
     pub fn of(stream: &(impl IsTerminal + AsFd)) -> Self {
-        let size = terminal_size::terminal_size_of(stream).filter(|_| stream.is_terminal());
+        let size =
+            if stream.is_terminal() { terminal_size::terminal_size_of(stream) } else { None };
         let width = size.map_or(Self::DEFAULT_WIDTH, |(width, _)| width.0).max(Self::MIN_WIDTH);
         let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
@@ -63,12 +64,13 @@ impl Screen {
 
 /// Returns a line that is rewritten. None unless standard error is a terminal.
 pub fn progress_bar() -> Option<ProgressBar> {
-    std::io::stderr().is_terminal().then(|| {
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
-        let style = ProgressStyle::with_template("{spinner} {wide_msg}");
-        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-        bar
-    })
+    if !std::io::stderr().is_terminal() {
+        return None;
+    }
+    let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+    let style = ProgressStyle::with_template("{spinner} {wide_msg}");
+    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+    Some(bar)
 }
 
 /// Returns `1 run` or `3 runs`.

@@ -363,7 +363,9 @@ impl State {
 
     /// Updates the figures of the progress line.
     fn count(&mut self, event: &Event, cause: Option<Cause>) {
-        if let Some(phase) = event.value["phase"].as_str().filter(|_| event.f == "phase") {
+        if event.f == "phase"
+            && let Some(phase) = event.value["phase"].as_str()
+        {
             self.phase = phase.to_string();
             self.requested.clear();
         }
@@ -372,9 +374,12 @@ impl State {
             self.unsupported.retain(|(node, _)| event.node.as_ref() != Some(node));
         }
         if event.process == Process::Nemesis {
-            event.stage.into_iter().for_each(|stage| self.nodes.note_fault(stage, event.time));
+            if let Some(stage) = event.stage {
+                self.nodes.note_fault(stage, event.time);
+            }
             return;
         }
+
         let kind = operation_kind(&event.f, &event.value);
         if event.event_type == EventType::Invoke {
             if !self.requested.contains_key(kind) {
@@ -387,8 +392,9 @@ impl State {
             self.open.insert(event.process, open);
             return;
         }
-        let is_served = event.event_type == EventType::Ok
-            || event.event_type == EventType::Fail && cause == Some(Cause::State);
+
+        let failed_on_state = event.event_type == EventType::Fail && cause == Some(Cause::State);
+        let is_served = event.event_type == EventType::Ok || failed_on_state;
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {
                 self.served.entry(self.phase.clone()).or_default().insert(kind.into());
@@ -396,6 +402,7 @@ impl State {
             self.nodes.note_completion(&open, event, cause, is_served);
             self.count_write(open.at, event);
         }
+
         let counts = self.counts.entry(event.f.clone()).or_default();
         match event.event_type {
             EventType::Ok => counts.ok += 1,

@@ -18,7 +18,8 @@ const IMPORTS: [&str; 5] = ["import", "from", "require", "require_relative", "so
 pub fn with_imports(script: &Path) -> BTreeSet<PathBuf> {
     let mut found = BTreeSet::new();
     let mut open = vec![script.to_path_buf()];
-    while let Some(file) = open.pop().filter(|_| found.len() < FILES_MAX) {
+    while found.len() < FILES_MAX {
+        let Some(file) = open.pop() else { break };
         if !found.contains(&file) {
             open.extend(imports(&file, script));
             found.insert(file);
@@ -41,6 +42,7 @@ fn imports(file: &Path, script: &Path) -> Vec<PathBuf> {
         Some(extension) => vec![extension],
         None => vec!["py", "js", "rb"],
     };
+
     let mut names = BTreeSet::new();
     let is_import = |words: &Vec<&str>| words.iter().any(|word| IMPORTS.contains(word));
     for words in statements(&text).iter().map(|line| words(line)).filter(is_import) {
@@ -49,9 +51,12 @@ fn imports(file: &Path, script: &Path) -> Vec<PathBuf> {
             names.extend([format!("{module}.{extension}"), format!("{module}/__init__.py")]);
             // `from lib import log`
             names.extend(words.iter().map(|name| format!("{module}/{name}.{extension}")));
-            names.extend(word.ends_with(&format!(".{extension}")).then(|| word.to_string()));
+            if word.ends_with(&format!(".{extension}")) {
+                names.insert(word.to_string());
+            }
         }
     }
+
     let directories: BTreeSet<_> = [file, script].into_iter().filter_map(Path::parent).collect();
     let paths = directories.iter().flat_map(|dir| names.iter().map(|name| dir.join(name)));
     paths.filter(|path| path.is_file()).collect()

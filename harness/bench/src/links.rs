@@ -105,7 +105,7 @@ pub fn bench_links(plan: &LinksPlan) -> anyhow::Result<LinksTable> {
 
 pub(super) fn p50_and_p99(mut times: Vec<Duration>) -> (Duration, Duration) {
     times.sort_unstable();
-    let quantile = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
+    let quantile = |fraction: f64| times[((times.len() - 1) as f64 * fraction) as usize];
     (quantile(0.5), quantile(0.99))
 }
 
@@ -155,6 +155,7 @@ pub(super) fn round_trips(
     }
     stop.store(true, Ordering::Relaxed);
     echo.join().map_err(|_| anyhow!("the echo panicked"))??;
+
     anyhow::ensure!(times.len() * 10 > count * 9, "{name}: most pings were lost");
     Ok(times)
 }
@@ -178,6 +179,7 @@ fn flood(route: Route, duration: Duration, batch: usize) -> anyhow::Result<f64> 
     let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
     let arrived = Arc::new(AtomicU64::new(0));
     let stop = Arc::new(AtomicBool::new(false));
+
     let sink = std::thread::spawn({
         let arrived = arrived.clone();
         let stop = stop.clone();
@@ -194,6 +196,7 @@ fn flood(route: Route, duration: Duration, batch: usize) -> anyhow::Result<f64> 
             send_window(&client, entrance, duration, batch, &arrived)
         }
     });
+
     source.join().map_err(|_| anyhow!("the source panicked"))??;
     let used = forwarder.stop()?;
     stop.store(true, Ordering::Relaxed);
@@ -220,24 +223,29 @@ pub(super) fn send_window(
 ) -> anyhow::Result<()> {
     let state = UdpSocketState::new(client.into())?;
     let bytes = vec![0; DATAGRAM_BYTES * batch];
-    let segment_size = (batch > 1).then_some(DATAGRAM_BYTES);
+    let segment_size = if batch > 1 { Some(DATAGRAM_BYTES) } else { None };
     let ecn = Some(EcnCodepoint::Ect0);
     let transmit = Transmit { destination: to, ecn, contents: &bytes, segment_size, src_ip: None };
+
     let begin = Instant::now();
     let mut sent = 0;
-    let mut progress = (Instant::now(), 0);
+    let mut last_progress = Instant::now();
+    let mut last_arrived = 0;
     while begin.elapsed() < duration {
         let there = arrived.load(Ordering::Relaxed);
-        if there != progress.1 {
-            progress = (Instant::now(), there);
+        if there != last_arrived {
+            last_progress = Instant::now();
+            last_arrived = there;
         }
-        if sent - there.min(sent) + batch as u64 <= WINDOW {
+
+        let in_flight = sent - there.min(sent);
+        if in_flight + batch as u64 <= WINDOW {
             match state.try_send(client.into(), &transmit) {
                 Ok(()) => sent += batch as u64,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) => return Err(error).context("cannot send"),
             }
-        } else if progress.0.elapsed() > LOST_AFTER {
+        } else if last_progress.elapsed() > LOST_AFTER {
             sent = there; // The rest is lost.
         } else {
             std::thread::yield_now();

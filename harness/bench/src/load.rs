@@ -12,6 +12,8 @@ use super::{Client, Kind, System};
 const WARM_UP: Duration = Duration::from_millis(500);
 /// The number of keys.
 const KEYS: u64 = 1_000;
+/// The distance between the first keys of two clients.
+const KEY_STRIDE: u64 = 7_919;
 /// The timeout of a write while there may be no leader.
 const ATTEMPT: Duration = Duration::from_millis(200);
 /// Pause after a refused attempt.
@@ -59,15 +61,18 @@ pub(super) async fn load<S: System>(
     for _ in 0..clients {
         connected.push(system.connect(leader).await?);
     }
+
     let begin = Instant::now() + WARM_UP;
     let end = begin + duration;
     let clients = connected.into_iter().zip(0..);
-    let running = clients.map(|(one, number)| tokio::spawn(ask(one, number, kind, begin, end)));
+    let running =
+        clients.map(|(one, number)| tokio::spawn(run_client(one, number, kind, begin, end)));
     let running: Vec<_> = running.collect();
     tokio::time::sleep_until(begin.into()).await;
     let before = used(system);
     tokio::time::sleep_until(end.into()).await;
     let after = used(system);
+
     let mut latencies = Vec::new();
     let mut failed = 0;
     for client in running {
@@ -78,8 +83,9 @@ pub(super) async fn load<S: System>(
     if latencies.is_empty() {
         bail!("no operation succeeded: nothing was measured");
     }
+
     latencies.sort_unstable();
-    let quantile = |share: f64| latencies[((latencies.len() - 1) as f64 * share) as usize];
+    let quantile = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize];
     Ok(LoadResult {
         per_second: latencies.len() as f64 / duration.as_secs_f64(),
         p50: quantile(0.5),
@@ -92,7 +98,7 @@ pub(super) async fn load<S: System>(
 
 /// Runs one client. Returns the durations of its operations within the measured time, and the
 /// number of failures.
-async fn ask(
+async fn run_client(
     mut client: impl Client,
     number: u64,
     kind: Kind,
@@ -102,23 +108,21 @@ async fn ask(
     let mut latencies = Vec::new();
     let mut failed = 0;
     for turn in 0.. {
-        let key = format!("key-{}", (number * 7_919 + turn) % KEYS);
-        let asked = Instant::now();
+        let key = format!("key-{}", (number * KEY_STRIDE + turn) % KEYS);
+        let invoked = Instant::now();
         let is_done = match kind {
             Kind::Write => client.write(key, turn as i64).await,
             Kind::Read => client.read(key).await,
         };
-        let answered = Instant::now();
-        if answered >= end {
+        let completed = Instant::now();
+        if completed >= end {
             break;
         }
-        match is_done {
-            true if asked >= begin => latencies.push(answered - asked),
-            true => {}
-            false => {
-                failed += 1;
-                tokio::time::sleep(PAUSE).await;
-            }
+        if !is_done {
+            failed += 1;
+            tokio::time::sleep(PAUSE).await;
+        } else if invoked >= begin {
+            latencies.push(completed - invoked);
         }
     }
     (latencies, failed)

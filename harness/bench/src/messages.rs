@@ -42,7 +42,7 @@ struct Row {
     /// Delivered messages per second.
     rate: f64,
     /// Delivered messages per second of CPU time of the relay.
-    rate_a_core: Option<f64>,
+    rate_per_core: Option<f64>,
 }
 
 /// Measures both routes.
@@ -51,21 +51,29 @@ pub fn bench_messages(pings: usize, flood: Duration) -> anyhow::Result<MessagesT
 }
 
 fn row(relayed: bool, pings: usize, flood: Duration) -> anyhow::Result<Row> {
-    let (p50, p99) = p50_and_p99(with_ends(relayed, 0, async |ends| ends.ping(pings).await)?.0);
+    let (times, _) = with_ends(relayed, 0, async |ends| ends.ping(pings).await)?;
+    let (p50, p99) = p50_and_p99(times);
     let (count, used) = with_ends(relayed, 1, async |ends| ends.flood(flood).await)?;
     Ok(Row {
         p50,
         p99,
         rate: count as f64 / flood.as_secs_f64(),
-        rate_a_core: used.map(|used| count as f64 / used.as_secs_f64()),
+        rate_per_core: used.map(|used| count as f64 / used.as_secs_f64()),
     })
 }
 
 /// Two nodes with a connection in each direction. Each sends on the connection that it opened.
 struct NodePair {
-    /// The two ends of the connection from n1 to n2.
-    there: (Connection, Connection),
-    back: (Connection, Connection),
+    /// The connection from n1 to n2.
+    there: Channel,
+    /// The connection from n2 to n1.
+    back: Channel,
+}
+
+/// The two ends of one connection.
+struct Channel {
+    sender: Connection,
+    receiver: Connection,
 }
 
 /// Runs a measurement on this core, and returns the CPU time that a relay used meanwhile.
@@ -84,15 +92,18 @@ fn with_ends<T>(
             let identity = Identity::load(directory.path(), name, [])?;
             Ok(listening(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), &identity)?)
         };
-        let listeners = (listener("n1")?, listener("n2")?);
-        let n1 = listeners.0.local_addr()?;
-        let n2 = listeners.1.local_addr()?;
+        let n1_listener = listener("n1")?;
+        let n2_listener = listener("n2")?;
+        let n1 = n1_listener.local_addr()?;
+        let n2 = n2_listener.local_addr()?;
+
         let relay = if relayed { Some(start_relay(directory.path(), n1, n2)?) } else { None };
         let (to_n1, to_n2) = relay.as_ref().map_or((n1, n2), |(entrances, _)| *entrances);
         let ends = NodePair {
-            there: join(directory.path(), "n1", &listeners.1, to_n2, "n2").await?,
-            back: join(directory.path(), "n2", &listeners.0, to_n1, "n1").await?,
+            there: join(directory.path(), "n1", &n2_listener, to_n2, "n2").await?,
+            back: join(directory.path(), "n2", &n1_listener, to_n1, "n1").await?,
         };
+
         let done = work(ends).await?;
         let used = relay.map(|(_, thread)| thread.stop("the message relay")).transpose()?;
         Ok((done, used))
@@ -106,7 +117,7 @@ async fn join(
     listener: &Endpoint,
     to: SocketAddr,
     name: &str,
-) -> anyhow::Result<(Connection, Connection)> {
+) -> anyhow::Result<Channel> {
     let identity = Identity::load(certificates, from, [])?;
     let dialer = dialing()?;
     let config = client_config(&identity, PEER_ALPN)?;
@@ -114,8 +125,9 @@ async fn join(
         let incoming = listener.accept().await.context("the listener is gone")?;
         Ok::<_, anyhow::Error>(incoming.await?)
     };
-    let dialled = async { Ok(connect(&dialer, config, to, name).await?) };
-    tokio::try_join!(dialled, accepted)
+    let dialled = async { Ok::<_, anyhow::Error>(connect(&dialer, config, to, name).await?) };
+    let (sender, receiver) = tokio::try_join!(dialled, accepted)?;
+    Ok(Channel { sender, receiver })
 }
 
 impl NodePair {
@@ -125,10 +137,10 @@ impl NodePair {
         let mut times = Vec::with_capacity(count);
         for _ in 0..count {
             let begin = Instant::now();
-            send(&self.there.0, &frame).await?;
-            receive(&self.there.1).await?;
-            send(&self.back.0, &frame).await?;
-            receive(&self.back.1).await?;
+            send(&self.there.sender, &frame).await?;
+            receive(&self.there.receiver).await?;
+            send(&self.back.sender, &frame).await?;
+            receive(&self.back.receiver).await?;
             times.push(begin.elapsed());
         }
         Ok(times)
@@ -138,14 +150,14 @@ impl NodePair {
     async fn flood(self, duration: Duration) -> anyhow::Result<u64> {
         let frame = encode(&message());
         for _ in 0..WINDOW {
-            send(&self.there.0, &frame).await?;
+            send(&self.there.sender, &frame).await?;
         }
         let begin = Instant::now();
         let mut count = 0;
         while begin.elapsed() < duration {
-            receive(&self.there.1).await?;
+            receive(&self.there.receiver).await?;
             count += 1;
-            send(&self.there.0, &frame).await?;
+            send(&self.there.sender, &frame).await?;
         }
         Ok(count)
     }
@@ -208,7 +220,7 @@ impl fmt::Display for MessagesTable {
         let microseconds = |duration: Duration| duration.as_secs_f64() * 1e6;
         for (name, row) in [("direct", &self.direct), ("message relay", &self.relay)] {
             let by_direct = row.p50.as_secs_f64() / self.direct.p50.as_secs_f64();
-            let a_core = row.rate_a_core.map_or_else(String::new, |rate| format!("{rate:.0}"));
+            let a_core = row.rate_per_core.map_or_else(String::new, |rate| format!("{rate:.0}"));
             writeln!(
                 f,
                 "| {name} | {:.1} | {:.1} | {by_direct:.2} | {:.0} | {a_core} |",

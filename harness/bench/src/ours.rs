@@ -50,12 +50,16 @@ impl System for Cluster {
     fn launch(&self, place: usize) -> anyhow::Result<Process> {
         let name = node_at(place).to_string();
         let peers = self.addresses.iter().enumerate().map(|(peer, at)| {
-            let behind = self.network.as_ref().filter(|_| peer != place);
-            let at =
-                behind.map_or(*at, |network| network.entrance(&name, &node_at(peer).to_string()));
+            let at = match &self.network {
+                Some(network) if peer != place => {
+                    network.entrance(&name, &node_at(peer).to_string())
+                }
+                _ => *at,
+            };
             format!("{}={at}", node_at(peer))
         });
         let peers: Vec<_> = peers.collect();
+
         let ourselves =
             std::env::current_exe().context("cannot find the path of this executable")?;
         let mut command = guarded(&ourselves, vec!["node".into()]);

@@ -96,9 +96,9 @@ fn rate(
         let measured = async {
             tokio::time::sleep(duration / 4).await; // Handshakes.
             let begin = recorder.now();
-            let before = answered(&recorder);
+            let before = completed(&recorder);
             tokio::time::sleep(duration).await;
-            let done = answered(&recorder) - before;
+            let done = completed(&recorder) - before;
             let rate = done as f64 / (recorder.now() - begin).as_secs_f64();
             stop.cancel();
             rate
@@ -109,7 +109,7 @@ fn rate(
     })
 }
 
-fn answered(recorder: &Recorder) -> u64 {
+fn completed(recorder: &Recorder) -> u64 {
     recorder.counts().values().map(|counts| counts.ok).sum()
 }
 

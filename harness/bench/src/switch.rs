@@ -119,7 +119,8 @@ impl Joined {
     fn open(path: Path) -> anyhow::Result<Self> {
         if path == Path::Bridge {
             let bridge = Bridge::open(2)?;
-            let [client, server] = [0, 1].map(|place: usize| bridge.ends[place].clone());
+            let client = bridge.ends[0].clone();
+            let server = bridge.ends[1].clone();
             return Ok(Self { client, server, _path: Box::new(bridge) });
         }
         enter_network_namespace()?;
@@ -127,7 +128,8 @@ impl Joined {
         if path == Path::Checking {
             inspect_all(&switch, "n1", "n2");
         }
-        let [client, server] = ["n1", "n2"].map(|end| (switch.namespace(end), switch.address(end)));
+        let client = (switch.namespace("n1"), switch.address("n1"));
+        let server = (switch.namespace("n2"), switch.address("n2"));
         Ok(Self { client, server, _path: Box::new(switch) })
     }
 

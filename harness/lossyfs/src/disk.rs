@@ -171,7 +171,7 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Returns the latest path of a file on the disk.
     pub(crate) fn path(&self, inode: Inode) -> PathBuf {
-        let below_root = |inode: &Inode| self.nodes.get(inode).filter(|_| *inode != ROOT);
+        let below_root = |inode: &Inode| if *inode == ROOT { None } else { self.nodes.get(inode) };
         let nodes = std::iter::successors(below_root(&inode), |node| below_root(&node.parent));
         Vec::from_iter(nodes).into_iter().rev().map(|node| &node.name).collect()
     }
@@ -269,7 +269,10 @@ impl<S: ObjectStore> Disk<S> {
     /// Changes what a name means. A directory has a link from each directory in it.
     fn set_name(&mut self, directory: Inode, name: &OsStr, to: Option<Inode>) -> io::Result<()> {
         let before = self.journal.set(directory, name, to);
-        let [lost, won] = [before, to].map(|it| it.and_then(|it| self.journal.names(it)).is_some());
+        let is_directory =
+            |inode: Option<Inode>| inode.and_then(|it| self.journal.names(it)).is_some();
+        let lost = is_directory(before);
+        let won = is_directory(to);
         let links = &mut self.get(directory)?.attributes.nlink;
         *links = *links + u32::from(won) - u32::from(lost);
         for inode in before.into_iter().chain(to) {

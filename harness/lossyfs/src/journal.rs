@@ -182,8 +182,8 @@ impl Journal {
 
     /// Makes the content of a file durable, and names by the rule. `data_only` is `fdatasync`.
     pub(crate) fn sync(&mut self, inode: Inode, data_only: bool) {
-        let commits =
-            self.needs_commit(inode) || (!data_only && self.uncommitted.contains_key(&inode));
+        let syncs_metadata = !data_only && self.uncommitted.contains_key(&inode);
+        let commits = self.needs_commit(inode) || syncs_metadata;
         self.dirty.take(inode);
         match self.rule {
             DirectoryEntries::Ext4 if commits => self.commit(),
@@ -212,7 +212,10 @@ impl Journal {
         let files: Vec<_> = self.dirty.since().filter_map(older(age)).collect();
         let uncommitted = self.uncommitted.iter().map(|(inode, since)| (*inode, *since));
         let directories: Vec<_> = uncommitted.filter_map(older(names_age)).collect();
-        files.iter().for_each(|file| self.sync(*file, true));
+
+        for file in &files {
+            self.sync(*file, true);
+        }
         for directory in &directories {
             if self.uncommitted.contains_key(directory) {
                 self.sync_directory(*directory);
@@ -232,8 +235,10 @@ impl Journal {
 
     /// Whether the content of a file cannot be durable without a commit of the journal.
     fn needs_commit(&self, inode: Inode) -> bool {
-        self.rule == DirectoryEntries::Ext4
-            && (self.resized.contains(&inode) || self.dirty.needs_blocks(inode))
+        if self.rule != DirectoryEntries::Ext4 {
+            return false;
+        }
+        self.resized.contains(&inode) || self.dirty.needs_blocks(inode)
     }
 
     /// Makes the extended attributes of a file or directory durable, and the names in a directory.
@@ -280,8 +285,10 @@ impl Journal {
     pub(crate) fn is_safe(&self, inode: Inode) -> bool {
         let is_new =
             |(directory, name): &(Inode, OsString)| self.find(*directory, name) == Some(inode);
-        !self.dirty.contains(inode)
-            && (self.is_durable(inode) || !self.old_names.keys().any(is_new))
+        if self.dirty.contains(inode) {
+            return false;
+        }
+        self.is_durable(inode) || !self.old_names.keys().any(is_new)
     }
 
     /// Forgets a file that has no names any more, not even durable ones.

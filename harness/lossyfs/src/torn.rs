@@ -39,9 +39,11 @@ pub(crate) fn tear(
     differs: impl FnMut(&Range<u64>) -> bool,
     draw: Draw<'_>,
 ) -> Option<(Range<u64>, Vec<Range<u64>>)> {
+    if writes.is_empty() {
+        return None;
+    }
     let write = match which {
         TornWrite::Last => writes.back(),
-        _ if writes.is_empty() => None,
         TornWrite::Pages => {
             // The kernel splits writes at pages, so a boundary may be at the end of one.
             let has_boundary = |it: &&Range<u64>| it.start / PAGE < it.end.min(sizes.now) / PAGE;
@@ -50,8 +52,13 @@ pub(crate) fn tear(
         }
         TornWrite::Random => writes.get(draw(writes.len() as u64) as usize),
     }?;
+
     // What was truncated since cannot reach the disk any more.
-    let write = Some(write.start..write.end.min(sizes.now)).filter(|write| !write.is_empty())?;
+    let write = write.start..write.end.min(sizes.now);
+    if write.is_empty() {
+        return None;
+    }
+
     let parts = match which {
         TornWrite::Pages => first_pages(&write, sizes.durable, draw).into_iter().collect(),
         _ => surviving(&write, sizes.durable.min(sizes.now), differs, draw),
@@ -64,7 +71,11 @@ pub(crate) fn tear(
 fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u64>> {
     let first = write.start / PAGE;
     let last = write.end / PAGE;
-    (first < last).then(|| size.min(first * PAGE)..(first + 1 + draw(last - first)) * PAGE)
+    if first >= last {
+        return None;
+    }
+    let boundary = first + 1 + draw(last - first);
+    Some(size.min(first * PAGE)..boundary * PAGE)
 }
 
 /// Returns what reaches the disk of a write to a file with `size` bytes there: some of its sectors,
@@ -82,11 +93,14 @@ fn surviving(
     if let [only] = sectors.as_slice() {
         return surviving_sector(only.clone(), write, size, draw).into_iter().collect();
     }
+
     // A memory map writes whole pages, and losing a sector that has not changed tears nothing.
     let changed = Vec::from_iter(sectors.iter().filter(|it| differs(it)).cloned());
     if changed.len() > 1 {
         sectors = changed;
     }
+
+    // One sector is lost, another one is kept, and each of the rest has an even chance.
     let lost = draw(sectors.len() as u64) as usize;
     sectors.remove(lost);
     let kept = draw(sectors.len() as u64) as usize;
@@ -108,11 +122,12 @@ fn surviving_sector(
     draw: Draw<'_>,
 ) -> Option<Range<u64>> {
     if write.end <= size {
-        return (draw(2) == 1).then_some(sector);
+        let survives = draw(2) == 1;
+        return survives.then_some(sector);
     }
     let appended = write.start.max(size);
     let end = appended + draw(write.end - appended);
-    (end > write.start).then_some(sector.start..end)
+    if end > write.start { Some(sector.start..end) } else { None }
 }
 
 #[cfg(test)]

@@ -145,6 +145,7 @@ impl Recorder {
         let is_waiting = state.open.values().any(|open| open.node.as_deref() == Some(node));
         let is_recent = |kind: &Kind| self.now() < Duration::from_nanos(kind.ended) + recently;
         let is_shared = |f: &String| leaders != Leaders::PerShard && state.nodes.needs_no_leader(f);
+
         if known.has_served_since_heal() {
             let is_owed =
                 |(f, kind): &(&String, &Kind)| kind.is_overdue() && is_shared(f) && is_recent(kind);
@@ -152,16 +153,24 @@ impl Recorder {
             let what = format!("served no {f}");
             return Some(Shortfall { what, failures: kind.ended_since_heal });
         }
-        let must_serve = state.nodes.turns.keys().any(is_shared)
-            || leaders == Leaders::None && (known.served.is_some() || known.has_unclear_errors);
-        let what = match must_serve {
-            true => "served no request",
-            false if known.listens && !known.has_responded_since_heal => "responded to no request",
-            false => return None,
+
+        let has_shared_kind = state.nodes.turns.keys().any(is_shared);
+        let may_have_served = known.served.is_some() || known.has_unclear_errors;
+        let keeps_right_to_serve = leaders == Leaders::None && may_have_served;
+        let what = if has_shared_kind || keeps_right_to_serve {
+            "served no request"
+        } else if known.listens && !known.has_responded_since_heal {
+            "responded to no request"
+        } else {
+            return None;
         };
-        let failures = known.kinds.values().map(|kind| kind.ended_since_heal).sum();
+
         let is_asked = is_waiting || known.kinds.values().any(is_recent);
-        is_asked.then(|| Shortfall { what: what.into(), failures })
+        if !is_asked {
+            return None;
+        }
+        let failures = known.kinds.values().map(|kind| kind.ended_since_heal).sum();
+        Some(Shortfall { what: what.into(), failures })
     }
 }
 
@@ -173,9 +182,13 @@ impl Nodes {
         if stage == Stage::End {
             self.active_faults = self.active_faults.saturating_sub(1);
             let unknown = self.turns.values_mut().filter(|turns| turns.changes < TURNS_MIN);
-            unknown.for_each(|turns| turns.changes = 0);
+            for turns in unknown {
+                turns.changes = 0;
+            }
             let kinds = self.nodes.values_mut().flat_map(|node| node.kinds.values_mut());
-            kinds.for_each(|kind| kind.is_served = false);
+            for kind in kinds {
+                kind.is_served = false;
+            }
         }
     }
 
@@ -194,7 +207,8 @@ impl Nodes {
         if end.event_type == EventType::Ok && self.active_faults == 0 {
             let turns = self.turns.entry(operation_kind(&end.f, &end.value).into()).or_default();
             turns.seen = turns.seen.saturating_add(1);
-            if turns.last_node != *name && (self.first_fault.is_none() || turns.seen <= SAMPLE) {
+            let counts_turns = self.first_fault.is_none() || turns.seen <= SAMPLE;
+            if counts_turns && turns.last_node != *name {
                 turns.last_node.clone_from(name);
                 turns.changes = turns.changes.saturating_add(1);
             }
@@ -216,6 +230,7 @@ impl Node {
         let was_sent = cause != Some(Cause::NotSent);
         self.listens |= was_sent;
         self.has_unclear_errors |= end.event_type == EventType::Info;
+
         let kind = self.kinds.entry(operation_kind(&end.f, &end.value).into()).or_default();
         kind.has_succeeded |= end.event_type == EventType::Ok;
         kind.is_served = is_served;

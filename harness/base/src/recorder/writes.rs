@@ -52,7 +52,8 @@ impl State {
             return;
         }
         for count in self.write_counts.iter().filter_map(|count| count.upgrade()) {
-            if invoked >= count.since && (count.without.is_none() || count.without != end.node) {
+            let is_excluded = count.without.is_some() && count.without == end.node;
+            if invoked >= count.since && !is_excluded {
                 count.count.fetch_add(1, Ordering::Relaxed);
                 count.grown.notify_one();
             }

@@ -150,16 +150,22 @@ impl LineTimes {
 
 /// Lists the logs of a run by name, without `.gz`. A link could lead to any file, and is left out.
 pub fn names(run: &Path) -> Vec<String> {
-    let directory = Some(run.join("logs")).filter(|directory| !directory.is_symlink());
-    let entries = directory.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let directory = run.join("logs");
+    if directory.is_symlink() {
+        return Vec::new();
+    }
+
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let (files, others): (Vec<_>, Vec<_>) =
         entries.partition(|it| it.file_type().is_ok_and(|it| it.is_file()));
-    let [files, others] = [files, others].map(|entries| {
+    let names_of = |entries: Vec<std::fs::DirEntry>| {
         let names = entries.iter().filter_map(|it| it.file_name().into_string().ok());
         std::collections::BTreeSet::from_iter(
             names.map(|it| it.trim_end_matches(".gz").to_string()),
         )
-    });
+    };
+    let files = names_of(files);
+    let others = names_of(others);
     files.difference(&others).filter(|name| name.ends_with(".log")).cloned().collect()
 }
 

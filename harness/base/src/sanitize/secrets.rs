@@ -50,9 +50,13 @@ struct Known {
 /// Masks a value from now on. Returns false if that could change a verdict: the value is very
 /// short, or a word of `configuration`, whose patterns must still match the logs.
 pub fn hide(value: &str, configuration: &str) -> bool {
-    let is_word = [NOT_UNDERSTOOD, "mismatch"].iter().any(|error| error.contains(value))
-        || !is_distinctive(value) && configuration.contains(value);
-    let Some(pattern) = Pattern::new(value).filter(|_| !is_word) else { return false };
+    let is_in_error = [NOT_UNDERSTOOD, "mismatch"].iter().any(|error| error.contains(value));
+    let is_configured_word = !is_distinctive(value) && configuration.contains(value);
+    if is_in_error || is_configured_word {
+        return false;
+    }
+    let Some(pattern) = Pattern::new(value) else { return false };
+
     let Known { hidden, parts, .. } = &mut *write();
     if hidden.iter().all(|(known, _)| known != value) {
         hidden.push((value.into(), pattern));
@@ -60,7 +64,9 @@ pub fn hide(value: &str, configuration: &str) -> bool {
         // Most of a URL or a configuration file is no secret, and logs need those words.
         let passwords = Vec::from_iter(literals(value).into_iter().map(|range| &value[range]));
         let confidential = if passwords.is_empty() { vec![value.trim()] } else { passwords };
-        confidential.into_iter().for_each(|text| parts.add(text, configuration));
+        for text in confidential {
+            parts.add(text, configuration);
+        }
     }
     true
 }

@@ -68,7 +68,7 @@ impl LossyFilesystem {
         }
     }
 
-    /// Calls `answer` with the injected error, if any. A request that waits gets a thread.
+    /// Calls `response` with the injected error, if any. A request that waits gets a thread.
     pub(super) fn after(
         &self,
         decision: Decision,

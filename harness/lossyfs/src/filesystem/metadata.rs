@@ -77,15 +77,17 @@ impl LossyFilesystem {
             let others = values.iter().filter(|(other, _)| *other != name);
             let sizes = others.map(|(name, value)| name.len() + value.len());
             let sizes = sizes.chain(value.map(|value| name.len() + value.len()));
-            let error = match values.contains_key(name) {
-                true if flags.contains(XattrFlags::CREATE) => rustix::io::Errno::EXIST,
-                false if flags.contains(XattrFlags::REPLACE) => rustix::io::Errno::NODATA,
-                _ if sizes.map(|size| size + XATTR_OVERHEAD).sum::<usize>() > XATTR_SPACE => {
-                    rustix::io::Errno::NOSPC
-                }
-                _ => return disk.set_xattr(inode, name, value),
-            };
-            Err(error.into())
+            let exists = values.contains_key(name);
+            if exists && flags.contains(XattrFlags::CREATE) {
+                return Err(rustix::io::Errno::EXIST.into());
+            }
+            if !exists && flags.contains(XattrFlags::REPLACE) {
+                return Err(rustix::io::Errno::NODATA.into());
+            }
+            if sizes.map(|size| size + XATTR_OVERHEAD).sum::<usize>() > XATTR_SPACE {
+                return Err(rustix::io::Errno::NOSPC.into());
+            }
+            disk.set_xattr(inode, name, value)
         })
     }
 

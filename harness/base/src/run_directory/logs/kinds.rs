@@ -25,8 +25,8 @@ pub fn kind(line: &str) -> u64 {
     static RUN: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"/trials/[^/]+/[^/]+/").expect("valid"));
     let is_number = |word: &[u8]| {
-        word.iter().any(u8::is_ascii_digit)
-            || word.len() >= HEX_DIGITS_MIN && word.iter().all(u8::is_ascii_hexdigit)
+        let is_hex = || word.len() >= HEX_DIGITS_MIN && word.iter().all(u8::is_ascii_hexdigit);
+        word.iter().any(u8::is_ascii_digit) || is_hex()
     };
     let line = without_colours(line);
     let line = RUN.replace_all(&line, "/");

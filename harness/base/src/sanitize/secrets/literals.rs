@@ -73,9 +73,12 @@ pub fn without_literals(text: &str) -> String {
 
 /// Whether a text has a private key in PEM format, however it is escaped, or as a JSON Web Key.
 pub fn has_private_key(text: &str) -> bool {
-    PRIVATE_KEY.is_in(text.as_bytes())
-        || text.contains("PRIVATE KEY BLOCK-----")
-        || text.contains("\"kty\"") && (text.contains("\"d\"") || text.contains("\"k\""))
+    if PRIVATE_KEY.is_in(text.as_bytes()) || text.contains("PRIVATE KEY BLOCK-----") {
+        return true;
+    }
+    let is_web_key = text.contains("\"kty\"");
+    let has_private_member = || text.contains("\"d\"") || text.contains("\"k\"");
+    is_web_key && has_private_member()
 }
 
 /// Templates, variables, paths and flags only say where a value is.

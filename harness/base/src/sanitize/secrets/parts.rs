@@ -32,7 +32,10 @@ impl Parts {
 
     /// Replaces each run of overlapping parts by one mask. Returns nothing if there is none.
     pub(super) fn masked(&self, bytes: &[u8]) -> Option<Vec<u8>> {
-        self.all.first()?;
+        if self.all.is_empty() {
+            return None;
+        }
+
         let mut masked = Vec::new();
         let mut copied = 0;
         let mut at = 0;
@@ -46,6 +49,9 @@ impl Parts {
             }
             at += foreign.unwrap_or(0) + 1;
         }
-        (copied > 0).then(|| [&masked, &bytes[copied..]].concat())
+        if copied == 0 {
+            return None;
+        }
+        Some([&masked, &bytes[copied..]].concat())
     }
 }

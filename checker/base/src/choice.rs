@@ -92,18 +92,23 @@ impl Choice {
         if is_refused || self.options.linearizable || !reads_all(history, model) {
             return;
         }
+
         let mut options = self.options.clone();
         options.eventual = true;
         let finals = history.field("final");
         let has_finals = (0..history.operations().len()).any(|place| finals.is_set(place));
-        if self.options.eventual
-            || has_finals
-            || (self.model == model && waits_for_last_reads(history))
-        {
+        let has_unmarked_finals = || self.model == model && waits_for_last_reads(history);
+        let is_eventual = self.options.eventual || has_finals || has_unmarked_finals();
+        if is_eventual {
             let strict = if model == Model::SetFull { Model::Set } else { Model::Counter };
-            self.assumption = (!self.options.eventual).then(|| {
-                format!("the history ends with final reads, so earlier reads may be stale; --model {strict} demands linearizability")
-            });
+            self.assumption = if self.options.eventual {
+                None
+            } else {
+                Some(format!(
+                    "the history ends with final reads, so earlier reads may be stale; --model \
+                     {strict} demands linearizability"
+                ))
+            };
             self.model = model;
             self.options = options;
         } else if waits_for_last_reads(history) {
@@ -126,6 +131,7 @@ impl Choice {
         let is_token = |(view, recorded): (View<'_>, &Recorded)| {
             view.id() != recorded.argument && history.values().as_integer(view.id()).is_some()
         };
+
         let lease = r#"--model lease --options '{"ttl":NANOSECONDS}'"#;
         let names_of_ttl = times_to_live(history);
         if names_of_ttl.iter().any(|name| name != "ttl") {
@@ -143,6 +149,7 @@ impl Choice {
     }
 }
 
+/// Whether a model knows every function of a history.
 fn reads_all(history: &History, model: Model) -> bool {
     history.functions().all(|f| model.reads(f))
 }
@@ -204,7 +211,9 @@ fn may_have_expired(history: &History, names: &[Option<&str>]) -> bool {
         let owner = [owners.get(place), history.recorded()[place].argument]
             .into_iter()
             .find(|owner| *owner != ValueId::NIL);
-        let (key, Some(owner)) = (view.operation().key, owner) else { return false };
+        let Some(owner) = owner else { return false };
+        let key = view.operation().key;
+
         match (names[view.operation().function as usize], view.completed_time()) {
             (Some("acquire"), None) => {}
             (Some("acquire"), Some(end)) => {
@@ -214,12 +223,14 @@ fn may_have_expired(history: &History, names: &[Option<&str>]) -> bool {
                         return false;
                     }
                     has_expired = true;
-                    expired.extend((holder != owner).then_some((key, holder)));
+                    if holder != owner {
+                        expired.insert((key, holder));
+                    }
                 }
             }
             (_, Some(_)) if expired.contains(&(key, owner)) => return false,
-            _ if holders.get(&key).is_some_and(|holder| holder.0 == owner) => {
-                _ = holders.remove(&key)
+            _ if holders.get(&key).is_some_and(|(holder, _)| *holder == owner) => {
+                holders.remove(&key);
             }
             _ => {}
         }

@@ -87,8 +87,10 @@ fn has_result(f: &str, value: &Value) -> bool {
 
 /// Names the process of an operation and its node: `process 3 on n2`.
 pub fn describe_process(operation: View<'_>) -> String {
+    if operation.is_initial() {
+        return "the initial state".into();
+    }
     match operation.last_node() {
-        _ if operation.is_initial() => "the initial state".into(),
         Some(node) => format!("process {} on {}", operation.process(), name(node)),
         None => format!("process {}", operation.process()),
     }

@@ -93,8 +93,11 @@ impl View<'_> {
     /// Returns why the operation did not succeed.
     #[doc(hidden)]
     pub fn cause(&self) -> Option<Cause> {
+        if self.outcome() == Outcome::Ok {
+            return None;
+        }
         let inferred = || self.error().map_or(Cause::Timeout, Cause::of_old_error);
-        (self.outcome() != Outcome::Ok).then(|| self.recorded_cause().unwrap_or_else(inferred))
+        Some(self.recorded_cause().unwrap_or_else(inferred))
     }
 }
 

@@ -8,6 +8,11 @@ const LABELS: [&str; 8] =
 /// Words that announce a code or a sentence.
 const WEAK_LABELS: [&str; 3] = ["error", "err", "ora"];
 
+/// The length of the longest code, such as MongoDB's `E11000`.
+const CODE_LENGTH_MAX: usize = 6;
+/// The length of an SQLSTATE, such as `40001`.
+const SQLSTATE_LENGTH: usize = 5;
+
 /// Returns the message with `…` for every number that is not an error code.
 pub(super) fn error_kind(message: &str) -> String {
     let mut kind = String::new();
@@ -27,23 +32,27 @@ pub(super) fn error_kind(message: &str) -> String {
     kind + rest
 }
 
+/// Appends a word with one mask for each run of digits.
 fn push_masked(kind: &mut String, word: &str) {
     for character in word.chars() {
-        match character.is_ascii_digit() {
-            true if kind.ends_with(MASK) => {}
-            true => kind.push(MASK),
-            false => kind.push(character),
+        if !character.is_ascii_digit() {
+            kind.push(character);
+        } else if !kind.ends_with(MASK) {
+            kind.push(MASK);
         }
     }
 }
 
+/// Whether a word is an error code, given the text around it.
 fn is_code(before: &str, word: &str, after: &str) -> bool {
-    if word.len() > 6 || !word.contains(|c: char| c.is_ascii_digit()) || continues(after) {
+    let may_be_code = word.len() <= CODE_LENGTH_MAX && word.contains(|c: char| c.is_ascii_digit());
+    if !may_be_code || continues(after) {
         return false;
     }
     let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
-    is_number && (has_label(before, word, after) || is_http_status(before, word, after))
-        || is_sqlstate(before, word, after)
+    let is_announced = has_label(before, word, after) || is_http_status(before, word, after);
+    let is_numeric_code = is_number && is_announced;
+    is_numeric_code || is_sqlstate(before, word, after)
 }
 
 /// Whether a number goes on, as a fraction, an address or a time does.
@@ -51,32 +60,38 @@ fn continues(after: &str) -> bool {
     matches!(after.as_bytes(), [b'.' | b':' | b'/', next, ..] if next.is_ascii_digit())
 }
 
-/// `error 10: …`, `"err_code":10077`, `status 503`, but not `error: 3 of 5 replicas`.
+/// Whether a label announces a number as a code: `error 10: …`, `"err_code":10077` or `status 503`,
+/// but not `error: 3 of 5 replicas`.
 fn has_label(before: &str, number: &str, after: &str) -> bool {
     let label = before.trim_end_matches([' ', ':', '=', '"', '\'', '\\', '(', '[', '#', '-']);
     let begins_sentence = before.ends_with(": ") && after.starts_with(' ') && number.len() < 3;
     let label = label.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let label = label.to_ascii_lowercase();
-    LABELS.iter().any(|known| label.ends_with(known))
-        || WEAK_LABELS.contains(&label.as_str()) && !begins_sentence
+    let has_weak_label = WEAK_LABELS.contains(&label.as_str()) && !begins_sentence;
+    has_weak_label || LABELS.iter().any(|known| label.ends_with(known))
 }
 
-/// `503`, `HTTP/1.1 503` or `… 503 Service Unavailable`.
+/// Whether a number is an HTTP status: `503`, `HTTP/1.1 503` or `… 503 Service Unavailable`.
 fn is_http_status(before: &str, number: &str, after: &str) -> bool {
     let has_phrase = matches!(after.as_bytes(), [b' ', b'A'..=b'Z', b'a'..=b'z', ..]);
     let has_version = before.split_whitespace().next_back().is_some_and(|w| w.starts_with("HTTP/"));
-    matches!(number.as_bytes(), [b'1'..=b'5', _, _])
-        && (before.is_empty() || has_phrase || has_version)
+    let is_in_range = matches!(number.as_bytes(), [b'1'..=b'5', _, _]);
+    let is_placed_like_status = before.is_empty() || has_phrase || has_version;
+    is_in_range && is_placed_like_status
 }
 
-/// `40001: …`, `… (57P01)` or `SQLSTATE XX000`; also `E11000 …` of MongoDB.
+/// Whether a word is an SQLSTATE or a similar code of a database.
+///
+/// Examples: `40001: …`, `… (57P01)` or `SQLSTATE XX000`; also `E11000 …` of MongoDB.
 fn is_sqlstate(before: &str, word: &str, after: &str) -> bool {
     let is_upper = word.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase());
+    let is_between_colons = before.ends_with(": ") && after.starts_with(':');
+    let is_in_parentheses = before.ends_with('(') && after.starts_with(')');
     let stands_apart = before.is_empty()
-        || before.ends_with(": ") && after.starts_with(':')
-        || before.ends_with('(') && after.starts_with(')')
+        || is_between_colons
+        || is_in_parentheses
         || has_label(before, word, after);
-    word.len() >= 5 && is_upper && stands_apart
+    word.len() >= SQLSTATE_LENGTH && is_upper && stands_apart
 }
 
 #[cfg(test)]

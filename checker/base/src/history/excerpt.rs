@@ -29,6 +29,7 @@ impl History {
             errors: self.errors.clone(),
             ..Self::default()
         };
+
         let mut events = Vec::with_capacity(2 * places.len());
         for place in places {
             let mut operation = self.operations[*place as usize];
@@ -47,19 +48,23 @@ impl History {
             }
             part.recorded.push(recorded);
             operation.key = part.values.copy(&self.values, operation.key);
+
             events.push((operation.invoked, false, part.operations.len()));
-            match operation.completed > until {
-                true if operation.outcome == Outcome::Info => {}
-                true => operation.outcome = Outcome::Open,
-                false => events.push((operation.completed, true, part.operations.len())),
+            if operation.completed <= until {
+                events.push((operation.completed, true, part.operations.len()));
+            } else if operation.outcome != Outcome::Info {
+                operation.outcome = Outcome::Open;
             }
             part.operations.push(Operation { completed: NEVER, ..operation });
         }
+
         for (place, fields) in &self.fields {
             if let Ok(place) = places.binary_search(place) {
                 part.fields.push((place as u32, part.values.copy(&self.values, *fields)));
             }
         }
+
+        // Number the remaining events without gaps.
         events.sort_unstable();
         for (position, (event, is_completion, place)) in events.into_iter().enumerate() {
             part.times.push(self.time(event as usize));

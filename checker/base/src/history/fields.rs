@@ -38,8 +38,10 @@ impl History {
         let mut is_wanted = FxHashMap::default();
         let mut values = Vec::new();
         for (place, key, value) in self.field_entries() {
-            if *is_wanted.entry(key).or_insert_with(|| field_name(&self.values.words(key)) == name)
-            {
+            let has_name = *is_wanted
+                .entry(key)
+                .or_insert_with(|| field_name(&self.values.words(key)) == name);
+            if has_name {
                 values.resize(self.operations.len(), ValueId::NIL);
                 values[place] = value;
             }
@@ -100,8 +102,8 @@ pub fn field_name(written: &str) -> String {
     let mut name = String::new();
     let mut last = ' ';
     for character in written.chars() {
-        let begins_word =
-            !last.is_alphanumeric() || (last.is_lowercase() && character.is_uppercase());
+        let is_camel_case_hump = last.is_lowercase() && character.is_uppercase();
+        let begins_word = is_camel_case_hump || !last.is_alphanumeric();
         if character.is_alphanumeric() {
             if begins_word && !name.is_empty() {
                 name.push('_');

@@ -22,11 +22,9 @@ impl Names {
         if let Some(id) = self.known(name.as_bytes()) {
             return Some(id);
         }
+        let id = u8::try_from(self.names.len() + 1).ok()?;
         self.names.push(name.into());
-        u8::try_from(self.names.len()).ok().or_else(|| {
-            self.names.pop();
-            None
-        })
+        Some(id)
     }
 
     /// Returns the number of a name, or that of `…` if the table is full. For names that are shown

@@ -104,13 +104,14 @@ fn number_end(json: &[u8], start: usize) -> usize {
 /// Integers of up to this many digits always fit into 64 bits.
 const SHORT_INTEGER_DIGITS: usize = 18;
 
+/// Returns the JSON that replaces a number; nothing if it can stay as it is.
 fn replacement(token: &[u8]) -> Option<String> {
     if token.len() <= SHORT_INTEGER_DIGITS && token.iter().all(u8::is_ascii_digit) {
         return None;
     }
     let value = exact(std::str::from_utf8(token).ok()?);
     let is_signed_zero = token[0] == b'-' && value.as_f64() == Some(0.0);
-    (value.is_string() || is_signed_zero).then(|| value.to_string())
+    if value.is_string() || is_signed_zero { Some(value.to_string()) } else { None }
 }
 
 /// A decimal number: its digits without zeros at either end, and the power of ten of the last.

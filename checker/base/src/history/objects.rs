@@ -46,6 +46,8 @@ impl<'a> Objects<'a> {
                 rank
             }
         };
+
+        // Number the keys, and count the operations of each.
         let mut by_operation = Vec::new();
         for (place, operation) in operations.iter().enumerate() {
             let rank = rank_of(operation.key, &mut keys);
@@ -61,6 +63,8 @@ impl<'a> Objects<'a> {
                 by_operation.push(rank);
             }
         }
+
+        // Sort the places by key with a counting sort.
         let starts: Vec<u32> = std::iter::once(0)
             .chain(sizes.iter().scan(0, |sum, size| {
                 *sum += size;
@@ -92,7 +96,7 @@ impl<'a> Objects<'a> {
     #[inline]
     pub fn get(&self, number: usize) -> Object<'_> {
         let range = self.starts[number] as usize..self.starts[number + 1] as usize;
-        let places = (!self.places.is_empty()).then(|| &self.places[range]);
+        let places = if self.places.is_empty() { None } else { Some(&self.places[range]) };
         Object { key: self.keys[number], operations: self.operations, places }
     }
 }

@@ -271,7 +271,7 @@ impl History {
 
     /// Counts the reasons why operations did not succeed, the most frequent first.
     pub fn failures(&self) -> Vec<FailureReason> {
-        let mut counts: BTreeMap<_, BTreeMap<String, u64>> = BTreeMap::new();
+        let mut counts: BTreeMap<(Option<&String>, &str), BTreeMap<String, u64>> = BTreeMap::new();
         let reasons: Vec<_> = self.errors.all().map(error_kind).collect();
         for operation in self.operations.iter().filter(|o| o.outcome != Outcome::Ok) {
             let reason = (operation.error as usize).checked_sub(1).map(|error| &reasons[error]);
@@ -282,11 +282,12 @@ impl History {
                 None => drop(operations.insert(function.into(), 1)),
             }
         }
-        let failure = |((reason, outcome), operations): ((Option<&String>, &str), _)| {
+
+        let mut failures = Vec::new();
+        for ((reason, outcome), operations) in counts {
             let reason = reason.cloned().unwrap_or_default();
-            FailureReason { reason, outcome: outcome.into(), operations }
-        };
-        let mut failures: Vec<_> = counts.into_iter().map(failure).collect();
+            failures.push(FailureReason { reason, outcome: outcome.into(), operations });
+        }
         failures.shared_sort_by_key(|failure| Reverse(failure.count()));
         failures
     }
@@ -331,18 +332,18 @@ impl History {
     /// truncated.
     pub fn missing_end(&self) -> Option<String> {
         let is_unfinished = self.phase("drive").is_some() && self.phase("end").is_none();
-        let unfinished = if self.is_interrupted() {
-            Some("the run was interrupted".to_string())
-        } else {
-            is_unfinished.then(|| "the harness did not finish it".to_string())
-        };
-        let cut_off = self.cut_off.map(|line| {
-            format!(
+        let mut missing = Vec::new();
+        if self.is_interrupted() {
+            missing.push("the run was interrupted".to_string());
+        } else if is_unfinished {
+            missing.push("the harness did not finish it".to_string());
+        }
+        if let Some(line) = self.cut_off {
+            missing.push(format!(
                 "line {line} is truncated and was not checked; if it is complete, add a newline"
-            )
-        });
-        let missing: Vec<_> = unfinished.into_iter().chain(cut_off).collect();
-        (!missing.is_empty()).then(|| missing.join("; "))
+            ));
+        }
+        if missing.is_empty() { None } else { Some(missing.join("; ")) }
     }
 
     /// Returns the line of an event in its file, from 1.
@@ -434,7 +435,10 @@ impl<'a> View<'a> {
     /// The position of its completion, if its outcome is known.
     #[inline]
     pub fn completed(&self) -> Option<usize> {
-        (self.operation.completed != NEVER).then_some(self.operation.completed as usize)
+        match self.operation.completed {
+            NEVER => None,
+            position => Some(position as usize),
+        }
     }
 
     /// When it was invoked, in nanoseconds.
@@ -483,7 +487,7 @@ impl Lines {
     #[inline]
     pub(super) fn get(&self, event: usize) -> usize {
         let after = self.shifts.partition_point(|(first, _)| *first as usize <= event);
-        let shift = after.checked_sub(1).map_or(1, |last| self.shifts[last].1);
+        let shift = self.shifts[..after].last().map_or(1, |(_, shift)| *shift);
         (event as u32).wrapping_add(shift) as usize
     }
 }

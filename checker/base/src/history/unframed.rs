@@ -11,7 +11,7 @@ pub const UNFRAMED: &str = "unframed";
 /// Returns the rest of an error that has the mark.
 pub fn strip_unframed(error: &str) -> Option<&str> {
     let (mark, rest) = error.split_once(':').unwrap_or((error, ""));
-    (mark == UNFRAMED).then(|| rest.trim_start())
+    if mark == UNFRAMED { Some(rest.trim_start()) } else { None }
 }
 
 impl History {
@@ -46,7 +46,8 @@ impl History {
         self.errors().find(|error| strip_unframed(error) == Some(FORBIDDEN))?;
         Some(self.with_ends(|_, place, it| {
             let is_mismatch = self.unframed_error(place) == Some(FORBIDDEN);
-            (is_mismatch && it.outcome == Outcome::Fail).then_some((it.value, it.outcome))
+            let counts = is_mismatch && it.outcome == Outcome::Fail;
+            counts.then_some((it.value, it.outcome))
         }))
     }
 

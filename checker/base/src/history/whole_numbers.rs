@@ -6,11 +6,12 @@ impl History {
     /// Whether the numbers among the values are whole, and those that stand alone are all floats.
     #[doc(hidden)]
     pub fn has_whole_floats(&self) -> bool {
-        let all = self.recorded.iter().flat_map(|recorded| [recorded.argument, recorded.response]);
-        self.values.has_floats() && {
-            let numbers = Numbers::of(&self.values, all);
-            numbers.are_whole() && !numbers.has_integers
+        if !self.values.has_floats() {
+            return false;
         }
+        let all = self.recorded.iter().flat_map(|recorded| [recorded.argument, recorded.response]);
+        let numbers = Numbers::of(&self.values, all);
+        numbers.are_whole() && !numbers.has_integers
     }
 
     /// Takes `1.0` for `1` in all values.
@@ -19,16 +20,20 @@ impl History {
         for (operation, Recorded { argument, response }) in
             self.operations.iter_mut().zip(&mut self.recorded)
         {
-            let rounded = [operation.value, *argument, *response]
-                .map(|value| with_integers(&mut self.values, value));
-            let value = operation.value;
-            operation.value = match value {
-                _ if value == *argument => rounded[1],
-                _ if value == *response => rounded[2],
-                _ => rounded[0],
+            let new_value = with_integers(&mut self.values, operation.value);
+            let new_argument = with_integers(&mut self.values, *argument);
+            let new_response = with_integers(&mut self.values, *response);
+
+            // Equal lists may have several ids, so ids that were equal must stay so.
+            operation.value = if operation.value == *argument {
+                new_argument
+            } else if operation.value == *response {
+                new_response
+            } else {
+                new_value
             };
-            *argument = rounded[1];
-            *response = rounded[2];
+            *argument = new_argument;
+            *response = new_response;
         }
     }
 }
@@ -86,5 +91,6 @@ pub(super) fn with_integers(values: &mut Values, value: ValueId) -> ValueId {
 fn whole(values: &Values, value: ValueId) -> Option<i64> {
     let Shape::Number(number) = values.shape(value) else { return None };
     let number = number.as_f64()?;
-    (number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64).then_some(number as i64)
+    let is_exact = number.fract() == 0.0 && number.abs() < (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    is_exact.then_some(number as i64)
 }

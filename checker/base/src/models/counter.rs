@@ -49,7 +49,8 @@ impl SequentialSpecification for Counter {
     fn step(&self, sum: &i128, operation: &Operation) -> Option<i128> {
         match operation {
             Operation::Add(number) => Some(sum + i128::from(*number)),
-            Operation::Read(seen) => (*sum == i128::from(*seen)).then_some(*sum),
+            Operation::Read(seen) if *sum == i128::from(*seen) => Some(*sum),
+            Operation::Read(_) => None,
         }
     }
 

@@ -31,9 +31,11 @@ impl InitialValues {
     pub fn seen(history: &History, model: Model) -> Self {
         let mut states = states(history, model);
         states.retain(|key, state| operations(model, *key, state).is_ok());
-        let mut first = states.values();
-        let state = first.next().filter(|state| first.all(|other| other == *state)).cloned();
-        match state {
+
+        let mut others = states.values();
+        let first = others.next();
+        let common = first.filter(|first| others.all(|other| other == *first)).cloned();
+        match common {
             Some(state) => Self { all: Some(state), keys: BTreeMap::new() },
             None => {
                 let name = |(key, state)| (history.values().words(key), state);
@@ -103,7 +105,11 @@ struct Elements {
 
 impl Elements {
     fn insert(&mut self, key: ValueId, element: ValueId) {
-        if !element.is_structure() && self.all.insert((key, element)) {
+        if element.is_structure() {
+            return;
+        }
+        let is_new = self.all.insert((key, element));
+        if is_new {
             self.in_order.push((key, element));
         }
     }
@@ -141,10 +147,10 @@ fn each_change(
 
 /// Whether a new object is in this state.
 fn is_new(values: &Values, state: ValueId, model: Model) -> bool {
-    state == ValueId::NIL
-        || values.as_integer(state) == Some(0) && model.names("add")
-        || values.list(state).is_some_and(<[_]>::is_empty)
-        || values.as_text(state) == Some("")
+    let is_zero_counter = values.as_integer(state) == Some(0) && model.names("add");
+    let is_empty =
+        values.list(state).is_some_and(<[_]>::is_empty) || values.as_text(state) == Some("");
+    state == ValueId::NIL || is_zero_counter || is_empty
 }
 
 /// Visits what an operation says about the objects that it touched, in its order.
@@ -181,25 +187,37 @@ fn each_access_of_object(
         Some((element, result @ (ValueId::TRUE | ValueId::FALSE))) => (element, result),
         _ => (value, ValueId::NIL),
     };
-    let found = (result == ValueId::TRUE).then_some(FoundElement(element));
+    let was_found = result == ValueId::TRUE;
     let listed = || values.list(value).into_iter().flatten().copied();
     match view.f() {
         "read" | "get" => visit(Found(value)),
         "cas" => {
-            let old = values.pair(value).map(|(old, _)| Found(old));
-            old.into_iter().chain([Changed(ValueId::NIL)]).for_each(visit);
+            if let Some((old, _)) = values.pair(value) {
+                visit(Found(old));
+            }
+            visit(Changed(ValueId::NIL));
         }
         "dequeue" | "pop" | "peek" if value == ValueId::NIL => {}
         "dequeue" | "pop" | "peek" => visit(FoundElement(value)),
         "send" => visit(Changed(values.pair(value).map_or(value, |(_, sent)| sent))),
-        "poll" => listed().filter_map(|at| Some(FoundElement(values.pair(at)?.1))).for_each(visit),
-        "drain" => listed().map(FoundElement).for_each(visit),
-        "contains" => found.into_iter().for_each(visit),
-        "remove" => found.into_iter().chain([Changed(ValueId::NIL)]).for_each(visit),
-        "release" if model == Model::Mutex => {
-            [FoundHeld, Changed(ValueId::NIL)].into_iter().for_each(visit);
+        "poll" => {
+            for (_, polled) in listed().filter_map(|entry| values.pair(entry)) {
+                visit(FoundElement(polled));
+            }
         }
-        "txn" => {}
+        "drain" => listed().map(FoundElement).for_each(visit),
+        "contains" if was_found => visit(FoundElement(element)),
+        "remove" => {
+            if was_found {
+                visit(FoundElement(element));
+            }
+            visit(Changed(ValueId::NIL));
+        }
+        "release" if model == Model::Mutex => {
+            visit(FoundHeld);
+            visit(Changed(ValueId::NIL));
+        }
+        "contains" | "txn" => {}
         _ => visit(Changed(element)),
     }
 }

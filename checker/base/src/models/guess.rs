@@ -39,8 +39,8 @@ impl Model {
         match self {
             Self::Register | Self::CasRegister => {
                 let has_changes = history.functions().any(|f| f != "read");
-                (has_changes || !responses(history, "read").any(is_map))
-                    && !micro(&["r", "w", "append"])
+                let only_reads_maps = !has_changes && responses(history, "read").any(is_map);
+                !only_reads_maps && !micro(&["r", "w", "append"])
             }
             Self::MultiRegister => micro(&["read", "write"]),
             Self::ListAppend => micro(&["append"]),

@@ -43,16 +43,22 @@ impl InitialValues {
     pub fn add(&mut self, text: &str) -> Result<(), String> {
         let value = |text: &str| parse_value(text).unwrap_or_else(|| text.into());
         let again = |what: &str| Err(format!("{what} has more than one initial value"));
-        match text.split_once('=').filter(|_| parse_value(text).is_none()) {
-            Some((key, state)) => match self.keys.insert(key.into(), value(state)) {
-                None => Ok(()),
-                Some(_) => again(&format!("key {}", name(key))),
-            },
-            None => match self.all.replace(value(text)) {
-                None => Ok(()),
-                Some(_) => again("every key"),
-            },
+
+        // A JSON value may have a `=` within a string.
+        if let Some((key, state)) = text.split_once('=')
+            && parse_value(text).is_none()
+        {
+            let earlier = self.keys.insert(key.into(), value(state));
+            if earlier.is_some() {
+                return again(&format!("key {}", name(key)));
+            }
+        } else {
+            let earlier = self.all.replace(value(text));
+            if earlier.is_some() {
+                return again("every key");
+            }
         }
+        Ok(())
     }
 
     /// Returns the state of a key.
@@ -133,10 +139,21 @@ fn quoted(argument: String) -> String {
 fn keys(history: &History, model: Model) -> Vec<ValueId> {
     let mut met = FxHashSet::default();
     let mut keys = Vec::new();
+    let mut note = |key: ValueId| {
+        let is_new = met.insert(key);
+        if is_new {
+            keys.push(key);
+        }
+    };
     for operation in history.operations() {
-        let mut of_steps = steps(history, model, operation.value).map(|step| step.1).peekable();
-        let own = of_steps.peek().is_none().then_some(operation.key);
-        keys.extend(of_steps.chain(own).filter(|key| met.insert(*key)));
+        let mut has_steps = false;
+        for (_, key, _) in steps(history, model, operation.value) {
+            has_steps = true;
+            note(key);
+        }
+        if !has_steps {
+            note(operation.key);
+        }
     }
     keys
 }
@@ -148,7 +165,10 @@ pub(super) fn steps(
     txn: ValueId,
 ) -> impl Iterator<Item = (&str, ValueId, ValueId)> {
     let values = history.values();
-    let steps = values.list(txn).filter(|_| model.names("txn")).unwrap_or_default();
+    let steps = match values.list(txn) {
+        Some(steps) if model.names("txn") => steps,
+        _ => &[],
+    };
     steps.iter().filter_map(|step| match values.list(*step)? {
         // It names no key, but returns those of all logs.
         [f, _] if values.as_text(*f) == Some("poll") => None,
@@ -218,10 +238,12 @@ pub(super) fn operations(
 
 /// Joins writes of registers into one transaction.
 fn transaction(values: &Values, writes: &[EarlierOperation]) -> Vec<EarlierOperation> {
+    if writes.is_empty() {
+        return Vec::new();
+    }
     let steps: Vec<_> =
         writes.iter().map(|write| json!(["w", values.json(write.key), write.value])).collect();
-    let first = EarlierOperation { f: "txn", key: ValueId::NIL, value: steps.into() };
-    if writes.is_empty() { Vec::new() } else { vec![first] }
+    vec![EarlierOperation { f: "txn", key: ValueId::NIL, value: steps.into() }]
 }
 
 /// Checks the reads of transactions without what was there at first.
@@ -230,18 +252,21 @@ fn leave_out(history: &mut History, states: &[(ValueId, &Value)]) -> Result<(), 
     let impossible = values.impossible();
     let states = states.iter().map(|(key, state)| (*key, values.of(state))).collect();
     let beginning = Beginning { states, impossible };
+
     let mut checked = Vec::with_capacity(history.operations().len());
     for place in 0..history.operations().len() {
         let operation = history.operations()[place];
-        let value = beginning.without(history.values_mut(), operation.value, operation.outcome);
-        checked.push(value.map_err(|again| {
-            let line = history.view(place).line();
-let again = describe_value(&again);
-            format!(
-                "line {line}: {again} is written again, and was there at first, so a read of it has \
-                 two possible sources; --model multi-register can check such registers"
-            )
-        })?);
+        match beginning.without(history.values_mut(), operation.value, operation.outcome) {
+            Ok(value) => checked.push(value),
+            Err(again) => {
+                let line = history.view(place).line();
+                let again = describe_value(&again);
+                return Err(format!(
+                    "line {line}: {again} is written again, and was there at first, so a read of \
+                     it has two possible sources; --model multi-register can check such registers"
+                ));
+            }
+        }
     }
     history.check_by_values(checked);
     Ok(())
@@ -281,10 +306,11 @@ impl Beginning {
                 continue;
             };
             let is_read = matches!(values.as_text(f), Some("r" | "read"));
+            let may_have_written = !is_read && outcome != Outcome::Fail;
             if is_read && outcome == Outcome::Ok {
                 let seen = self.seen(values, state, value);
                 changed.push(values.push_list(&[f, key, seen]));
-            } else if !is_read && outcome != Outcome::Fail && holds(values, state, value) {
+            } else if may_have_written && holds(values, state, value) {
                 return Err(values.json(value));
             } else {
                 changed.push(*step);

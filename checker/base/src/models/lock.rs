@@ -47,12 +47,12 @@ impl SequentialSpecification for Lock {
     fn step(&self, state: &State, operation: &Operation) -> Option<State> {
         let State { is_held, token } = *state;
         match *operation {
-            Operation::Acquire(None) => (!is_held).then_some(State { is_held: true, token }),
-            Operation::Acquire(new) => {
-                // `None` is less than any token.
-                (!is_held && new > token).then_some(State { is_held: true, token: new })
-            }
-            Operation::Release => is_held.then_some(State { is_held: false, token }),
+            Operation::Acquire(_) if is_held => None,
+            Operation::Acquire(None) => Some(State { is_held: true, token }),
+            // `None` is less than any token.
+            Operation::Acquire(new) if new > token => Some(State { is_held: true, token: new }),
+            Operation::Release if is_held => Some(State { is_held: false, token }),
+            Operation::Acquire(_) | Operation::Release => None,
         }
     }
 

@@ -59,7 +59,8 @@ impl SequentialSpecification for MultiRegister {
             }
         }
         let transaction = transaction.done();
-        Ok((recorded.is_certain || !transaction.writes.is_empty()).then_some(transaction))
+        let has_consequence = recorded.is_certain || !transaction.writes.is_empty();
+        Ok(has_consequence.then_some(transaction))
     }
 
     fn new(certain: &[&Transaction], possible: &[&Transaction]) -> Self {
@@ -99,7 +100,7 @@ impl SequentialSpecification for MultiRegister {
             let new = self.seen_until(write).map(|_| *value);
             match (held.binary_search_by_key(key, |(key, _)| *key), *value == ValueId::NIL) {
                 (Ok(place), true) => drop(held.remove(place)),
-                (Ok(place), false) => held[place].1 = new,
+                (Ok(place), false) => held[place] = (*key, new),
                 (Err(_), true) => {}
                 (Err(place), false) => held.insert(place, (*key, new)),
             }
@@ -110,8 +111,11 @@ impl SequentialSpecification for MultiRegister {
     #[inline]
     fn allows(&self, state: &Self::State, transaction: &Transaction) -> bool {
         let holds = |key: ValueId| {
-            let place = state.held.binary_search_by_key(&key, |(key, _)| *key);
-            place.map_or(Some(ValueId::NIL), |place| state.held[place].1)
+            let Ok(place) = state.held.binary_search_by_key(&key, |(key, _)| *key) else {
+                return Some(ValueId::NIL);
+            };
+            let (_, value) = state.held[place];
+            value
         };
         let fits = |(key, seen): &(ValueId, ValueId)| holds(*key) == Some(*seen);
         !transaction.is_absurd && transaction.reads.iter().all(fits)
@@ -180,8 +184,10 @@ impl SequentialSpecification for MultiRegister {
 impl MultiRegister {
     /// Returns the last event that completes a read of this value, if there is any.
     fn seen_until(&self, held: &(ValueId, ValueId)) -> Option<u32> {
-        let possibly = self.possibly_seen.contains(held).then_some(NEVER);
-        possibly.or_else(|| self.seen.get(held).copied())
+        if self.possibly_seen.contains(held) {
+            return Some(NEVER);
+        }
+        self.seen.get(held).copied()
     }
 }
 

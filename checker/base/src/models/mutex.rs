@@ -37,8 +37,9 @@ impl SequentialSpecification for Mutex {
     #[inline]
     fn step(&self, held: &bool, operation: &Operation) -> Option<bool> {
         match operation {
-            Operation::Acquire => (!held).then_some(true),
-            Operation::Release => held.then_some(false),
+            Operation::Acquire if !*held => Some(true),
+            Operation::Release if *held => Some(false),
+            Operation::Acquire | Operation::Release => None,
         }
     }
 

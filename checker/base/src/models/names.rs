@@ -87,16 +87,20 @@ impl Model {
 
 /// Lists the operations of a model that have other names, with these and what they mean.
 fn aliases(model: Model) -> impl Iterator<Item = (&'static str, Meaning, &'static [&'static str])> {
-    let rows = TABLE.iter().filter(move |row| row.0.contains(&model) && model.names(row.1));
-    rows.map(|row| (row.1, row.2, row.3))
+    let rows =
+        TABLE.iter().filter(move |(models, own, ..)| models.contains(&model) && model.names(own));
+    rows.map(|&(_, own, meaning, others)| (own, meaning, others))
 }
 
 /// Returns the operation of the model that another name stands for, and what it means.
 pub fn meaning(model: Model, f: &str) -> Option<(&'static str, Meaning)> {
     let is_same = |name: &&str| name.eq_ignore_ascii_case(f);
     let capitalized = model.operations().iter().copied().find(is_same).filter(|own| *own != f);
-    let row = || aliases(model).find(|(_, _, others)| others.iter().any(is_same));
-    capitalized.map(|own| (own, Same)).or_else(|| row().map(|(own, meaning, _)| (own, meaning)))
+    if let Some(own) = capitalized {
+        return Some((own, Same));
+    }
+    let (own, meaning, _) = aliases(model).find(|(_, _, others)| others.iter().any(is_same))?;
+    Some((own, meaning))
 }
 
 /// Returns the name that a model has for an operation.
@@ -112,7 +116,9 @@ pub fn implies_value(model: Model, f: &str) -> bool {
 
 /// Lists the other names that a model reads.
 pub fn others(model: Model) -> impl Iterator<Item = &'static str> {
-    aliases(model).flat_map(|row| row.2.iter().copied()).filter(move |name| !model.names(name))
+    aliases(model)
+        .flat_map(|(_, _, others)| others.iter().copied())
+        .filter(move |name| !model.names(name))
 }
 
 /// Gives every operation the name that the model has for it.

@@ -37,24 +37,29 @@ impl<const LAST_IN_FIRST_OUT: bool> SequentialSpecification for Sequence<LAST_IN
     type Operation = Operation;
 
     fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
-        let [insert, take] =
-            if LAST_IN_FIRST_OUT { ["push", "pop"] } else { ["enqueue", "dequeue"] };
+        let insert = if LAST_IN_FIRST_OUT { "push" } else { "enqueue" };
+        let take = if LAST_IN_FIRST_OUT { "pop" } else { "dequeue" };
         let f = recorded.function;
         let value = recorded.value();
-        Ok(if f == insert && value == ValueId::NIL {
-            return Err(Unreadable("needs an element"));
-        } else if f == insert {
-            Some(Operation::Insert(value))
-        } else if f == take && !recorded.is_certain {
-            Some(Operation::TakeAny)
-        } else if (f == take || f == "peek") && recorded.is_certain && value == ValueId::NIL {
+        if f == insert {
+            if value == ValueId::NIL {
+                return Err(Unreadable("needs an element"));
+            }
+            return Ok(Some(Operation::Insert(value)));
+        }
+        if f != take && f != "peek" {
+            return Ok(None);
+        }
+
+        let found_nothing = recorded.is_certain && value == ValueId::NIL;
+        Ok(if found_nothing {
             Some(Operation::Empty)
-        } else if f == take {
-            Some(Operation::Take(value))
         } else if f == "peek" {
             recorded.seen(|| Operation::Peek(value))
+        } else if recorded.is_certain {
+            Some(Operation::Take(value))
         } else {
-            None
+            Some(Operation::TakeAny)
         })
     }
 
@@ -79,17 +84,19 @@ impl<const LAST_IN_FIRST_OUT: bool> SequentialSpecification for Sequence<LAST_IN
             Operation::TakeAny => next.is_some(),
             Operation::Empty => next.is_none(),
         };
-        legal.then(|| {
-            let mut state = state.clone();
-            match operation {
-                Operation::Insert(value) => state.push_back(*value),
-                Operation::Take(_) | Operation::TakeAny => {
-                    let _ = if LAST_IN_FIRST_OUT { state.pop_back() } else { state.pop_front() };
-                }
-                Operation::Peek(_) | Operation::Empty => {}
+        if !legal {
+            return None;
+        }
+
+        let mut state = state.clone();
+        match operation {
+            Operation::Insert(value) => state.push_back(*value),
+            Operation::Take(_) | Operation::TakeAny => {
+                let _ = if LAST_IN_FIRST_OUT { state.pop_back() } else { state.pop_front() };
             }
-            state
-        })
+            Operation::Peek(_) | Operation::Empty => {}
+        }
+        Some(state)
     }
 
     fn describe(&self, state: &VecDeque<ValueId>, values: &Values) -> String {

@@ -42,9 +42,11 @@ impl SequentialSpecification for Set {
     fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
         let value = recorded.value();
         let reported = recorded.truth();
-        let (element, result) = reported.map_or((value, None), |(element, reported)| {
-            (element, recorded.is_certain.then_some(reported))
-        });
+        let (element, result) = match reported {
+            Some((element, result)) if recorded.is_certain => (element, Some(result)),
+            Some((element, _)) => (element, None),
+            None => (value, None),
+        };
         Ok(match recorded.function {
             "add" => Some(Add(element, result)),
             "remove" => Some(Remove(element, result)),
@@ -102,19 +104,21 @@ impl SequentialSpecification for Set {
             Read(elements) => set[..] == elements[..],
             Add(_, None) | Remove(_, None) => true,
         };
-        legal.then(|| {
-            let mut set = set.clone();
-            match operation {
-                Add(element, _) => {
-                    if let Err(place) = set.binary_search(element) {
-                        set.insert(place, *element);
-                    }
+        if !legal {
+            return None;
+        }
+
+        let mut set = set.clone();
+        match operation {
+            Add(element, _) => {
+                if let Err(place) = set.binary_search(element) {
+                    set.insert(place, *element);
                 }
-                Remove(element, _) => set.retain(|other| other != element),
-                Contains(..) | Read(_) => {}
             }
-            set
-        })
+            Remove(element, _) => set.retain(|other| other != element),
+            Contains(..) | Read(_) => {}
+        }
+        Some(set)
     }
 
     fn describe(&self, set: &Vec<ValueId>, values: &Values) -> String {
@@ -137,11 +141,13 @@ impl SequentialSpecification for Set {
     /// The order of adds matters only to an observer between them.
     #[inline]
     fn is_useful(&self, to: &Vec<ValueId>, waiting: &Operation, _completes: bool) -> bool {
-        !self.only_grows
-            || match waiting {
-                Read(elements) => to.iter().all(|x| elements.binary_search(x).is_ok()),
-                other => Self::is_observer(other) && self.step(to, other).is_some(),
-            }
+        if !self.only_grows {
+            return true;
+        }
+        match waiting {
+            Read(elements) => to.iter().all(|x| elements.binary_search(x).is_ok()),
+            other => Self::is_observer(other) && self.step(to, other).is_some(),
+        }
     }
 
     #[inline]

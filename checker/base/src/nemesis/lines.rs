@@ -194,7 +194,9 @@ impl NodeLine {
     /// there was one.
     pub fn tolerate_failed_start(&mut self) -> bool {
         let failed = self.0.as_object_mut().and_then(|fields| fields.remove("did_not_start"));
-        failed.map(|failed| self.0["refused_damaged_data"] = failed).is_some()
+        let Some(failed) = failed else { return false };
+        self.0["refused_damaged_data"] = failed;
+        true
     }
 }
 
@@ -264,7 +266,7 @@ fn nodes(list: &Value) -> impl DoubleEndedIterator<Item = NodeLine<&Value>> {
 }
 
 fn node(value: &Value) -> Option<NodeLine<&Value>> {
-    (!value.is_null()).then_some(NodeLine(value))
+    if value.is_null() { None } else { Some(NodeLine(value)) }
 }
 
 fn nanoseconds(duration: Duration) -> u64 {

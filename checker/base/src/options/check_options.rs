@@ -28,7 +28,10 @@ impl CheckOptions {
     /// Adds the options of `stream` that [`Options`] lacks.
     #[doc(hidden)]
     pub fn with_stream(released: &Options, stream: StreamOptions) -> Self {
-        let named = stream.at_least_once.then(|| "delivery".to_string()).into_iter().collect();
+        let mut named = BTreeSet::new();
+        if stream.at_least_once {
+            named.insert("delivery".to_string());
+        }
         Self { released: released.clone(), compacted: stream.compacted, named }
     }
 

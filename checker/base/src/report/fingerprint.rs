@@ -109,7 +109,10 @@ pub fn without_detail(fingerprint: &str) -> &str {
 
 /// Returns the fingerprint of a crash with only its signal or exit code.
 pub fn status_only(fingerprint: &str) -> Option<&str> {
-    is_crash(fingerprint).then(|| before(without_detail(fingerprint), ", "))
+    if !is_crash(fingerprint) {
+        return None;
+    }
+    Some(before(without_detail(fingerprint), ", "))
 }
 
 /// Whether `name` is this fingerprint, as this release or an earlier one writes it.
@@ -153,15 +156,16 @@ fn push_mask(words: &mut Vec<String>) {
 /// Removes text in parentheses, which adds details.
 fn without_parentheses(text: &str) -> String {
     let mut depth = 0_usize;
-    let keep = |letter: &char| {
+    let mut kept = String::new();
+    for letter in text.chars() {
         match letter {
             '(' => depth += 1,
             ')' => depth = depth.saturating_sub(1),
-            _ => return depth == 0,
+            _ if depth == 0 => kept.push(letter),
+            _ => {}
         }
-        false
-    };
-    text.chars().filter(keep).collect()
+    }
+    kept
 }
 
 #[cfg(test)]

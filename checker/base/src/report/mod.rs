@@ -90,7 +90,10 @@ impl LoggedCrash {
         if fingerprint == self.line {
             return Some(&self.exit);
         }
-        (fingerprint == self.exit && self.fatal).then_some(&self.line)
+        if fingerprint == self.exit && self.fatal {
+            return Some(&self.line);
+        }
+        None
     }
 }
 

@@ -96,13 +96,12 @@ impl Rows {
         for (place, end) in self.infos.extract_if(.., |(place, _)| is_inferred(*place as usize)) {
             self.all[place as usize].operation.completed = end;
         }
-        let rows = self.all.iter_mut().enumerate();
-        for (_, row) in
-            rows.filter(|(place, row)| is_inferred(*place) && row.operation.completed != NEVER)
-        {
-            row.has_outcome = false;
-            row.operation.outcome = Outcome::Ok;
-            row.operation.error = NONE;
+        for (place, row) in self.all.iter_mut().enumerate() {
+            if is_inferred(place) && row.operation.completed != NEVER {
+                row.has_outcome = false;
+                row.operation.outcome = Outcome::Ok;
+                row.operation.error = NONE;
+            }
         }
     }
 }
@@ -151,6 +150,7 @@ impl History {
         let functions: Vec<_> = names.iter().map(|name| self.functions.id_or_other(name)).collect();
         self.infos.clone_from(&rows.infos);
         self.fields.truncate(rows.fields);
+
         let mut processes = Processes::of(rows);
         for (place, row) in rows.all.iter().enumerate() {
             let reading = read(&mut self.values, place, row);
@@ -166,7 +166,9 @@ impl History {
         self.infos.sort_unstable_by_key(|(_, event)| *event);
     }
 
-    fn complete(&mut self, place: usize, Reading { argument, completion, unused }: Reading) {
+    /// Gives an operation the values and the outcome that its row means.
+    fn complete(&mut self, place: usize, reading: Reading) {
+        let Reading { argument, completion, unused } = reading;
         let operation = &mut self.operations[place];
         let response = match completion {
             Completion::Ok(response) if operation.outcome != Outcome::Open => response,
@@ -174,17 +176,25 @@ impl History {
         };
         self.recorded[place] = Recorded { argument, response };
         operation.value = argument;
-        match completion {
-            _ if operation.outcome != Outcome::Ok => {}
-            Completion::Ok(ValueId::NIL) => operation.value = self.values.without_reads(argument),
-            Completion::Ok(response) => operation.value = response,
-            Completion::Fail => operation.outcome = Outcome::Fail,
-            Completion::Mismatch => {
-                operation.outcome = Outcome::Fail;
-                operation.error = self.errors.id_or_other(FORBIDDEN);
+
+        if operation.outcome == Outcome::Ok {
+            match completion {
+                Completion::Ok(ValueId::NIL) => {
+                    operation.value = self.values.without_reads(argument)
+                }
+                Completion::Ok(response) => operation.value = response,
+                Completion::Fail => operation.outcome = Outcome::Fail,
+                Completion::Mismatch => {
+                    operation.outcome = Outcome::Fail;
+                    operation.error = self.errors.id_or_other(FORBIDDEN);
+                }
+                Completion::Info => {
+                    operation.outcome = Outcome::Info;
+                    operation.completed = NEVER;
+                }
             }
-            Completion::Info => (operation.outcome, operation.completed) = (Outcome::Info, NEVER),
         }
+
         if unused != ValueId::NIL {
             let field = [self.values.text(OUTPUT), unused];
             self.fields.push((place as u32, self.values.push_map(&field)));

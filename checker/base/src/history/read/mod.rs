@@ -83,6 +83,7 @@ impl History {
     }
 }
 
+/// Chooses the reader for a form. An unknown form is tried as JSON lines.
 fn read_form(
     form: Option<Form>,
     input: Input,
@@ -131,7 +132,8 @@ fn read_json_lines(mut source: Source, path: &Path) -> Result<History, Error> {
         lines: 0,
         last_index: None,
     };
-    let width = 4 * rayon::current_num_threads();
+
+    let width = CHUNKS_PER_THREAD * rayon::current_num_threads();
     let mut ahead = source.chunks(width);
     while !ahead.is_empty() {
         let batch = std::mem::take(&mut ahead);
@@ -140,11 +142,15 @@ fn read_json_lines(mut source: Source, path: &Path) -> Result<History, Error> {
         paired?;
         ahead = read;
     }
+
     let Reader { mut pairing, continued, .. } = reader;
     let united = continued.apply(&mut pairing.history);
     united.map_err(|malformed| Error::Malformed { path: path.into(), malformed })?;
     Ok(pairing.history)
 }
+
+/// How many chunks of a batch each thread parses.
+const CHUNKS_PER_THREAD: usize = 4;
 
 /// Builds a history from chunks in order.
 struct Reader<'a> {
@@ -174,16 +180,21 @@ impl Reader<'_> {
             self.pairing.history.cut_off = Some(self.lines);
         }
         chunk.continued.iter().for_each(|(number, of)| self.continued.insert(*number, *of));
-        let wrong = chunk.pair(&mut self.pairing, lines);
-        wrong
-            .map_err(|malformed| Error::Malformed { path: path.clone(), malformed })?
-            .map_or(Ok(()), |(line, reason)| Err(Error::Line { path, line: lines + line, reason }))
+
+        match chunk.pair(&mut self.pairing, lines) {
+            Ok(None) => Ok(()),
+            Ok(Some((line, reason))) => Err(Error::Line { path, line: lines + line, reason }),
+            Err(malformed) => Err(Error::Malformed { path, malformed }),
+        }
     }
 
     /// Checks that the indexes of a chunk are greater than those before it.
     fn in_order(&mut self, chunk: &Chunk) -> Result<(), Error> {
         let Some((first, last)) = chunk.indexes else { return Ok(()) };
-        if let Some(before) = self.last_index.replace(last).filter(|before| first <= *before) {
+        let before = self.last_index.replace(last);
+        if let Some(before) = before
+            && first <= before
+        {
             let reason = format!("index {first} follows index {before}");
             let malformed = Malformed { line: self.lines + chunk.first_line, reason };
             return Err(Error::Malformed { path: self.path.to_path_buf(), malformed });

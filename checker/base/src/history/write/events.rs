@@ -36,17 +36,19 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                 let number = processes[place as usize];
                 let operation = history.view(place as usize);
                 let event = of_client(history, operation, position, recorded);
-                let continues = (event.event_type == EventType::Invoke
-                    && operation.process() != number)
-                    .then_some(operation.operation().process);
+                let is_continued =
+                    event.event_type == EventType::Invoke && operation.process() != number;
+                let continues = is_continued.then_some(operation.operation().process);
+
                 let is_last =
                     event.event_type.is_completion() || operation.outcome() == Outcome::Open;
                 let own = if is_last { fields.remove(&(place as usize)) } else { None };
                 let mut fields = own.unwrap_or_default();
                 fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
                 fields.retain(|name, _| !history.origin.is_mapped || !is_note(name));
-                let cause = operation.recorded_cause().filter(|_| is_last);
-                fields.extend(cause.map(|cause| (Cause::FIELD.into(), cause.name().into())));
+                if is_last && let Some(cause) = operation.recorded_cause() {
+                    fields.insert(Cause::FIELD.into(), cause.name().into());
+                }
                 Written {
                     event: Event { process: Process::Client(number), ..event },
                     continues,
@@ -108,36 +110,39 @@ fn of_client(history: &History, operation: View<'_>, position: usize, recorded: 
         Outcome::Fail => EventType::Fail,
         Outcome::Info | Outcome::Open => EventType::Info,
     };
-    let has_steps = |value| history.values().list(value).is_some();
-    let value = match recorded.response {
-        _ if begins => recorded.argument,
-        response
-            if operation.outcome() == Outcome::Ok
-                && response == ValueId::NIL
-                && !is_repeated(&operation) =>
-        {
-            response
-        }
-        // An operation of unknown outcome may have a part of its results.
-        response if operation.outcome() == Outcome::Info && has_steps(response) => response,
-        _ => operation.id(),
+    let value = if begins {
+        recorded.argument
+    } else {
+        completion_value(history, &operation, recorded.response)
     };
     let value = history.values().json(value);
-    let key = operation.operation().key;
-    let key = history.values().json(key);
+    let key = history.values().json(operation.operation().key);
+    let node = if begins { operation.node() } else { operation.last_node() };
+    let error = if begins { None } else { operation.error() };
     Event {
         index: position as u64,
         time: history.time(position),
         process: Process::Client(operation.process()),
         event_type,
         f: operation.f().into(),
-        key: (!key.is_null()).then_some(key),
+        key: if key.is_null() { None } else { Some(key) },
         value,
-        node: if begins { operation.node() } else { operation.last_node() }.map(str::to_string),
-        error: operation.error().filter(|_| !begins).map(str::to_string),
+        node: node.map(str::to_string),
+        error: error.map(str::to_string),
         fault: None,
         stage: None,
     }
+}
+
+/// Returns the value that is written on the completion of an operation.
+fn completion_value(history: &History, operation: &View<'_>, response: ValueId) -> ValueId {
+    let keeps_response = match operation.outcome() {
+        Outcome::Ok => response == ValueId::NIL && !is_repeated(operation),
+        // An operation of unknown outcome may have a part of its results.
+        Outcome::Info => history.values().list(response).is_some(),
+        Outcome::Fail | Outcome::Open => false,
+    };
+    if keeps_response { response } else { operation.id() }
 }
 
 /// Whether a completion without a value repeats the argument, as other checkers expect. For any

@@ -14,17 +14,20 @@ pub(super) fn jepsen(event: &Event, out: &mut dyn Write) -> Result<(), EventErro
     }
     let error = event.error.as_deref();
     // Old versions of Jepsen put this error in the place of the value.
-    let in_place = (error == Some("timed-out")).then(|| ":timed-out".to_string());
-    let in_place = in_place.filter(|_| event.process != Process::Nemesis);
-    let rest = error.filter(|_| in_place.is_none());
-    let rest = rest.map_or_else(String::new, |error| format!("\t{}", name(error)));
+    let is_error_in_value = error == Some("timed-out") && event.process != Process::Nemesis;
+    let value = if is_error_in_value { ":timed-out".to_string() } else { value_text(&event.value) };
+    let rest = match error {
+        Some(error) if !is_error_in_value => format!("\t{}", name(error)),
+        _ => String::new(),
+    };
+
     writeln!(
         out,
         "INFO  jepsen.util - {}\t{}\t{}\t{}{rest}",
         process(event.process),
         event_type(event.event_type),
         name(&event.f),
-        in_place.unwrap_or_else(|| value_text(&event.value)),
+        value,
     )?;
     Ok(())
 }
@@ -36,6 +39,7 @@ pub(super) fn porcupine(event: &Event, out: &mut dyn Write) -> Result<(), EventE
         let ended = event_type(event.event_type);
         return Err(EventError::Unsupported(format!("an operation that ended {ended}")));
     }
+
     let begins = event.event_type == EventType::Invoke;
     let key = match &event.key {
         Some(Value::String(key)) => quoted(key),

@@ -122,11 +122,16 @@ impl<'a> Collector<'a> {
                 partial.split();
             }
         }
+
         let next = self.last_index.map_or(0, |last| last.saturating_add(1));
         let index = partial.index.unwrap_or(next);
-        if let Some(last) = self.last_index.replace(index).filter(|last| index <= *last) {
+        let last = self.last_index.replace(index);
+        if let Some(last) = last
+            && index <= last
+        {
             return Err(self.malformed(place, &format!("index {index} follows index {last}")));
         }
+
         let time = partial.time.unwrap_or(NO_TIME);
         if let (Some(Process::Client(number)), Some(process)) = (partial.process, partial.continues)
         {
@@ -141,7 +146,10 @@ impl<'a> Collector<'a> {
     /// Adds an operation: its begin, and its end if it has one.
     pub(crate) fn push_operation(&mut self, begin: Line, end: Option<Line>) {
         self.order.has_operations = true;
-        [Some(begin), end].into_iter().flatten().for_each(|line| self.push_call(line));
+        self.push_call(begin);
+        if let Some(end) = end {
+            self.push_call(end);
+        }
     }
 
     /// Adds a call, or a return with its output.
@@ -212,9 +220,10 @@ impl<'a> Collector<'a> {
         let parts: [fn(&mut Collected) -> &mut ValueId; 3] =
             [|line| &mut line.event.key, |line| &mut line.event.value, |line| &mut line.fields];
         let values = &mut self.pairing.history.values;
-        for part in
-            parts.into_iter().take(if self.has_floats && values.has_floats() { 3 } else { 0 })
-        {
+        if !self.has_floats || !values.has_floats() {
+            return;
+        }
+        for part in parts {
             let numbers = Numbers::of(values, self.events.iter_mut().map(|line| *part(line)));
             if numbers.are_whole() {
                 self.events.iter_mut().map(part).for_each(|id| *id = with_integers(values, *id));
@@ -222,7 +231,9 @@ impl<'a> Collector<'a> {
         }
     }
 
-    fn add(&mut self, Line { event, others, has_outcome, place }: Line) -> Result<(), Error> {
+    /// Interns an event, and keeps it until the end of the file.
+    fn add(&mut self, line: Line) -> Result<(), Error> {
+        let Line { event, others, has_outcome, place } = line;
         let time = event.time;
         let History { values, functions, nodes, errors, .. } = &mut self.pairing.history;
         let fields = if others.is_empty() { ValueId::NIL } else { values.of(&others.into()) };
@@ -240,16 +251,20 @@ impl<'a> Collector<'a> {
         Ok(())
     }
 
+    /// Keeps an event of the nemesis, and returns a placeholder whose process is its index.
     fn nemesis(&mut self, event: Event) -> ClientEvent {
         let event_type = event.event_type;
         self.nemesis.push(Some(event));
-        let process = self.nemesis.len() as u32 - 1;
-        let key = ValueId::NIL;
-        let value = ValueId::NIL;
-        let function = NONE;
-        let node = NONE;
-        let error = NONE;
-        ClientEvent { time: 0, process, key, value, event_type, function, node, error }
+        ClientEvent {
+            time: 0,
+            process: self.nemesis.len() as u32 - 1,
+            key: ValueId::NIL,
+            value: ValueId::NIL,
+            event_type,
+            function: NONE,
+            node: NONE,
+            error: NONE,
+        }
     }
 
     /// Notes that the file ends within an event.
@@ -288,14 +303,17 @@ impl<'a> Collector<'a> {
         {
             return Err(self.no_event(place, "missing field `process`"));
         }
+
         self.unite_whole_numbers();
         self.split_tuples();
         self.name_timeouts();
+
         let events = std::mem::take(&mut self.events);
         let ordered = std::mem::take(&mut self.order).apply(events);
         let (events, continued) =
             ordered.map_err(|(place, reason)| self.malformed(place, &reason))?;
         let has_outcomes = self.pair(events)?;
+
         let mut history = self.pairing.history;
         let malformed = |malformed| Error::Malformed { path: self.path.into(), malformed };
         continued.apply(&mut history).map_err(malformed)?;
@@ -312,8 +330,12 @@ impl<'a> Collector<'a> {
         let mut has_outcomes = Vec::new();
         for Collected { event, fields, has_outcome, place } in events {
             let line = place.line as usize;
-            let nemesis = self.nemesis.get_mut(event.process as usize);
-            let taken = match nemesis.filter(|_| event.function == NONE).and_then(Option::take) {
+            let nemesis = if event.function == NONE {
+                self.nemesis.get_mut(event.process as usize).and_then(Option::take)
+            } else {
+                None
+            };
+            let taken = match nemesis {
                 Some(nemesis) => {
                     self.pairing.take_nemesis(Event { time: event.time, ..nemesis }, line)
                 }
@@ -334,20 +356,24 @@ impl<'a> Collector<'a> {
             Tuples::Values => false,
             Tuples::Detect => !self.has_tagged_tuple && self.may_be_tuples && self.must_be_tuples,
         };
+        if !are_tuples {
+            return;
+        }
+
         let values = &self.pairing.history.values;
         let mut keys = FxHashMap::default();
-        for Collected { event, .. } in
-            self.events.iter_mut().filter(|line| are_tuples && line.is_client())
-        {
-            let pair = values.pair(event.value).filter(|_| event.key == ValueId::NIL);
-            if let Some((key, value)) = pair.filter(|(key, _)| is_key(values, *key)) {
+        for Collected { event, .. } in self.events.iter_mut().filter(|line| line.is_client()) {
+            if event.key == ValueId::NIL
+                && let Some((key, value)) = values.pair(event.value)
+                && is_key(values, key)
+            {
                 event.key = key;
                 event.value = value;
             }
             // A completion without a value has lost its key with it.
-            let invoked =
-                keys.insert(event.process, event.key).filter(|_| event.event_type.is_completion());
-            if (event.key, event.value) == (ValueId::NIL, ValueId::NIL) {
+            let invoked = keys.insert(event.process, event.key);
+            let is_blank = event.key == ValueId::NIL && event.value == ValueId::NIL;
+            if is_blank && event.event_type.is_completion() {
                 event.key = invoked.unwrap_or_default();
             }
         }
@@ -359,7 +385,9 @@ impl<'a> Collector<'a> {
         let Some(timed_out) = values.known_text(b"timed-out") else { return };
         for Collected { event, .. } in &mut self.events {
             let ended = matches!(event.event_type, EventType::Fail | EventType::Info);
-            if ended && event.function != NONE && event.error == NONE && event.value == timed_out {
+            let is_of_client = event.function != NONE;
+            let has_error_as_value = event.error == NONE && event.value == timed_out;
+            if ended && is_of_client && has_error_as_value {
                 event.value = ValueId::NIL;
                 event.error = errors.id_or_other("timed-out");
             }

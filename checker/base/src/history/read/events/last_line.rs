@@ -27,7 +27,7 @@ impl LastWord {
     pub(crate) fn of_failure(failure: Option<(&str, &str)>) -> Option<Self> {
         let (f, error) = failure?;
         let is_cas = matches!(f, "cas" | "compare-and-set" | "compare_and_set");
-        (is_cas && may_become_mismatch(error)).then_some(Self::CutOff)
+        if is_cas && may_become_mismatch(error) { Some(Self::CutOff) } else { None }
     }
 
     /// Whether the last line is whole, as far as the lines above it show.
@@ -75,6 +75,7 @@ fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> b
     if last.is_completion() && begin.is_some_and(is_same) {
         return true;
     }
+
     let f = |line: &Collected| history.functions.name(line.event.function).unwrap_or_default();
     let is_longer = |value: &ValueId| {
         let longer = self::word(history, *value);
@@ -84,9 +85,10 @@ fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> b
         let elements = history.values.list(event.value).unwrap_or_default();
         is_longer(&event.value) || elements.iter().any(is_longer)
     };
-    clients().any(|above| is_same(above) && stores(f(above)))
-        && clients().all(|above| READS.contains(&f(above)) || stores(f(above)))
-        && !clients().any(goes_on)
+    let was_stored = clients().any(|above| is_same(above) && stores(f(above)));
+    let only_reads_and_stores =
+        clients().all(|above| READS.contains(&f(above)) || stores(f(above)));
+    was_stored && only_reads_and_stores && !clients().any(goes_on)
 }
 
 /// Returns a number or a text as written. Every other value shows its end.

@@ -46,7 +46,8 @@ pub(crate) struct Order {
 
 impl Order {
     /// Takes note of the next event.
-    pub(crate) fn see(&mut self, Collected { event, .. }: &Collected) {
+    pub(crate) fn see(&mut self, collected: &Collected) {
+        let event = &collected.event;
         if event.time != NO_TIME {
             self.backwards = self.backwards.max(self.latest.saturating_sub(event.time));
             self.latest = self.latest.max(event.time);
@@ -61,17 +62,22 @@ impl Order {
 
     /// Puts the events in order, with times that never decrease.
     pub(crate) fn apply(self, events: Vec<Collected>) -> Result<Ordered, Misplaced> {
-        let is_disordered = self.backwards > JITTER_NS
-            || (self.backwards > 0 && (self.has_exact_times || are_grouped_by_client(&events)));
+        let is_disordered = match self.backwards {
+            0 => false,
+            1..=JITTER_NS => self.has_exact_times || are_grouped_by_client(&events),
+            _ => true,
+        };
         if self.has_operations || is_disordered {
             return self.by_times(events);
         }
         Ok((raised(events), self.continued))
     }
 
+    /// Sorts the events by their times, and gives overlapping operations processes of their own.
     fn by_times(&self, mut events: Vec<Collected>) -> Result<Ordered, Misplaced> {
         complete_times(&mut events)?;
         let operations = Operations::of(&events, self.has_operations)?;
+
         let mut places: Vec<_> = (0..events.len() as u32).collect();
         let tie = |place: &u32| {
             let collected = &events[*place as usize];
@@ -81,6 +87,7 @@ impl Order {
         };
         let time = |place: &u32| events[*place as usize].event.time;
         places.par_sort_by(|a, b| time(a).cmp(&time(b)).then_with(|| tie(a).cmp(&tie(b))));
+
         let first = places.first().map_or(0, |first| events[*first as usize].event.time);
         let start = if self.has_operations && first > SINCE_1970_NS { first } else { 0 };
         let mut processes = Processes::new(operations);
@@ -113,9 +120,17 @@ fn raised(mut events: Vec<Collected>) -> Vec<Collected> {
 fn are_grouped_by_client(events: &[Collected]) -> bool {
     let mut clients = HashSet::new();
     let mut last = None;
-    events.iter().filter(|collected| collected.is_client()).all(|Collected { event, .. }| {
-        last.replace(event.process) == Some(event.process) || clients.insert(event.process)
-    })
+    for Collected { event, .. } in events.iter().filter(|collected| collected.is_client()) {
+        if last == Some(event.process) {
+            continue;
+        }
+        last = Some(event.process);
+        let is_new = clients.insert(event.process);
+        if !is_new {
+            return false;
+        }
+    }
+    true
 }
 
 /// Gives faults without a time that of the line above. Every event of a client needs its own.

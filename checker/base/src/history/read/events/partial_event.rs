@@ -100,7 +100,10 @@ impl PartialEvent {
 
     /// Returns the function of an operation that failed, and why it did.
     pub(crate) fn failure(&self) -> Option<(&str, &str)> {
-        let f = self.f.as_deref().filter(|_| self.event_type == Some(EventType::Fail))?;
+        if self.event_type != Some(EventType::Fail) {
+            return None;
+        }
+        let f = self.f.as_deref()?;
         Some((f, self.error.as_deref().unwrap_or_default()))
     }
 
@@ -116,7 +119,8 @@ impl PartialEvent {
     pub(crate) fn may_be_tuple(&self) -> bool {
         let is_silent = self.value.is_null()
             && matches!(self.event_type, Some(EventType::Fail | EventType::Info));
-        self.key.is_none() && (is_silent || self.tuple().is_some())
+        let value_fits = is_silent || self.tuple().is_some();
+        self.key.is_none() && value_fits
     }
 
     /// Whether the value must be a key with a value: a read is invoked without a value.
@@ -155,19 +159,20 @@ impl PartialEvent {
             value: self.value,
             node: self.node,
             error: self.error,
-            fault: self.fault.filter(|_| is_nemesis),
-            stage: self.stage.filter(|_| is_nemesis),
+            fault: if is_nemesis { self.fault } else { None },
+            stage: if is_nemesis { self.stage } else { None },
         })
     }
 }
 
 /// Reads an index or a time. Jepsen writes -1 for one that it does not know.
 fn whole(name: &str, value: &Value) -> Result<Option<u64>, String> {
-    match (value, number::natural(value)) {
-        (Value::Null, _) => Ok(None),
-        _ if value.as_f64() == Some(-1.0) => Ok(None),
-        (_, Some(number)) => Ok(Some(number)),
-        (other, None) => Err(format!("`{name}` must be an integer, not {other}")),
+    if value.is_null() || value.as_f64() == Some(-1.0) {
+        return Ok(None);
+    }
+    match number::natural(value) {
+        Some(number) => Ok(Some(number)),
+        None => Err(format!("`{name}` must be an integer, not {value}")),
     }
 }
 
@@ -193,5 +198,5 @@ fn event_type(value: &Value) -> Result<EventType, String> {
 }
 
 fn text(value: Value) -> Option<String> {
-    (!value.is_null()).then(|| words(value))
+    if value.is_null() { None } else { Some(words(value)) }
 }

@@ -36,6 +36,7 @@ struct Span {
 const UNKNOWN: u64 = u64::MAX;
 
 impl Operations {
+    /// Pairs the events of each client. `are_whole` says that each line is a whole operation.
     pub(super) fn of(events: &[Collected], are_whole: bool) -> Result<Self, Misplaced> {
         let mut operations = Self::default();
         let mut open = FxHashMap::default();
@@ -54,10 +55,12 @@ impl Operations {
             }
             let operation = open.get(&event.process).copied().unwrap_or(0);
             operations.of_events.push(operation);
+
             let process = if are_whole { operation } else { event.process };
             let alone = ClientEvent { time: 0, process, value: ValueId::NIL, ..*event };
             let taken = rules.take(&alone, ValueId::NIL, place.line as usize);
             taken.map_err(|wrong| (*place, wrong.reason))?;
+
             let span = &mut operations.all[operation as usize];
             if event.time < span.begin {
                 let end = event.time;
@@ -68,10 +71,12 @@ impl Operations {
                 span.end = event.time;
             }
         }
+
         let mut latest = FxHashMap::default();
         operations.are_in_order = operations.all.iter().all(|span| {
             let time = (span.begin, span.end);
-            latest.insert(span.client, time) <= Some(time)
+            let previous = latest.insert(span.client, time);
+            previous <= Some(time)
         });
         Ok(operations)
     }
@@ -88,8 +93,10 @@ impl Operations {
         let follows = |last: &Span, next: &Span| {
             // Of two that took no time, only the lines can show which was first.
             let is_reported = are_in_order || last.begin != next.end;
-            is_reported && (last.end == UNKNOWN || last.end <= next.begin)
+            let overlaps = last.end != UNKNOWN && last.end > next.begin;
+            is_reported && !overlaps
         };
+
         let mut sessions = Vec::new();
         let mut spans: Vec<_> = self.all.iter_mut().collect();
         spans.sort_by_key(|span| span.client);

@@ -22,6 +22,9 @@ pub(crate) const CHUNK_BYTES: u64 = 1 << 20;
 /// How many bytes to read at a time to find the end of a line.
 const STRIDE: usize = 64 << 10;
 
+/// The usual length of a line, from which the number of events of a chunk is estimated.
+const USUAL_LINE_BYTES: usize = 80;
+
 /// Splits an input into chunks.
 pub(crate) struct Source {
     input: Input,
@@ -113,7 +116,7 @@ fn next_lines(
         let from = text.len();
         let length = stream.take(CHUNK_BYTES).read_to_end(&mut text)?;
         if (length as u64) < CHUNK_BYTES {
-            return Ok((!text.is_empty()).then_some((text, true)));
+            return Ok(if text.is_empty() { None } else { Some((text, true)) });
         }
         if let Some(newline) = memchr::memrchr(b'\n', &text[from..]) {
             *rest = text.split_off(from + newline + 1);
@@ -159,7 +162,7 @@ enum LineError {
 impl Chunk {
     fn parse(bytes: &[u8], is_last: bool) -> Self {
         let mut chunk = Self::default();
-        chunk.events.reserve(bytes.len() / 80);
+        chunk.events.reserve(bytes.len() / USUAL_LINE_BYTES);
         let mut rest = bytes;
         while !rest.is_empty() && chunk.wrong.is_none() {
             let end = memchr::memchr(b'\n', rest);
@@ -172,9 +175,11 @@ impl Chunk {
         chunk
     }
 
+    /// Parses a line: with the fast parser if it can, and else with serde.
     fn line(&mut self, line: &[u8], may_be_torn: bool) {
         if let Some((index, event)) = line::event(line, &mut self.tables) {
-            if self.in_order(index) {
+            let is_in_order = self.note_index(index);
+            if is_in_order {
                 if let Some(fields) = self.tables.take_fields() {
                     self.fields.push((self.events.len(), fields));
                 }
@@ -210,7 +215,8 @@ impl Chunk {
     }
 
     fn event(&mut self, event: Event) {
-        if !self.in_order(event.index) {
+        let is_in_order = self.note_index(event.index);
+        if !is_in_order {
             return;
         }
         if event.process == Process::Nemesis {
@@ -224,12 +230,14 @@ impl Chunk {
         }
     }
 
-    fn in_order(&mut self, index: u64) -> bool {
-        if self.indexes.is_none() {
+    /// Notes the index of the next event. Returns whether it is greater than the last.
+    fn note_index(&mut self, index: u64) -> bool {
+        let Some((first, last)) = self.indexes else {
             self.first_line = self.lines;
-        }
-        let (first, last) = self.indexes.map_or((index, None), |(first, last)| (first, Some(last)));
-        if let Some(last) = last.filter(|last| index <= *last) {
+            self.indexes = Some((index, index));
+            return true;
+        };
+        if index <= last {
             let reason = format!("index {index} follows index {last}");
             self.wrong = Some((self.lines, LineError::Malformed(reason)));
             return false;
@@ -259,6 +267,7 @@ impl Chunk {
             line += 1;
             line
         };
+
         let mut fields = self.fields.into_iter().peekable();
         let count = self.events.len();
         for (place, event) in self.events.into_iter().enumerate() {
@@ -273,6 +282,7 @@ impl Chunk {
             assert!(before <= count);
             pairing.take_nemesis(event, next_line())?;
         }
+
         match self.wrong {
             Some((line, LineError::Malformed(reason))) => {
                 Err(Malformed { line: lines + line, reason })

@@ -27,6 +27,9 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The line that names the columns is one of the first: a title may stand above it.
 const HEAD_LINES_MAX: usize = 20;
 
+/// A line with fewer names is not taken for the head of a table with unknown columns.
+const COLUMNS_MIN: usize = 3;
+
 /// The names of the columns.
 #[derive(Debug)]
 pub(crate) struct Head {
@@ -47,8 +50,11 @@ impl Head {
             SEPARATORS.iter().filter_map(move |separator| Self::of(text, *separator, line, map))
         });
         let mut heads: Vec<_> = heads.collect();
+        if heads.is_empty() {
+            return None;
+        }
         let whole = heads.iter().position(|head| head.missing().is_none()).unwrap_or(0);
-        (!heads.is_empty()).then(|| heads.swap_remove(whole))
+        Some(heads.swap_remove(whole))
     }
 
     /// Says which column an operation lacks.
@@ -67,20 +73,24 @@ impl Head {
         }
     }
 
+    /// Reads a line as the names of the columns; nothing if they do not describe operations.
     fn of(text: &[u8], separator: u8, line: u64, map: &FieldMap) -> Option<Self> {
         let row = table(text, separator).into_records().next()?.ok()?;
         let names: Vec<_> = row.iter().map(|name| name.trim().to_string()).collect();
         let fields = Rc::new(Fields::of(names.iter().map(String::as_str), map));
+
         let has = |wanted: &&str| names.iter().any(|name| map.in_event(name) == Some(wanted));
-        let has_events = ["process", "type", "f"].iter().all(has)
-            || (!fields.has(Role::Begin)
-                && !fields.has(Role::End)
-                && Calls::may_be_in(&names, map));
+        let has_jepsen_events = ["process", "type", "f"].iter().all(has);
+        let has_interval = fields.has(Role::Begin) || fields.has(Role::End);
+        let may_have_calls = || !has_interval && Calls::may_be_in(&names, map);
+        let has_events = has_jepsen_events || may_have_calls();
+
         let has_time =
             [Role::Begin, Role::End, Role::Duration].iter().any(|role| fields.has(*role));
-        let is_head = fields.has(Role::Function) && (has_time || fields.has(Role::Client));
+        let has_time_or_client = has_time || fields.has(Role::Client);
+        let is_head = fields.has(Role::Function) && has_time_or_client;
         let head = Self { separator, line, names, fields, has_events };
-        (is_head || head.missing().is_none()).then_some(head)
+        if is_head || head.missing().is_none() { Some(head) } else { None }
     }
 
     /// Says what of a row may be missing if the file ends behind it.
@@ -111,6 +121,7 @@ pub(crate) fn read(
         let reason = format!("the table has no column for {missing}");
         return Err(events.no_event(Place::row(head.line), &reason));
     }
+
     let mut entries = Entries::new(events.field_map());
     head.names.iter().for_each(|name| events.see_field(name));
     let mut thousands = Thousands::default();
@@ -131,7 +142,10 @@ pub(crate) fn read(
         }
         Ok(())
     })?;
-    cut_off.into_iter().for_each(|place| events.cut_off(place));
+
+    if let Some(place) = cut_off {
+        events.cut_off(place);
+    }
     if let Some((place, reason)) = thousands.finish() {
         return Err(events.no_event(place, &reason));
     }
@@ -157,18 +171,24 @@ pub(crate) fn each_row(
         if !next.map_err(|error| Error::Io { path: path.into(), source: error.into() })? {
             return Ok(None);
         }
+
         let seen = seen.get();
         let end = rows.position().byte();
-        let open = seen.open().filter(|_| end == seen.bytes);
-        let is_cut_off = end == seen.bytes && (seen.last != b'\n' || open.is_some());
+        let is_last = end == seen.bytes;
+        let open = if is_last { seen.open() } else { None };
+        let lacks_newline = is_last && seen.last != b'\n';
+        let is_cut_off = lacks_newline || open.is_some();
         // The reader reports where a row ends, and skips blank lines before it.
         let within = row.as_slice().matches('\n').count() as u64;
         let line = rows.position().line() - u64::from(!is_cut_off) - within;
-        if let Some(line) = seen.unclosed(end).or_else(|| open.filter(|_| within > 0)) {
+
+        let open_across_lines = if within > 0 { open } else { None };
+        if let Some(line) = seen.unclosed(end).or(open_across_lines) {
             let reason = "a quoted cell begins on this line, and is never closed: add the closing \
                           quote, or remove the line if the file is truncated";
             return Err(no_event(path, Place::row(line), reason));
         }
+
         if line <= head || row.iter().all(|cell| cell.trim().is_empty()) {
             continue;
         }
@@ -186,9 +206,11 @@ pub(crate) fn any_head(text: &str) -> Option<((u8, u64), Vec<String>)> {
     let lines = text.lines().take(HEAD_LINES_MAX).zip(1..);
     lines.filter(|(text, _)| !text.starts_with("# ")).find_map(|(text, line)| {
         let split = |by| Some((by, table(text.as_bytes(), by).into_records().next()?.ok()?));
-        let (by, row) = SEPARATORS.into_iter().filter_map(split).max_by_key(|it| it.1.len())?;
+        let (by, row) =
+            SEPARATORS.into_iter().filter_map(split).max_by_key(|(_, row)| row.len())?;
         let names: Vec<_> = row.iter().map(|name| name.trim().to_string()).collect();
-        (names.iter().filter(|name| !name.is_empty()).count() >= 3).then_some(((by, line), names))
+        let is_head = names.iter().filter(|name| !name.is_empty()).count() >= COLUMNS_MIN;
+        is_head.then_some(((by, line), names))
     })
 }
 
@@ -196,6 +218,7 @@ fn table<R: Read>(input: R, separator: u8) -> Reader<R> {
     ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(input)
 }
 
+/// Adds a row as an operation or as an event.
 fn take(
     head: &Head,
     row: &StringRecord,
@@ -223,7 +246,11 @@ fn take(
 /// How a table spells `null`, `true` and `false` among its values. With two spellings, it is
 /// unknown if they are one value.
 #[derive(Debug, Default)]
-struct Spellings([Option<String>; 3]);
+struct Spellings {
+    of_null: Option<String>,
+    of_false: Option<String>,
+    of_true: Option<String>,
+}
 
 impl Spellings {
     fn see(&mut self, head: &Head, row: &StringRecord) -> Result<(), String> {
@@ -232,8 +259,9 @@ impl Spellings {
         let values = row.iter().enumerate().filter(|(place, _)| is_value(*place));
         for cell in values.map(|(_, cell)| cell.trim()).filter(|cell| !cell.is_empty()) {
             let known = match value(cell) {
-                Value::Null => &mut self.0[0],
-                Value::Bool(truth) => &mut self.0[1 + usize::from(truth)],
+                Value::Null => &mut self.of_null,
+                Value::Bool(false) => &mut self.of_false,
+                Value::Bool(true) => &mut self.of_true,
                 _ => continue,
             };
             let first = known.get_or_insert_with(|| cell.to_string());

@@ -36,8 +36,10 @@ const FORMS: [Recogniser; 6] = [
     |text, _| is_edn(text).then_some(Form::Edn),
     |text, _| text.starts_with(b"[").then_some(Form::Objects),
     |text, map| {
-        text.starts_with(b"{")
-            .then(|| if map.is_empty() { of_objects(text) } else { Form::Objects })
+        if !text.starts_with(b"{") {
+            return None;
+        }
+        Some(if map.is_empty() { of_objects(text) } else { Form::Objects })
     },
     |text, _| log::is_operation(text).then_some(Form::JepsenText),
     |text, _| log::is_log(text).then_some(Form::JepsenLog),
@@ -52,7 +54,7 @@ impl Form {
     }
 }
 
-/// Field names begin with a colon in EDN, and with a quote in JSON.
+/// Whether a text is EDN. Field names begin with a colon in EDN, and with a quote in JSON.
 fn is_edn(text: &[u8]) -> bool {
     match text.first() {
         Some(b';' | b'(') => true,
@@ -72,7 +74,7 @@ fn is_edn(text: &[u8]) -> bool {
     }
 }
 
-/// Objects of which each line has an index and a time are our own.
+/// Distinguishes native JSON lines, which each have an index and a time, from other objects.
 fn of_objects(text: &[u8]) -> Form {
     let (line, is_complete) = match memchr::memchr(b'\n', text) {
         Some(end) => (&text[..end], true),
@@ -84,8 +86,8 @@ fn of_objects(text: &[u8]) -> Form {
             let has_floats = ["index", "time", "process"]
                 .iter()
                 .any(|name| event.get(*name).is_some_and(Value::is_f64));
-            is_known(event.get("index"))
-                && is_known(event.get("time"))
+            let has_index_and_time = is_known(event.get("index")) && is_known(event.get("time"));
+            has_index_and_time
                 && !has_floats
                 && Calls::of_first(&event.into_iter().collect(), &FieldMap::default()).is_none()
         }

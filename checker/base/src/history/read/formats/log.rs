@@ -40,9 +40,11 @@ fn read_lines(
     loop {
         let place = text.place();
         let Some((line, is_complete)) = text.line()? else { return Ok(()) };
-        if line.trim_ascii().is_empty() || (is_in_error && continues_error(line, is_complete)) {
+        let is_rest_of_error = is_in_error && continues_error(line, is_complete);
+        if is_rest_of_error || line.trim_ascii().is_empty() {
             continue;
         }
+
         match parse(line, place) {
             Ok(None) if !is_complete && may_become_operation(line) => events.cut_off(place),
             Ok(None) => {}
@@ -67,12 +69,12 @@ fn read_lines(
 /// truncated operation cannot.
 fn continues_error(line: &[u8], is_complete: bool) -> bool {
     let is_type = |word: &[u8]| matches!(word, b":invoke" | b":ok" | b":fail" | b":info");
-    let may_be_truncated = !is_complete && (line.starts_with(b":") || may_become_operation(line));
-    !may_be_truncated
-        && !is_operation(line)
-        && operation_in(line).is_none()
-        && !line.split(u8::is_ascii_whitespace).take(2).any(is_type)
-        && !line.split(|byte| *byte == b'\t').any(is_type)
+    let begins_like_operation = line.starts_with(b":") || may_become_operation(line);
+    let may_be_truncated = !is_complete && begins_like_operation;
+    let has_operation = is_operation(line) || operation_in(line).is_some();
+    let has_type_column = line.split(u8::is_ascii_whitespace).take(2).any(is_type)
+        || line.split(|byte| *byte == b'\t').any(is_type);
+    !may_be_truncated && !has_operation && !has_type_column
 }
 
 /// Parses the columns of an operation: process, type, function, value, and maybe an error.
@@ -127,8 +129,8 @@ pub(crate) fn is_operation(text: &[u8]) -> bool {
     let text = text.trim_ascii_start();
     let end = text.iter().position(u8::is_ascii_whitespace).unwrap_or(text.len());
     let (process, rest) = text.split_at(end);
-    let is_process =
-        process == b":nemesis" || (!process.is_empty() && process.iter().all(u8::is_ascii_digit));
+    let is_number = !process.is_empty() && process.iter().all(u8::is_ascii_digit);
+    let is_process = is_number || process == b":nemesis";
     is_process && rest.trim_ascii_start().starts_with(b":")
 }
 
@@ -139,12 +141,15 @@ fn may_become_operation(line: &[u8]) -> bool {
         || LEVELS.iter().any(|level| level.starts_with(first));
     let names =
         |words: &[&[u8]]| words.iter().any(|word| memchr::memmem::find(line, word).is_some());
-    is_entry && (names(&LOGGERS) || !names(&SEPARATORS[..2]))
+    let names_other_logger = !names(&LOGGERS) && names(&SEPARATORS[..2]);
+    is_entry && !names_other_logger
 }
 
+/// Whether a line that is no operation looks like an entry of a log.
 fn is_of_another_logger(line: &[u8]) -> bool {
     let has_level = line.split(u8::is_ascii_whitespace).any(|word| LEVELS.contains(&word));
     has_level || memchr::memmem::find(line, b"jepsen.").is_some()
 }
 
+/// The levels of log entries.
 const LEVELS: [&[u8]; 6] = [b"TRACE", b"DEBUG", b"INFO", b"WARN", b"ERROR", b"FATAL"];

@@ -35,6 +35,7 @@ impl Quotes {
         Self { separator, place, line: 1, opened: 1, unclosed: None, bytes: 0, last: 0 }
     }
 
+    /// Follows the next byte of the table.
     pub(super) fn see(&mut self, byte: u8) {
         let is_end = byte == b'\n' || byte == self.separator;
         self.place = match (self.place, byte) {
@@ -64,6 +65,6 @@ impl Quotes {
 
     /// Returns the line on which a quoted cell begins that has not ended yet.
     pub(super) fn open(&self) -> Option<u64> {
-        (self.place == Within::Quoted).then_some(self.opened)
+        if self.place == Within::Quoted { Some(self.opened) } else { None }
     }
 }

@@ -45,10 +45,12 @@ impl Column {
         output: ValueId,
         is_read: bool,
     ) -> Option<EventType> {
-        let is_result = match output {
-            _ if row.has_outcome || self.is_declared => true,
-            ValueId::TRUE | ValueId::FALSE => !self.has_boolean_outcomes,
-            _ => is_read && row.input == ValueId::NIL && self.is_written(output),
+        let is_result = if row.has_outcome || self.is_declared {
+            true
+        } else if is_boolean(output) {
+            !self.has_boolean_outcomes
+        } else {
+            is_read && row.input == ValueId::NIL && self.is_written(output)
         };
         if is_result { None } else { outcome(values, output) }
     }
@@ -81,17 +83,23 @@ impl Column {
 
     /// Whether all outputs are like outcomes, and reads return booleans that nothing wrote.
     fn has_only_outcomes(&self, values: &Values, rows: &Rows, names: &[String]) -> bool {
-        let is_like_outcome = |row: &Row| !row.has_outcome && outcome(values, row.output).is_some();
-        let mut answered = rows.all.iter().filter(|row| row.output != ValueId::NIL);
         let mut reads = boolean_reads(rows, names).peekable();
+        if rows.layout.is_nested || reads.peek().is_none() {
+            return false;
+        }
+        let is_like_outcome = |row: &Row| !row.has_outcome && outcome(values, row.output).is_some();
+        let mut with_output = rows.all.iter().filter(|row| row.output != ValueId::NIL);
+        if !with_output.all(is_like_outcome) {
+            return false;
+        }
+
         let is_named =
             rows.layout.output.as_ref().is_some_and(|name| name.eq_ignore_ascii_case("result"));
         let is_boolean_written = self.is_written(ValueId::TRUE) || self.is_written(ValueId::FALSE);
-        !rows.layout.is_nested
-            && reads.peek().is_some()
-            && answered.all(is_like_outcome)
-            && ((is_named && !is_boolean_written)
-                || reads.any(|row| row.input != ValueId::NIL && !is_boolean(row.input)))
+        if is_named && !is_boolean_written {
+            return true;
+        }
+        reads.any(|row| row.input != ValueId::NIL && !is_boolean(row.input))
     }
 
     /// Finds a row whose output may be a result as well as an outcome.
@@ -127,7 +135,10 @@ impl Column {
         }
         rows.all.iter().filter(|row| self.has_results[row.function()]).find(|row| {
             let has_result = row.input == ValueId::NIL || is_read(&names[row.function()]);
-            let outcome = self.outcome(values, row, row.output, true).filter(|_| has_result);
+            if !has_result {
+                return false;
+            }
+            let outcome = self.outcome(values, row, row.output, true);
             outcome.is_some_and(|outcome| outcome == EventType::Ok || has_strings[row.function()])
         })
     }
@@ -149,13 +160,14 @@ impl Column {
             is_status && !row.has_outcome
         };
         let is_read = |row: &&Row| matches!(names[row.function()].as_str(), "read" | "get");
-        let is_unclear = !self.has_boolean_outcomes
-            && !rows.layout.is_nested
-            && completed().all(is_like_outcome)
-            && !completed().all(|row| is_read(&row));
+        if self.has_boolean_outcomes || rows.layout.is_nested {
+            return None;
+        }
+        let is_unclear = completed().all(is_like_outcome) && !completed().all(|row| is_read(&row));
         if !is_unclear {
             return None;
         }
+
         let changes = rows.all.iter().filter(|row| !is_read(row) && row.input != ValueId::NIL);
         let written: FxHashSet<_> = changes.map(|row| row.input).collect();
         let has_value = |row: &&Row| row.input != row.output && written.contains(&row.input);

@@ -116,19 +116,23 @@ pub(crate) struct Fields {
 }
 
 impl Fields {
+    /// Gives the fields their roles: first those that the user declared, then the others by name.
     pub(crate) fn of<'a>(names: impl Iterator<Item = &'a str>, map: &FieldMap) -> Self {
         let written: Vec<_> = names.map(str::to_string).collect();
         let meanings: Vec<_> =
             written.iter().map(|name| map.meaning(name).map(str::to_string)).collect();
         let (names, mut units): (Vec<_>, Vec<_>) =
             written.iter().map(|name| moment::without_unit(name)).unzip();
+
         let mut roles = vec![None; names.len()];
         for (place, meaning) in meanings.iter().enumerate() {
             if let Some(meaning) = meaning {
                 roles[place] = Role::of(meaning);
-                units[place] = moment::without_unit(meaning).1.or(units[place]);
+                let (_, declared_unit) = moment::without_unit(meaning);
+                units[place] = declared_unit.or(units[place]);
             }
         }
+
         let is_mapped = |role| map.entries().any(|(meaning, _)| Role::of(meaning) == Some(role));
         for (role, known) in NAMES.into_iter().filter(|(role, _)| !is_mapped(*role)) {
             let is_free = |place: &usize| roles[*place].is_none() && meanings[*place].is_none();
@@ -169,7 +173,8 @@ impl Fields {
 
     /// Whether they describe a whole operation.
     pub(crate) fn are_an_operation(&self) -> bool {
-        self.has(Role::Begin) && (self.has(Role::End) || self.has(Role::Duration))
+        let has_end = self.has(Role::End) || self.has(Role::Duration);
+        self.has(Role::Begin) && has_end
     }
 
     pub(crate) fn has(&self, role: Role) -> bool {

@@ -36,8 +36,14 @@ pub(crate) fn without_unit(name: &str) -> (String, Option<Unit>) {
     let mut words = words(name);
     let unit_of =
         |word: &str| UNITS.iter().find(|(_, names)| names.contains(&word)).map(|(unit, _)| *unit);
-    let unit = words.last().filter(|_| words.len() > 1).and_then(|word| unit_of(word));
-    words.truncate(words.len() - usize::from(unit.is_some()));
+    let unit = match words.as_slice() {
+        [_, .., last] => unit_of(last),
+        _ => None,
+    };
+    if unit.is_some() {
+        words.pop();
+    }
+
     let known: Vec<_> = words.iter().filter(|word| !FILLERS.contains(&word.as_str())).collect();
     let name = if known.is_empty() { words.concat() } else { known.into_iter().cloned().collect() };
     (name, unit)
@@ -48,7 +54,8 @@ fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_small = false;
     for letter in name.chars() {
-        if !letter.is_alphanumeric() || (was_small && letter.is_uppercase()) {
+        let begins_word = was_small && letter.is_uppercase();
+        if begins_word || !letter.is_alphanumeric() {
             words.push(String::new());
         }
         if letter.is_alphanumeric() {
@@ -71,7 +78,8 @@ pub(crate) fn text(value: &Value) -> Result<Option<String>, String> {
         Value::Number(number) => number.to_string(),
         other => return Err(format!("{other} is not a time")),
     };
-    Ok(Some(text).filter(|text| !text.is_empty() && text != "-1" && !text.starts_with(ZERO_DATE)))
+    let is_missing = text.is_empty() || text == "-1" || text.starts_with(ZERO_DATE);
+    Ok(if is_missing { None } else { Some(text) })
 }
 
 pub(crate) fn is_date(text: &str) -> bool {
@@ -86,7 +94,10 @@ pub(crate) fn nanoseconds(value: &Value, unit: Unit) -> Result<Option<u64>, Stri
     let time = time.ok_or_else(|| {
         format!("`{text}` is not a time: write a number, or a date such as 2026-01-31T23:59:59.5Z")
     })?;
-    Ok(Some(time).filter(|time| !is_never && *time < NEVER))
+    if is_never || time >= NEVER {
+        return Ok(None);
+    }
+    Ok(Some(time))
 }
 
 /// Porcupine's users write the largest number for an operation that did not return.

@@ -32,19 +32,27 @@ impl History {
                     .any(|value| self.values.as_integer(*value).is_some())
         };
         let complete = if rows.all.iter().any(is_sum) { of_number } else { by_name };
-        let mut reader =
-            Reader::new(self, &rows, &names, Convention { complete, is_literal: false });
+        let convention = Convention { complete, is_literal: false };
+
+        let mut reader = Reader::new(self, &rows, &names, convention);
         self.read_rows(&rows, &names, |values, _, row| {
-            let reading = reader.read(values, &names[row.function()], row);
-            // `convert` writes this reading, and a model may need the output as it was.
             let f = &names[row.function()];
-            let is_like_argument = (row.output == row.input && is_change(f))
-                || (row.input == ValueId::NIL && !is_observer(f));
+            let reading = reader.read(values, f, row);
+
+            // `convert` writes this reading, and a model may need the output as it was.
+            let repeats_input = row.output == row.input && is_change(f);
+            let lacks_input = row.input == ValueId::NIL && !is_observer(f);
+            let is_like_argument = repeats_input || lacks_input;
             let is_lost = is_like_argument || reading.completion != Completion::Ok(row.output);
             let is_kept = is_lost && row.operation.outcome == Outcome::Ok && !row.has_error();
-            let unused = if is_kept { row.output } else { reading.unused };
-            let is_status = reader.is_status(values, f, row);
-            Reading { unused: if is_status { ValueId::NIL } else { unused }, ..reading }
+            let unused = if reader.is_status(values, f, row) {
+                ValueId::NIL
+            } else if is_kept {
+                row.output
+            } else {
+                reading.unused
+            };
+            Reading { unused, ..reading }
         });
         self.rows = Some(Arc::new(rows));
         Ok(())
@@ -53,7 +61,10 @@ impl History {
     /// Whether a model has yet to read outputs: those of rows, or those that `convert` kept.
     #[doc(hidden)]
     pub fn has_outputs(&self) -> bool {
-        self.rows.is_some() || (!self.are_outputs_read && !self.field(OUTPUT).is_absent())
+        if self.rows.is_some() {
+            return true;
+        }
+        !self.are_outputs_read && !self.field(OUTPUT).is_absent()
     }
 
     /// Returns the rows, which no other model reads afterwards. A history that `convert` wrote has
@@ -76,11 +87,14 @@ impl History {
         });
         rows.forget_outcomes(|place| {
             let output = outputs.get(place);
-            let is_ok = self.operations[place].outcome == Outcome::Ok;
-            output != ValueId::NIL
-                && (!is_ok
-                    || outcome(&self.values, output) == Some(EventType::Ok)
-                        && self.recorded[place].response == ValueId::NIL)
+            if output == ValueId::NIL {
+                return false;
+            }
+            if self.operations[place].outcome != Outcome::Ok {
+                return true;
+            }
+            let says_ok = outcome(&self.values, output) == Some(EventType::Ok);
+            says_ok && self.recorded[place].response == ValueId::NIL
         });
         rows.into()
     }
@@ -89,8 +103,8 @@ impl History {
     fn repeats_argument(&self, place: usize) -> bool {
         let view = self.view(place);
         let Recorded { argument, response } = self.recorded[place];
-        (view.outcome() != Outcome::Ok || is_change(view.f()))
-            && self.values.same(argument, response)
+        let may_lack_value = view.outcome() != Outcome::Ok || is_change(view.f());
+        may_lack_value && self.values.same(argument, response)
     }
 
     /// Reads the outputs as a model does. Each function gets one of `names`, and is read as the
@@ -110,6 +124,7 @@ impl History {
     }
 }
 
+/// Reads the output of each row by one convention.
 struct Reader {
     column: Column,
     wrappers: Wrappers,
@@ -125,16 +140,20 @@ impl Reader {
         }
     }
 
+    /// Derives the argument and the completion of an operation from its row.
     fn read(&mut self, values: &mut Values, f: &str, row: &Row) -> Reading {
         let is_placeholder =
             is_read(f) && row.input.is_scalar() && !self.column.is_result_in_input(row);
         let argument =
             if is_placeholder && !self.convention.is_literal { ValueId::NIL } else { row.input };
         let (output, is_whole) = self.unwrap(values, f, row);
-        let outcome = output.map_or(Some(EventType::Info), |output| {
-            self.column.outcome(values, row, output, is_read(f))
-        });
-        let response = output.filter(|_| outcome.is_none()).unwrap_or_default();
+
+        let outcome = match output {
+            Some(output) => self.column.outcome(values, row, output, is_read(f)),
+            None => Some(EventType::Info),
+        };
+        // An output that is an outcome is no response.
+        let response = if outcome.is_some() { ValueId::NIL } else { output.unwrap_or_default() };
         let completion = match outcome {
             Some(EventType::Fail) => Completion::Fail,
             Some(EventType::Info) => Completion::Info,
@@ -146,6 +165,7 @@ impl Reader {
             Completion::Info if row.has_outcome && output.is_some() => Completion::Ok(ValueId::NIL),
             other => other,
         };
+
         // Two lines have the result of a read on its completion.
         let has_steps = values
             .list(argument)
@@ -160,15 +180,16 @@ impl Reader {
             }
             other => (argument, other),
         };
-        let is_used = completion != Completion::Ok(ValueId::NIL) && (outcome.is_some() || is_whole);
+        let is_fully_read = outcome.is_some() || is_whole;
+        let is_used = is_fully_read && completion != Completion::Ok(ValueId::NIL);
         Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }
     }
 
     /// Whether an output is an outcome for every model: that of a read, or a boolean among such.
     fn is_status(&self, values: &Values, f: &str, row: &Row) -> bool {
         let is_boolean = matches!(row.output, ValueId::TRUE | ValueId::FALSE);
-        (is_read(f) || is_boolean)
-            && self.column.outcome(values, row, row.output, is_read(f)).is_some()
+        let may_be_status = is_read(f) || is_boolean;
+        may_be_status && self.column.outcome(values, row, row.output, is_read(f)).is_some()
     }
 
     /// Takes the result out of a map that wraps it, and says whether that was all. Returns nothing
@@ -178,17 +199,25 @@ impl Reader {
             return (Some(row.output), true);
         };
         let has_written_part = wrapper.result.is_some_and(|(name, _)| self.column.is_written(name));
-        let is_value = (is_read(f) || f == "echo")
-            && (has_written_part || self.column.is_like_written(values, row.output));
+        let returns_written = is_read(f) || f == "echo";
+        let is_like_written =
+            || has_written_part || self.column.is_like_written(values, row.output);
+        let is_value = returns_written && is_like_written();
         let is_removal = matches!(f, "dequeue" | "pop" | "peek");
-        let output = match wrapper.is_unknown {
-            _ if is_value => row.output,
-            true => return (None, true),
-            _ if wrapper.has_others && self.convention.is_literal => row.output,
+
+        let output = if is_value {
+            row.output
+        } else if wrapper.is_unknown {
+            return (None, true);
+        } else if wrapper.has_others && self.convention.is_literal {
+            row.output
+        } else if is_removal && wrapper.outcome == ValueId::FALSE {
             // Go returns a zero value and `false` from an empty queue.
-            _ if is_removal && wrapper.outcome == ValueId::FALSE => ValueId::NIL,
-            _ if is_observer(f) && f != "acquire" => wrapper.of_read(row.output),
-            _ => wrapper.of_change(values, row.output),
+            ValueId::NIL
+        } else if is_observer(f) && f != "acquire" {
+            wrapper.of_read(row.output)
+        } else {
+            wrapper.of_change(values, row.output)
         };
         (Some(output), output == row.output || !wrapper.has_others)
     }
@@ -226,28 +255,26 @@ pub fn of_set(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
 }
 
 /// Whether a response is `[element, true]` or `[element, false]` already.
-fn is_about(values: &Values, Recorded { argument, response }: Recorded) -> bool {
+fn is_about(values: &Values, recorded: Recorded) -> bool {
+    let Recorded { argument, response } = recorded;
     values.pair(response).is_some_and(|(element, truth)| {
         values.same(element, argument) && matches!(truth, ValueId::TRUE | ValueId::FALSE)
     })
 }
 
 /// Reads an output of any other object. That of a change only acknowledges it.
-pub fn of_object(
-    values: &mut Values,
-    f: &str,
-    Recorded { argument, response }: Recorded,
-) -> Completion {
+pub fn of_object(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
+    let Recorded { argument, response } = recorded;
     let are_lists = values.list(argument).is_some() && values.list(response).is_some();
+    let is_result =
+        || is_observer(f) || f == "echo" || are_lists || values.same(argument, response);
     match (f, response) {
         ("acquire", ValueId::FALSE) => Completion::Fail,
         ("cas", ValueId::FALSE) => Completion::Mismatch,
         ("cas", _) if values.as_text(response) == Some(FORBIDDEN) => Completion::Mismatch,
         // It may be `false`, or the value that was replaced.
         ("cas", _) if values.as_integer(response) == Some(0) => Completion::Info,
-        _ if is_observer(f) || f == "echo" || are_lists || values.same(argument, response) => {
-            Completion::Ok(response)
-        }
+        _ if is_result() => Completion::Ok(response),
         (_, ValueId::FALSE) => Completion::Info,
         _ if argument == ValueId::NIL && !is_acknowledgement(values, response) => {
             Completion::Ok(response)

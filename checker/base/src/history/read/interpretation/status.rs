@@ -70,14 +70,23 @@ const HINTS: [(Hint, &str); 4] = [
 ];
 
 impl Hint {
+    /// Finds the hint in an error or a status.
     pub fn of(text: &str) -> Option<Self> {
         let words = delimited(text);
-        let is_unavailable =
-            words.split('_').any(|it| matches!(it.parse(), Ok(408 | 429 | 500..=504)))
-                || matches!(words.as_str(), "_info_" | "_unknown_" | "_open_");
-        let hint = HINTS.iter().find(|(_, stems)| has_stem(&words, stems)).map(|it| it.0);
-        hint.or_else(|| words.contains("mismatch").then_some(Self::Mismatch))
-            .or_else(|| is_unavailable.then_some(Self::Unavailable))
+        if let Some((hint, _)) = HINTS.iter().find(|(_, stems)| has_stem(&words, stems)) {
+            return Some(*hint);
+        }
+        if words.contains("mismatch") {
+            return Some(Self::Mismatch);
+        }
+
+        let has_transient_http_status =
+            words.split('_').any(|it| matches!(it.parse(), Ok(408 | 429 | 500..=504)));
+        let is_unknown_outcome = matches!(words.as_str(), "_info_" | "_unknown_" | "_open_");
+        if has_transient_http_status || is_unknown_outcome {
+            return Some(Self::Unavailable);
+        }
+        None
     }
 }
 
@@ -115,7 +124,8 @@ pub fn is_failure(flag: &str) -> bool {
     let name = field_name(flag);
     // `cas_applied` names the comparison, and `cas_failed` its failure.
     let last_word = name.rsplit('_').next().unwrap_or_default();
-    is_error(&name) && (Hint::of(&name) != Some(Hint::Mismatch) || is_error(last_word))
+    let names_comparison = Hint::of(&name) == Some(Hint::Mismatch) && !is_error(last_word);
+    is_error(&name) && !names_comparison
 }
 
 /// Whether it says that there is a value, as `found` does.
@@ -126,13 +136,16 @@ pub fn is_presence(flag: &str) -> bool {
 /// Whether a name reads like a failure or an error.
 pub fn is_error(name: &str) -> bool {
     let is_failure = of_word(name).is_some_and(|it| it != EventType::Ok);
-    is_failure || Hint::of(name).is_some() && !name.contains("leader")
+    let hints_at_error = || Hint::of(name).is_some() && !name.contains("leader");
+    is_failure || hints_at_error()
 }
 
+/// Returns the words of a text with `_` before and after each.
 fn delimited(text: &str) -> String {
     format!("_{}_", field_name(text))
 }
 
+/// Whether one of the delimited words begins with one of the stems.
 fn has_stem(words: &str, stems: &str) -> bool {
     stems.split(' ').any(|stem| words.match_indices(stem).any(|(at, _)| words[..at].ends_with('_')))
 }

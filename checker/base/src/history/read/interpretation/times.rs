@@ -6,6 +6,7 @@ use super::fields::{Fields, Role};
 use super::moment::{self, NEVER, Unit};
 use crate::history::read::syntax::edn::words;
 
+const NANOSECOND: Unit = 1;
 const SECOND: Unit = 1_000_000_000;
 
 /// Finds the unit of the times of a file.
@@ -38,19 +39,22 @@ impl Times {
             self.see(fields.name(*role), unit(fields, *role), *role, value)?;
         }
         self.were_seconds |= !had_point && self.are_seconds();
-        let unnamed = if self.are_seconds() { SECOND } else { 1 };
-        let time = |(role, value): &(Role, Value)| {
-            moment::nanoseconds(value, unit(fields, *role).unwrap_or(unnamed))
+
+        let unnamed = self.unit_of_numbers();
+        let time = |role: Role, value: &Value| {
+            moment::nanoseconds(value, unit(fields, role).unwrap_or(unnamed))
         };
-        let begin = time(&values[0])?.ok_or("it has no start time")?;
-        let end = match time(&values[1])? {
-            None => time(&values[2])?.map(|duration| begin.saturating_add(duration)),
+        let [(begin_role, begin_value), (end_role, end_value), (duration_role, duration)] = values;
+        let begin = time(begin_role, &begin_value)?.ok_or("it has no start time")?;
+        let end = match time(end_role, &end_value)? {
+            None => time(duration_role, &duration)?.map(|duration| begin.saturating_add(duration)),
             // The field was never set.
             Some(0) if begin > 0 => None,
             end => end,
         };
         if end.is_some_and(|end| end < begin) {
-            let [begin, end] = [&values[0].1, &values[1].1].map(|time| words(time.clone()));
+            let begin = words(begin_value);
+            let end = words(end_value);
             return Err(format!("it ends at {end}, before it begins at {begin}"));
         }
         Ok((begin, end))
@@ -66,13 +70,14 @@ impl Times {
         let had_point = self.are_seconds();
         self.see(name, unit, Role::Begin, value)?;
         self.were_seconds |= !had_point && self.are_seconds();
-        let unnamed = if self.are_seconds() { SECOND } else { 1 };
+        let unnamed = self.unit_of_numbers();
         moment::nanoseconds(value, unit.unwrap_or(unnamed))
     }
 
     /// Returns by what the times of all earlier operations must be multiplied.
     pub(crate) fn correction(&mut self) -> Option<u64> {
-        std::mem::take(&mut self.were_seconds).then_some(SECOND)
+        let were_seconds = std::mem::take(&mut self.were_seconds);
+        were_seconds.then_some(SECOND)
     }
 
     /// Says at the end of a file whether moments and durations may have different units.
@@ -92,13 +97,19 @@ impl Times {
 
     /// Returns the unit that numbers were given for lack of one.
     pub(crate) fn assumed_unit(&self) -> Option<Unit> {
-        (self.moments.largest > 0).then(|| if self.are_seconds() { SECOND } else { 1 })
+        if self.moments.largest > 0 { Some(self.unit_of_numbers()) } else { None }
+    }
+
+    /// Returns the unit of times that have none: seconds if one has a decimal point.
+    fn unit_of_numbers(&self) -> Unit {
+        if self.are_seconds() { SECOND } else { NANOSECOND }
     }
 
     fn are_seconds(&self) -> bool {
         self.moments.has_point || self.durations.has_point
     }
 
+    /// Notes a time, and fails if it makes the unit of the file ambiguous.
     fn see(
         &mut self,
         name: &str,
@@ -112,18 +123,21 @@ impl Times {
         } else {
             let whole = text.split(['.', ',']).next().and_then(|whole| whole.parse::<u64>().ok());
             let has_point = text.contains(['.', ',']);
-            let Some(whole) = whole.filter(|whole| (has_point || *whole > 0) && *whole < NEVER)
-            else {
+            let Some(whole) = whole else { return Ok(()) };
+            let is_unset = whole == 0 && !has_point;
+            if is_unset || whole >= NEVER {
                 return Ok(());
-            };
+            }
             let numbers =
                 if role == Role::Duration { &mut self.durations } else { &mut self.moments };
             numbers.largest = numbers.largest.max(whole).max(1);
             numbers.has_point |= has_point;
         }
+
         let largest = self.moments.largest.max(self.durations.largest);
         let is_ambiguous = self.has_known && largest > 0;
-        if is_ambiguous || (self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER) {
+        let is_too_large = self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER;
+        if is_ambiguous || is_too_large {
             return Err(format!(
                 "the unit of `{text}` in `{name}` is ambiguous given the other times: put the unit \
                  in the name of each time field, such as `{}`",

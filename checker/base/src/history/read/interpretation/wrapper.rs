@@ -53,8 +53,10 @@ impl Wrappers {
 impl Wrapper {
     /// Returns the result of a read. `map` is all of the wrapper.
     pub fn of_read(&self, map: ValueId) -> ValueId {
+        if self.is_missing {
+            return ValueId::NIL;
+        }
         match self.result {
-            _ if self.is_missing => ValueId::NIL,
             Some((_, result)) => result,
             None if self.has_others => map,
             None => self.outcome,
@@ -66,8 +68,10 @@ impl Wrapper {
     pub fn of_change(&self, values: &Values, map: ValueId) -> ValueId {
         let is_refused =
             outcome(values, self.outcome).is_some_and(|outcome| outcome != EventType::Ok);
+        if is_refused {
+            return self.outcome;
+        }
         match self.result {
-            _ if is_refused => self.outcome,
             Some((_, result)) if self.outcome == ValueId::NIL || !is_empty(values, result) => {
                 result
             }

@@ -63,11 +63,16 @@ fn gaps(history: &History, only: OnlyStatus) -> Vec<Uncovered> {
     all
 }
 
+/// Returns the warning about all gaps of a map.
 pub(super) fn warning(history: &History) -> Option<String> {
     let causes = Vec::from_iter(gaps(history, OnlyStatus::IsOpen).into_iter().map(|it| it.cause));
-    (!causes.is_empty()).then(|| format!("the map leaves open {}", causes.join("; and ")))
+    if causes.is_empty() {
+        return None;
+    }
+    Some(format!("the map leaves open {}", causes.join("; and ")))
 }
 
+/// Groups the notes of one kind by the field that they are about.
 fn by_field(history: &History, kind: &str) -> BTreeMap<ValueId, Statuses> {
     let mut fields = BTreeMap::<_, Statuses>::new();
     for (place, field, value) in notes::entries(history, kind) {
@@ -158,6 +163,7 @@ pub(super) fn reads_with_a_value(history: &History) -> Vec<bool> {
     .collect()
 }
 
+/// Describes the statuses of a field that no rule covers; nothing if there are none.
 fn describe(
     history: &History,
     field: ValueId,
@@ -180,12 +186,14 @@ fn describe(
     Some(Uncovered { places, cause })
 }
 
+/// Finds the mismatches that may be failed requests.
 fn unsure_mismatches(history: &History) -> Option<Uncovered> {
-    let note = history
-        .values()
-        .known_text(UNSURE_MISMATCH.as_bytes())
-        .filter(|_| history.origin.is_mapped)?;
-    let places = history.field_entries().filter(|it| it.1 == note).map(|it| it.0).collect();
+    if !history.origin.is_mapped {
+        return None;
+    }
+    let note = history.values().known_text(UNSURE_MISMATCH.as_bytes())?;
+    let noted = history.field_entries().filter(|(_, field, _)| *field == note);
+    let places = noted.map(|(place, _, _)| place).collect();
     let cause = "whether a failed request is a `mismatch`, which holds for any empty response: \
                  make `mismatch` test the status too";
     Some(Uncovered { places, cause: cause.into() })

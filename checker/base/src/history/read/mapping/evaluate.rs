@@ -105,13 +105,16 @@ impl Evaluator {
     fn write_list(&mut self, slots: &[&str], terms: &[Term]) -> Result<(), String> {
         self.json.push('[');
         for (at, term) in terms.iter().enumerate() {
-            self.json.extend((at > 0).then_some(','));
+            if at > 0 {
+                self.json.push(',');
+            }
             self.write(slots, term)?;
         }
         self.json.push(']');
         Ok(())
     }
 
+    /// Appends the result of a call, from its cache if it had these arguments before.
     fn write_call(&mut self, slots: &[&str], call: &Call) -> Result<(), String> {
         let start = self.json.len();
         self.write_list(slots, &call.arguments)?;
@@ -121,6 +124,7 @@ impl Evaluator {
             self.json += result;
             return Ok(());
         }
+
         let arguments = self.json.split_off(start);
         let result = (call.function)(&parse::<Vec<_>>(&arguments)?)?.to_string();
         self.json += &result;

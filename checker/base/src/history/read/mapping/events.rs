@@ -48,21 +48,17 @@ enum Ending {
 
 impl<'m> Events<'m> {
     pub(super) fn new(mapping: &'m Mapping, records: usize) -> Self {
-        let (tables, origin, clients, processes, open) = Default::default();
-        let evaluator = Evaluator::new(mapping);
-        let events = Vec::with_capacity(2 * records);
-        let notes = (0..=mapping.operations.len()).map(|_| None).collect();
         Self {
             mapping,
-            evaluator,
-            tables,
-            events,
-            origin,
-            notes,
+            evaluator: Evaluator::new(mapping),
+            tables: ChunkTables::default(),
+            events: Vec::with_capacity(2 * records),
+            origin: Origin::default(),
+            notes: (0..=mapping.operations.len()).map(|_| None).collect(),
             first_default_info: None,
-            clients,
-            processes,
-            open,
+            clients: Clients::default(),
+            processes: Processes::default(),
+            open: FxHashMap::default(),
         }
     }
 
@@ -75,9 +71,13 @@ impl<'m> Events<'m> {
     ) -> Result<(), String> {
         let record = Record { slots, rules: &self.mapping.rules, section: 0, others };
         self.evaluator.usage.note_fields(slots);
-        if record.rules.has(Key::Where) && !is_true(self.evaluator.rule(record, Key::Where)?) {
-            Ok(())
-        } else if !record.rules.has(Key::Invocation) {
+        let is_filtered_out =
+            record.rules.has(Key::Where) && !is_true(self.evaluator.rule(record, Key::Where)?);
+        if is_filtered_out {
+            return Ok(());
+        }
+
+        if !record.rules.has(Key::Invocation) {
             self.push_operation(record, place)
         } else if self.holds(record, Key::Invocation)? {
             self.push_invocation(record, place)
@@ -86,17 +86,18 @@ impl<'m> Events<'m> {
         }
     }
 
-    /// Hands the events over.
+    /// Passes the events and the warnings about the map to the collector.
     pub(super) fn finish(mut self, collector: &mut Collector<'_>) -> Result<(), String> {
         self.evaluator.usage.check_fields(self.mapping)?;
         self.origin.warnings.extend(self.evaluator.usage.warnings(self.mapping));
-        self.origin.warnings.extend(self.first_default_info.map(|at| {
-            format!(
+        if let Some(at) = self.first_default_info {
+            self.origin.warnings.push(format!(
                 "no condition of the map holds for line {}, so such operations may take effect; \
                  add them to `ok`, `fail` (certainly no effect) or `info`",
                 self.events[at].place.line
-            )
-        }));
+            ));
+        }
+
         self.origin.ignored.clone_from(&self.mapping.ignored);
         self.origin.is_mapped = true;
         self.origin.succeeds_by_default =
@@ -106,16 +107,19 @@ impl<'m> Events<'m> {
         Ok(())
     }
 
+    /// Adds the invocation and the completion of a record that holds a whole operation.
     fn push_operation(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {
         let record = self.with_own_rules(record)?;
         let start = self.time(record, Key::Start)?.ok_or_else(|| no_start(record))?;
-        let end = match self.time(record, Key::End)?.filter(|end| *end > 0 || start == 0) {
-            None => self.time(record, Key::Duration)?.map(|time| start.saturating_add(time)),
-            end => end,
+        let end = match self.time(record, Key::End)? {
+            Some(end) if end > 0 || start == 0 => Some(end),
+            _ => self.time(record, Key::Duration)?.map(|time| start.saturating_add(time)),
         };
+
         let invocation = self.invocation(record, start)?;
         let fields = self.fields(record)?;
         self.add(invocation, &fields, place);
+
         self.origin.has_zero_end |= end == Some(0) && !self.is_settled(record);
         match end {
             Some(time) => {
@@ -153,7 +157,8 @@ impl<'m> Events<'m> {
         let mut event = self.invocation(record, time)?;
         event.process = process_number(self.processes.begin(event.process.into()))?;
         let id = self.evaluator.rule(record, id_key(record.rules))?;
-        if self.open.insert(id.into(), (event, record.section)).is_some() {
+        let earlier = self.open.insert(id.into(), (event, record.section));
+        if earlier.is_some() {
             return Err(format!("{id} is invoked again before it completes: `id` must be unique"));
         }
         let fields = self.fields(record)?;
@@ -216,6 +221,7 @@ impl<'m> Events<'m> {
         Ok(ClientEvent { time, process, key, value, event_type, function, node, error: NONE })
     }
 
+    /// Interns the name of a record's operation, and checks the rules for a new one.
     fn function(&mut self, record: Record<'_>) -> Result<u8, String> {
         let op = self.evaluator.rule(record, Key::Op)?;
         if !op.starts_with('"') {
@@ -225,8 +231,10 @@ impl<'m> Events<'m> {
         if let Some(known) = self.tables.functions.known(name.as_bytes()) {
             return Ok(known);
         }
+
         let lower = name.to_lowercase();
-        if (is_read(&lower) || lower == "txn") && !record.rules.has(Key::Result) {
+        let needs_result = is_read(&lower) || lower == "txn";
+        if needs_result && !record.rules.has(Key::Result) {
             return Err(format!("the map has no `result` for {op}"));
         }
         let has_own_result = record.section > 0 && !record.rules.inherited[Key::Result as usize];
@@ -252,7 +260,7 @@ impl<'m> Events<'m> {
             (Ending::Stated(event_type), error) => (event_type, error),
             (Ending::Mismatch, _) => (EventType::Fail, Some(FORBIDDEN.into())),
             (Ending::NotOk, error) => {
-                let success = unlisted_success(record).filter(|_| error.is_none());
+                let success = if error.is_none() { unlisted_success(record) } else { None };
                 let error =
                     error.or_else(|| success.map(unquoted)).unwrap_or_else(|| "not ok".into());
                 self.origin.note_status(&error, success.is_some());
@@ -289,7 +297,10 @@ impl<'m> Events<'m> {
         }
         let is_independent = |key| !mismatch.has_field(&|slot| rules.reads(key, slot));
         let has_failed = is_independent(Key::Fail) && self.holds(record, Key::Fail) == Ok(true);
-        has_failed || (is_independent(Key::Ok) && self.is_ok(record) == Ok(false))
+        if has_failed {
+            return true;
+        }
+        is_independent(Key::Ok) && self.is_ok(record) == Ok(false)
     }
 
     /// Returns the first outcome that `outcome` names or whose condition holds.
@@ -298,14 +309,20 @@ impl<'m> Events<'m> {
             return Ok(Ending::Stated(EventType::Info));
         }
         let outcome = self.outcome(record)?;
-        Ok(match outcome {
-            Some(ending @ (Ending::Stated(EventType::Info) | Ending::Mismatch)) => ending,
-            _ if self.refutes(record, Key::Mismatch)? => Ending::Mismatch,
-            Some(ending @ Ending::Stated(EventType::Fail)) => ending,
-            _ if self.refutes(record, Key::Fail)? => Ending::Stated(EventType::Fail),
-            _ if self.is_ok(record)? => Ending::Stated(EventType::Ok),
-            _ => Ending::NotOk,
-        })
+        if let Some(ending @ (Ending::Stated(EventType::Info) | Ending::Mismatch)) = outcome {
+            return Ok(ending);
+        }
+        if self.refutes(record, Key::Mismatch)? {
+            return Ok(Ending::Mismatch);
+        }
+        let failure = Ending::Stated(EventType::Fail);
+        if outcome == Some(failure) || self.refutes(record, Key::Fail)? {
+            return Ok(failure);
+        }
+        if self.is_ok(record)? {
+            return Ok(Ending::Stated(EventType::Ok));
+        }
+        Ok(Ending::NotOk)
     }
 
     /// Whether a condition of failure holds. It may overlap `ok` only if it is more specific.
@@ -319,9 +336,13 @@ impl<'m> Events<'m> {
         Ok(holds)
     }
 
+    /// Evaluates the rule `outcome`; nothing if the map has none.
     fn outcome(&mut self, record: Record<'_>) -> Result<Option<Ending>, String> {
-        Ok(Some(match self.evaluator.rule(record, Key::Outcome)? {
-            _ if !record.rules.has(Key::Outcome) => return Ok(None),
+        let outcome = self.evaluator.rule(record, Key::Outcome)?;
+        if !record.rules.has(Key::Outcome) {
+            return Ok(None);
+        }
+        Ok(Some(match outcome {
             r#""ok""# => Ending::Stated(EventType::Ok),
             r#""fail""# => Ending::Stated(EventType::Fail),
             r#""info""# => Ending::Stated(EventType::Info),
@@ -392,7 +413,7 @@ impl<'m> Events<'m> {
         if time >= moment::NEVER {
             return Err(format!("the time {json} is too large for the map's `unit`"));
         }
-        self.origin.assumed_unit = self.mapping.unit.is_none().then_some(1);
+        self.origin.assumed_unit = if self.mapping.unit.is_none() { Some(1) } else { None };
         Ok(Some(time))
     }
 }
@@ -405,7 +426,7 @@ fn unlisted_success(record: Record<'_>) -> Option<&str> {
     let is_success = |value: &_| status::outcome(value) == Some(EventType::Ok);
     let lists_successes =
         comparison.is_direct && !comparison.is_limit && comparison.constants.iter().all(is_success);
-    (lists_successes && is_success(&status)).then_some(json)
+    if lists_successes && is_success(&status) { Some(json) } else { None }
 }
 
 fn no_start(record: Record<'_>) -> String {
@@ -431,15 +452,22 @@ struct Clients {
 }
 
 impl Clients {
-    /// Each operation without a client has its own.
+    /// Returns the number of a client. Each operation without a client has its own.
     fn number(&mut self, client: &str) -> u32 {
         if let Some(number) = self.numbers.get(client) {
             return *number;
         }
         let own = client.parse().ok().filter(|number| (self.next..u32::MAX / 2).contains(number));
-        self.kept.extend(own);
-        let number = own.unwrap_or_else(|| self.unused());
-        self.numbers.extend((client != "null").then(|| (client.into(), number)));
+        let number = match own {
+            Some(number) => {
+                self.kept.insert(number);
+                number
+            }
+            None => self.unused(),
+        };
+        if client != "null" {
+            self.numbers.insert(client.into(), number);
+        }
         number
     }
 

@@ -36,9 +36,11 @@ use crate::history::read::syntax::text::{Place, no_event};
 const BATCH: usize = 8_192;
 
 impl Mapping {
+    /// Reads a history by these rules.
     pub(super) fn read(&self, path: &Path, options: &ReadOptions) -> Result<History, Error> {
         let mut records = Records::read(path, &options.limits, self.rules.has(Key::Where))?;
         records.select(&self.records)?;
+
         let tuples = if options.tuples == Tuples::Keys { Tuples::Keys } else { Tuples::Values };
         let mut collector = Collector::new(tuples, &options.fields, path);
         let dropped_line = self.decide_header(&mut records);
@@ -51,6 +53,7 @@ impl Mapping {
             collector.may_be_cut_off(place, self.last_word(&records.columns));
         }
         drop(records);
+
         collector.expect_whole_floats();
         let mut history = collector.history()?;
         let warnings = [dropped_line, unused::warning(&history), coverage::warning(&history)];
@@ -75,8 +78,9 @@ impl Mapping {
         Some(format!("line {line} was taken as the header, because it is no record: {reason}"))
     }
 
+    /// Converts records to events, batch by batch. An empty last batch lets the loop push the rest.
     fn convert(&self, records: &Records<'_>, all: &[Span]) -> Result<Events<'_>, (Place, String)> {
-        let paths = Paths::new(self.fields.iter().map(|field| &field.0[..]), &records.columns);
+        let paths = Paths::new(self.fields.iter().map(|(path, _)| &path[..]), &records.columns);
         let mut events = Events::new(self, all.len());
         let mut spans = &all[..0];
         let mut batch = Batch::default();
@@ -89,17 +93,20 @@ impl Mapping {
             };
             let (pushed, parsed) = rayon::join(push_all, || paths.extract_all(&records.text, next));
             pushed?;
-            (spans, batch) = (next, parsed?);
+            batch = parsed?;
+            spans = next;
         }
         Ok(events)
     }
 
     /// Says what the last column of a table holds.
     fn last_word(&self, columns: &[String]) -> LastWord {
-        let is_last = |field: &(Vec<String>, bool)| field.0.first() == columns.last();
+        let is_last = |(path, _): &(Vec<String>, bool)| path.first() == columns.last();
+        if !self.fields.iter().any(is_last) {
+            return LastWord::Whole;
+        }
         let ends = [Key::End, Key::Duration, Key::Time].map(|key| self.rules.get(key));
         match ends.into_iter().flatten().next() {
-            _ if !self.fields.iter().any(is_last) => LastWord::Whole,
             Some(Term::Field(slot)) if is_last(&self.fields[*slot]) => LastWord::End,
             _ => LastWord::CutOff,
         }

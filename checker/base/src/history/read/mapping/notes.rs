@@ -30,9 +30,10 @@ pub(super) fn entries<'a>(
     kind: &'a str,
 ) -> impl Iterator<Item = (usize, ValueId, ValueId)> {
     let values = history.values();
-    let kind = values.known_text(kind.as_bytes()).filter(|_| history.origin.is_mapped);
-    let notes =
-        kind.into_iter().flat_map(|kind| history.field_entries().filter(move |it| it.1 == kind));
+    let kind = if history.origin.is_mapped { values.known_text(kind.as_bytes()) } else { None };
+    let notes = kind
+        .into_iter()
+        .flat_map(|kind| history.field_entries().filter(move |(_, name, _)| *name == kind));
     notes.flat_map(move |(place, _, note)| {
         let fields = if let Shape::Map(fields) = values.shape(note) { fields } else { &[] };
         fields.chunks_exact(2).map(move |it| (place, it[0], it[1]))
@@ -66,8 +67,10 @@ impl<'m> Notes<'m> {
             if mapping.ignored.contains(&path.join(".")) {
                 continue;
             }
-            let overlaps =
-                |other: usize| mapping.fields[other].0.iter().zip(path).all(|(a, b)| a == b);
+            let overlaps = |other: usize| {
+                let (other_path, _) = &mapping.fields[other];
+                other_path.iter().zip(path).all(|(a, b)| a == b)
+            };
             let terms = rules.terms.iter().flatten().chain(rules.fields.values());
             // The `op` of the top level has chosen the section.
             let mut terms = terms.chain(mapping.rules.get(Key::Op));
@@ -96,6 +99,7 @@ impl<'m> Notes<'m> {
             }
         }
         wrap(UNUSED, start, tables, fields);
+
         let start = fields.len();
         for (slot, name) in &self.used_elsewhere {
             if !matches!(record.slots[*slot], "" | "null") {
@@ -118,8 +122,10 @@ impl<'m> Notes<'m> {
             if record.rules.reads(outcome, status.slot) {
                 continue;
             }
-            let json =
-                Some(record.slots[status.slot]).filter(|it| !it.is_empty()).unwrap_or("null");
+            let json = match record.slots[status.slot] {
+                "" => "null",
+                json => json,
+            };
             let Some(kind) = status.note_for(json) else { continue };
             fields.extend([status.name, intern(tables, json).unwrap_or_default()]);
             wrap(kind, fields.len() - 2, tables, fields);
@@ -139,14 +145,18 @@ impl Status {
         if is_covered {
             return None;
         }
+
         let comparisons = |key| rules.get(key).map(|term| term.comparisons(key != Key::Result));
         let comparisons = [Info, Mismatch, Fail, Key::Result].into_iter().filter_map(comparisons);
         let own: Vec<_> = comparisons.flatten().filter(|it| it.slot == slot).collect();
+        if own.is_empty() {
+            return None;
+        }
         let constants: Vec<_> =
             own.iter().flat_map(|it| &it.constants).map(ToString::to_string).collect();
         let kind = if own.iter().any(|it| names_status(it)) { UNNAMED } else { LOOSELY_TESTED };
         let is_direct = own.iter().all(|it| it.is_direct);
-        (!own.is_empty()).then_some(Self { slot, name, constants, is_direct, kind })
+        Some(Self { slot, name, constants, is_direct, kind })
     }
 
     /// Returns the kind of note for a value; nothing if the map names that value.
@@ -161,7 +171,7 @@ impl Status {
             return None;
         }
         let is_named_exactly = self.constants.iter().any(|it| it == json);
-        (!is_named_exactly).then_some(MISTYPED)
+        if is_named_exactly { None } else { Some(MISTYPED) }
     }
 }
 

@@ -13,6 +13,9 @@ use super::span::Span;
 use crate::history::read::error::reason;
 use crate::history::read::syntax::text::Place;
 
+/// The fewest records that are worth a parallel task.
+const RECORDS_PER_TASK_MIN: usize = 256;
+
 /// The wanted fields, as a tree. Each has a slot, which is empty if a record lacks the field.
 #[derive(Debug, Default)]
 pub(super) struct Paths {
@@ -64,6 +67,7 @@ impl Paths {
         self.slots.max(1)
     }
 
+    /// Finds the fields of several records in parallel. Fails with the first malformed record.
     pub(super) fn extract_all<'a>(
         &'a self,
         text: &'a str,
@@ -71,8 +75,11 @@ impl Paths {
     ) -> Result<Batch<'a>, (Place, String)> {
         let mut slots = vec![""; spans.len() * self.width()];
         let mut others = vec![Vec::new(); spans.len()];
-        let records =
-            slots.par_chunks_mut(self.width()).zip(&mut others).zip(spans).with_min_len(256);
+        let records = slots
+            .par_chunks_mut(self.width())
+            .zip(&mut others)
+            .zip(spans)
+            .with_min_len(RECORDS_PER_TASK_MIN);
         let wrong = records.find_map_first(|((slots, others), span)| {
             let error = self.root.extract(span.of(text), slots, others).err()?;
             Some((span.place, reason(&error)))
@@ -86,9 +93,10 @@ pub(super) fn expression(path: &[String]) -> String {
     const RESERVED: &str = "record in is if else not and or none true false self";
     let mut text = String::new();
     for name in path {
-        let is_plain = name.starts_with(|it: char| it.is_ascii_alphabetic())
-            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
-            && !RESERVED.split(' ').any(|word| word.eq_ignore_ascii_case(name));
+        let is_identifier = name.starts_with(|it: char| it.is_ascii_alphabetic())
+            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+        let is_reserved = RESERVED.split(' ').any(|word| word.eq_ignore_ascii_case(name));
+        let is_plain = is_identifier && !is_reserved;
         let position = name.parse::<u32>().ok().filter(|number| number.to_string() == *name);
         let subscript = position.map_or_else(|| name.as_str().into(), serde_json::Value::from);
         text += &match (is_plain, text.is_empty(), subscript) {

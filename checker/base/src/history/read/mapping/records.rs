@@ -46,9 +46,15 @@ impl<'a> Records<'a> {
     ) -> Result<Self, Error> {
         let loaded = load(path, limits);
         let (form, file) = loaded.map_err(|source| Error::Io { path: path.into(), source })?;
-        let (text, spans, columns, cut_off, unfinished_row) = Default::default();
-        let mut records =
-            Self { path, text, spans, columns, header: None, cut_off, unfinished_row };
+        let mut records = Self {
+            path,
+            text: String::new(),
+            spans: Vec::new(),
+            columns: Vec::new(),
+            header: None,
+            cut_off: None,
+            unfinished_row: None,
+        };
         match form {
             Some(Form::Edn) if first_value(&file).is_err() => records.split_edn(&file)?,
             Some(Form::Edn | Form::Objects | Form::JsonLines) => records.split_json(file)?,
@@ -151,6 +157,7 @@ impl<'a> Records<'a> {
         let ((separator, line), columns) = head?;
         self.push(Place::row(line), |text| write_row(columns.iter().map(String::as_str), text));
         self.header = self.spans.pop();
+
         let in_quotes =
             csv::each_row(separator, line, file.as_bytes(), path, |row, place, is_last| {
                 if is_last && row.len() < columns.len() {
@@ -164,12 +171,13 @@ impl<'a> Records<'a> {
                     return Err(no_event(path, place, &reason));
                 } else {
                     self.push(place, |text| write_row(row.iter(), text));
-                    self.unfinished_row =
-                        (is_last && !ends_as_usual(file, separator)).then_some(place);
+                    let may_be_truncated = is_last && !ends_as_usual(file, separator);
+                    self.unfinished_row = may_be_truncated.then_some(place);
                 }
                 Ok(())
             })?;
-        (self.columns, self.cut_off) = (columns, self.cut_off.or(in_quotes));
+        self.columns = columns;
+        self.cut_off = self.cut_off.or(in_quotes);
         Ok(())
     }
 
@@ -195,7 +203,8 @@ fn load(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, String)>
 fn object_line(text: &str) -> Option<&str> {
     let (line, rest) = text.split_at(memchr::memchr(b'\n', text.as_bytes())?);
     let line = line.trim_ascii_end();
-    (line.starts_with('{') && line.ends_with('}') && rest.starts_with("\n{")).then_some(line)
+    let is_object = line.starts_with('{') && line.ends_with('}');
+    if is_object && rest.starts_with("\n{") { Some(line) } else { None }
 }
 
 fn first_value(text: &str) -> serde_json::Result<&str> {
@@ -208,7 +217,10 @@ fn flatten(text: &str, mut span: Span, depth: usize, spans: &mut Vec<Span>) {
     let json = span.of(text);
     let inside = json.strip_prefix('[').unwrap_or_default().trim_ascii_start();
     let is_list = depth > 0 && inside.starts_with(['{', '[', ']']);
-    let Some(Ok(list)) = is_list.then(|| serde_json::from_str::<Vec<&RawValue>>(json)) else {
+    if !is_list {
+        return spans.push(span);
+    }
+    let Ok(list) = serde_json::from_str::<Vec<&RawValue>>(json) else {
         return spans.push(span);
     };
     for element in list {

@@ -8,6 +8,7 @@ use crate::history::read::interpretation::fields::Role;
 use crate::history::read::interpretation::wrapper::{is_empty, is_output};
 use crate::history::{History, Part, Parts, ValueId};
 
+/// Whether some operation has a field that the map does not use for it.
 pub fn has_unused_fields(history: &History) -> bool {
     notes::entries(history, UNUSED).chain(notes::entries(history, USED_ELSEWHERE)).next().is_some()
 }
@@ -18,13 +19,16 @@ pub fn unused_fields(history: &History) -> Vec<Part> {
     // Without a map they would not be taken for a key or an outcome either.
     fields.retain(|field| !matches!(Role::of(&field.name), Some(Role::Client | Role::Node)));
     fields.iter_mut().for_each(|field| add_omitted(history, field));
+
     let function = |place: usize| history.operations()[place].function;
     for mut field in varying(history, USED_ELSEWHERE) {
         // Go writes every field of a struct, so a put has the `swapped: false` of a cas.
-        let set = field.entries.iter().filter(|it| !is_empty(history.values(), it.1));
-        let users: FxHashSet<_> = set.map(|it| function(it.0)).collect();
-        field.entries.retain(|it| users.contains(&function(it.0)));
-        fields.extend((!field.entries.is_empty()).then_some(field));
+        let set = field.entries.iter().filter(|(_, value)| !is_empty(history.values(), *value));
+        let users: FxHashSet<_> = set.map(|(place, _)| function(*place)).collect();
+        field.entries.retain(|(place, _)| users.contains(&function(*place)));
+        if !field.entries.is_empty() {
+            fields.push(field);
+        }
     }
     fields
 }
@@ -48,13 +52,15 @@ pub fn unused_results(history: &History) -> Option<String> {
     Some(format!("no `result` of a read was ever written, but its unused `{field}` was"))
 }
 
+/// Returns the warning about the fields that vary and are not used.
 pub(super) fn warning(history: &History) -> Option<String> {
     let names = Vec::from_iter(varying(history, UNUSED).into_iter().map(|it| it.name)).join(", ");
-    (!names.is_empty()).then(|| {
-        format!(
-            "the map leaves out fields that vary; if they do not matter, add `ignore: [{names}]`"
-        )
-    })
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "the map leaves out fields that vary; if they do not matter, add `ignore: [{names}]`"
+    ))
 }
 
 /// Lists the noted fields that differ between operations. A constant one cannot distinguish keys or
@@ -64,13 +70,15 @@ fn varying(history: &History, kind: &str) -> Vec<Part> {
     for (place, name, value) in notes::entries(history, kind) {
         parts.add(history.values(), &[name], place, value);
     }
+
     // `ignore: [meta]` covers `meta.region`, but not `metadata`.
     let is_ignored = |Part { name, .. }: &Part| {
         history.origin.ignored.iter().any(|it| format!("{name}.").starts_with(&format!("{it}.")))
     };
     let varies = |Part { entries, .. }: &Part| {
         let is_sometimes_absent = entries.len() < history.operations().len();
-        is_sometimes_absent || entries.iter().any(|it| it.1 != entries[0].1)
+        let Some((_, first)) = entries.first() else { return is_sometimes_absent };
+        is_sometimes_absent || entries.iter().any(|(_, value)| value != first)
     };
     let fields =
         parts.finish(history.values(), "").into_iter().filter(|it| varies(it) && !is_ignored(it));
@@ -80,12 +88,13 @@ fn varying(history: &History, kind: &str) -> Vec<Part> {
 /// If every read that returned a value has `done: true`, a missing `done` is an omitted `false`.
 fn add_omitted(history: &History, field: &mut Part) {
     // A recorder that omits `false` writes nothing but `true`.
-    let is_always_true = field.entries.iter().all(|it| it.1 == ValueId::TRUE);
+    let is_always_true = field.entries.iter().all(|(_, value)| *value == ValueId::TRUE);
     if !is_always_true {
         return;
     }
+
     let function = |place: &usize| history.operations()[*place].function;
-    let present: FxHashSet<_> = field.entries.iter().map(|it| it.0).collect();
+    let present: FxHashSet<_> = field.entries.iter().map(|(place, _)| *place).collect();
     let functions: FxHashSet<_> = present.iter().map(function).collect();
     let reads = reads_with_a_value(history);
     let absent = (0..reads.len()).filter(|place| !present.contains(place));

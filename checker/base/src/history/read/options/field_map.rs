@@ -27,7 +27,10 @@ impl FieldMap {
         let entry =
             text.split_once('=').filter(|(meaning, name)| !meaning.is_empty() && !name.is_empty());
         let (meaning, name) = entry.ok_or("write MEANING=NAME, such as op=verb")?;
-        if self.entries.iter().any(|entry| entry.0 == meaning || entry.1 == name) {
+        if self
+            .entries()
+            .any(|(known_meaning, known_name)| known_meaning == meaning || known_name == name)
+        {
             return Err("each field and each meaning may be mapped only once".into());
         }
         self.entries.push((meaning.into(), name.into()));
@@ -45,7 +48,7 @@ impl FieldMap {
 
     /// Returns what a field of the file means, if the user declared it.
     pub(crate) fn meaning(&self, name: &str) -> Option<&str> {
-        self.entries.iter().find(|entry| entry.1 == name).map(|entry| entry.0.as_str())
+        self.entries().find(|(_, known)| *known == name).map(|(meaning, _)| meaning)
     }
 
     /// Lists each meaning with its name in the file.
@@ -62,8 +65,11 @@ impl FieldMap {
             "kind" => "type",
             other => other,
         };
-        let is_replaced = || self.entries().any(|(meaning, _)| of_event(meaning) == name);
-        self.meaning(name).map(of_event).or_else(|| (!is_replaced()).then_some(name))
+        if let Some(meaning) = self.meaning(name) {
+            return Some(of_event(meaning));
+        }
+        let is_replaced = self.entries().any(|(meaning, _)| of_event(meaning) == name);
+        if is_replaced { None } else { Some(name) }
     }
 
     /// Moves the nested fields that it names, such as `request.op`, to the top of an object.

@@ -49,10 +49,13 @@ impl<'a> Calls<'a> {
         let is_invocation = entries
             .iter()
             .any(|(name, value)| map.in_event(name) == Some("type") && value == "invoke");
-        let is_jepsens = is_invocation && (has("f") || has("process") && !has("op"));
+        let has_process_without_op = has("process") && !has("op");
+        let has_jepsen_fields = has("f") || has_process_without_op;
+        let is_jepsens = is_invocation && has_jepsen_fields;
         if is_jepsens && !map.entries().any(|(meaning, _)| meaning == "id") {
             return None;
         }
+
         let is_call = |(name, value): &&(String, Value)| {
             let meaning = field_name(map.meaning(name).unwrap_or(name));
             let is_call =
@@ -62,18 +65,20 @@ impl<'a> Calls<'a> {
             is_call && !is_misspelt && KINDS.contains(&meaning.as_str())
         };
         let has_operation = entries.iter().any(|(name, value)| {
-            value.is_object()
-                || (Role::of(map.meaning(name).unwrap_or(name)) == Some(Role::Function)
-                    && name != "type")
+            let role = Role::of(map.meaning(name).unwrap_or(name));
+            let names_function = role == Some(Role::Function) && name != "type";
+            value.is_object() || names_function
         });
-        let kind = entries.iter().find(is_call).filter(|_| has_operation)?.0.clone();
-        let records = Records::new(map);
-        let open = HashMap::new();
+        if !has_operation {
+            return None;
+        }
+        let (kind, _) = entries.iter().find(is_call)?;
+
         Some(Self {
             map,
-            records,
-            kind,
-            open,
+            records: Records::new(map),
+            kind: kind.clone(),
+            open: HashMap::new(),
             clients: Clients::default(),
             processes: Processes::default(),
             times: Times::default(),
@@ -98,17 +103,22 @@ impl<'a> Calls<'a> {
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
         let kind = entries.iter().position(|(name, _)| *name == self.kind);
-        let kind = kind.map(|kind| entries.remove(kind).1).unwrap_or_default();
-        let id = find(&entries, self.map, &IDS).map(|id| entries.remove(id).1).unwrap_or_default();
+        let kind = take_value(&mut entries, kind);
+        let id = find(&entries, self.map, &IDS);
+        let id = take_value(&mut entries, id);
+
         let word = kind.as_str().unwrap_or_default();
         let is_call = kind == false || is_one(&CALLS, word);
-        let time =
-            self.time(&mut entries, if is_call { Role::Begin } else { Role::End }, events)?;
+        let is_return =
+            || kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some();
+        let role = if is_call { Role::Begin } else { Role::End };
+        let time = self.time(&mut entries, role, events)?;
+
         let record = self.records.of(entries);
         let line = if is_call {
             let record = self.records.flatten(record, events.layout());
             self.call(record, id, time, place)?
-        } else if kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some() {
+        } else if is_return() {
             record.describe(events.layout());
             self.complete(record, id, status::of_word(word), time, place, events.origin())?
         } else {
@@ -125,19 +135,29 @@ impl<'a> Calls<'a> {
         role: Role,
         events: &mut Collector<'_>,
     ) -> Result<u64, String> {
-        let meaning = |name: &String| moment::without_unit(self.map.meaning(name).unwrap_or(name));
-        for (name, _) in
-            entries.iter_mut().filter(|(name, _)| is_one(&["ret", "return", "returned"], name))
-        {
-            *name = "output".into();
+        for (name, _) in entries.iter_mut() {
+            if is_one(&["ret", "return", "returned"], name) {
+                *name = "output".into();
+            }
         }
-        let is_time = |(name, _): &(String, Value)| TIMES.contains(&meaning(name).0.as_str());
-        let has_role = |(name, _): &(String, Value)| Role::of(&meaning(name).0) == Some(role);
+
+        let meaning = |name: &String| moment::without_unit(self.map.meaning(name).unwrap_or(name));
+        let stem = |name: &String| {
+            let (stem, _) = meaning(name);
+            stem
+        };
+        let is_time = |(name, _): &(String, Value)| TIMES.contains(&stem(name).as_str());
+        let has_role = |(name, _): &(String, Value)| Role::of(&stem(name)) == Some(role);
         let place = entries.iter().position(is_time).or_else(|| entries.iter().position(has_role));
         let Some((name, time)) = place.map(|place| entries.remove(place)) else {
             return Ok(NO_TIME);
         };
-        let unit = meaning(&name).1.or_else(|| moment::without_unit(&name).1);
+
+        let (_, unit_of_meaning) = meaning(&name);
+        let unit = unit_of_meaning.or_else(|| {
+            let (_, unit_of_name) = moment::without_unit(&name);
+            unit_of_name
+        });
         let time = self.times.read_one(&name, unit, &time)?;
         if let Some(factor) = self.times.correction() {
             events.multiply_times(factor);
@@ -146,6 +166,7 @@ impl<'a> Calls<'a> {
         Ok(time.unwrap_or(NO_TIME))
     }
 
+    /// Opens a call, and returns its invocation.
     fn call(
         &mut self,
         mut record: Record,
@@ -166,6 +187,7 @@ impl<'a> Calls<'a> {
         Ok(Line { others: record.others(), ..Line::of(event, place) })
     }
 
+    /// Joins a return with its call, and returns the completion.
     fn complete(
         &mut self,
         mut record: Record,
@@ -178,11 +200,12 @@ impl<'a> Calls<'a> {
         let call = self.take_call(&id, &record.take(Role::Client))?;
         let f = record.take(Role::Function);
         let key = record.take(Role::Key);
-        if f.as_str().is_some_and(|f| f != call.f)
-            || (!key.is_null() && Some(&key) != call.key.as_ref())
-        {
+        let has_other_function = f.as_str().is_some_and(|f| f != call.f);
+        let has_other_key = !key.is_null() && Some(&key) != call.key.as_ref();
+        if has_other_function || has_other_key {
             return Err(format!("return {id} has a different operation or key than its call"));
         }
+
         let (stated, error) = record.ending(origin);
         let mut outcome = stated.or(outcome);
         let value = match (record.take(Role::Output), record.take(Role::Input)) {
@@ -198,8 +221,11 @@ impl<'a> Calls<'a> {
             (output, _) => output,
         };
         record.take(Role::Node);
+
         let event_type = outcome.unwrap_or(EventType::Ok);
-        if let (Process::Client(process), true) = (call.process, event_type != EventType::Info) {
+        if let Process::Client(process) = call.process
+            && event_type != EventType::Info
+        {
             self.processes.end(process);
         }
         let event = Event { time, event_type, value, error, ..call };
@@ -215,10 +241,16 @@ impl<'a> Calls<'a> {
         let name = words(id.clone());
         let open = self.open.get_mut(&name).ok_or_else(|| format!("return {id} has no call"))?;
         let own = open.iter().position(|(other, _)| other == client);
-        let place = own.or_else(|| (open.len() == 1 && !id.is_null()).then_some(0));
-        let place = place.ok_or_else(|| {
-            format!("return {id} matches no single call: give each call its own `id`")
-        })?;
+        let is_only_call = open.len() == 1 && !id.is_null();
+        let place = match own {
+            Some(place) => place,
+            None if is_only_call => 0,
+            None => {
+                return Err(format!(
+                    "return {id} matches no single call: give each call its own `id`"
+                ));
+            }
+        };
         let (_, call) = open.swap_remove(place);
         if open.is_empty() {
             self.open.remove(&name);
@@ -273,6 +305,14 @@ fn find(entries: &Entries, map: &FieldMap, meanings: &[&str]) -> Option<usize> {
     })
 }
 
+/// Removes the field at a place, and returns its value; `null` without a place.
+fn take_value(entries: &mut Entries, place: Option<usize>) -> Value {
+    let Some(place) = place else { return Value::Null };
+    let (_, value) = entries.remove(place);
+    value
+}
+
+/// Whether a word is one of these, in any case.
 pub(crate) fn is_one(words: &[&str], word: &str) -> bool {
     words.iter().any(|known| known.eq_ignore_ascii_case(word))
 }

@@ -41,13 +41,15 @@ impl<'a> Entries<'a> {
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
         entries.iter().for_each(|(name, _)| events.see_field(name));
-        events.origin().is_inferred |=
-            self.calls.is_some() || entries.iter().any(|it| !NATIVE.contains(&it.0.as_str()));
+        events.origin().is_inferred |= self.calls.is_some()
+            || entries.iter().any(|(name, _)| !NATIVE.contains(&name.as_str()));
+
         if self.calls.is_none() && self.is_operation(&entries) {
             let record = self.records.of(entries);
             return self.push_operation(record, place, events);
         }
-        if !std::mem::replace(&mut self.has_events, true) {
+        if !self.has_events {
+            self.has_events = true;
             self.calls = Calls::of_first(&entries, self.map);
         }
         match &mut self.calls {
@@ -56,19 +58,21 @@ impl<'a> Entries<'a> {
         }
     }
 
-    /// An operation that never returned may lack the field for its end.
+    /// Whether a line is a whole operation. One that never returned may lack the field for its end.
     fn is_operation(&mut self, entries: &Vec<(String, Value)>) -> bool {
         let fields = self.records.fields(entries.iter().map(|(name, _)| name));
+        if fields.are_an_operation() {
+            return true;
+        }
+        if self.has_events || !fields.has(Role::Begin) {
+            return false;
+        }
         let is_of_event = |(name, value): &(String, Value)| match self.map.in_event(name) {
             Some("type") => value == "invoke",
             Some("process") => value == "nemesis",
             _ => false,
         };
-        fields.are_an_operation()
-            || (fields.has(Role::Begin)
-                && !self.has_events
-                && !entries.iter().any(is_of_event)
-                && Calls::of_first(entries, self.map).is_none())
+        !entries.iter().any(is_of_event) && Calls::of_first(entries, self.map).is_none()
     }
 
     pub(crate) fn push_operation(
@@ -98,10 +102,11 @@ impl<'a> Entries<'a> {
                  {{…}}]`, or one object per line, or select it with `records` in a map"
             ));
         }
+
         let mut event = PartialEvent::new(place);
-        entries
-            .into_iter()
-            .try_for_each(|(name, value)| event.set_named(self.map, &name, value))?;
+        for (name, value) in entries {
+            event.set_named(self.map, &name, value)?;
+        }
         events.push(event);
         Ok(())
     }

@@ -36,20 +36,25 @@ impl Operations {
         let (begin, end) = self.times.read(&record.fields, times)?;
         let client = self.clients.number(record.take(Role::Client))?;
         let invocation = record.invocation(begin, client)?;
+
         let output = if record.fields.has(Role::Output) {
             record.take(Role::Output)
-        } else {
+        } else if has_steps(&invocation.value) {
             // The only value of a transaction has the results of its reads.
-            Some(&invocation.value).filter(|value| has_steps(value)).cloned().unwrap_or_default()
+            invocation.value.clone()
+        } else {
+            Value::Null
         };
         let is_declared = record.fields.is_declared(Role::Output);
-        let has_timed_out = !is_declared
-            && !invocation.value.is_null()
-            && (output == "info" || output == "timeout");
-        let (outcome, error) = record.ending(events.origin());
-        let outcome = outcome.or_else(|| has_timed_out.then_some(EventType::Info));
+        let says_timeout = output == "info" || output == "timeout";
+        let has_timed_out = says_timeout && !is_declared && !invocation.value.is_null();
+        let (mut outcome, error) = record.ending(events.origin());
+        if has_timed_out && outcome.is_none() {
+            outcome = Some(EventType::Info);
+        }
         let output =
             if has_timed_out && outcome == Some(EventType::Info) { Value::Null } else { output };
+
         let is_settled = || says_how_it_ended(&invocation, outcome, &output, error.is_some());
         events.origin().has_zero_end |= end == Some(0) && !is_settled();
         if end.is_none() && is_settled() {
@@ -57,6 +62,8 @@ impl Operations {
                           the result and the outcome";
             return Err(reason.into());
         }
+
+        // Note what this operation shows about the whole file.
         if let Some(factor) = self.times.correction() {
             events.multiply_times(factor);
         }
@@ -68,6 +75,7 @@ impl Operations {
         events.origin().omits_results |=
             lacks_output && is_ok && is_read(&invocation.f.to_lowercase());
         record.describe(events.layout());
+
         let completion = end.map(|time| {
             let event_type = outcome.unwrap_or(EventType::Ok);
             let event = Event { time, event_type, value: output, error, ..invocation.clone() };
@@ -87,9 +95,10 @@ impl Operations {
         let fields = record.fields.names().iter().zip(&record.values);
         for (name, value) in fields.filter(|(_, value)| !value.is_null()) {
             let is_time = || matches!(moment::nanoseconds(value, 1), Ok(Some(_)));
+            let may_replace_end = || !has_outcome && is_time();
             if let Some(may_be_end) = self.may_be_end.get_mut(name) {
                 *may_be_end &= !has_end;
-            } else if has_end || (!has_outcome && is_time()) {
+            } else if has_end || may_replace_end() {
                 self.may_be_end.insert(name.clone(), !has_end);
             }
         }
@@ -100,7 +109,7 @@ impl Operations {
         if self.has_end == Some(false) {
             return Err("no operation has an end: name its field with `--field end_ms=NAME`".into());
         }
-        if let Some((field, _)) = self.may_be_end.iter().find(|it| *it.1) {
+        if let Some((field, _)) = self.may_be_end.iter().find(|(_, may_be_end)| **may_be_end) {
             return Err(format!(
                 "only operations without an end have `{}`, which may be their end: use one name \
                  for all ends, or a map",
@@ -131,7 +140,8 @@ fn says_how_it_ended(
     let has_read = is_read(&f) && says_something(&invocation.value);
     match outcome.or_else(|| status::of_word(output.as_str()?)) {
         Some(outcome) => outcome != EventType::Info,
-        None => !has_error && (has_read || says_something(output)),
+        None if has_error => false,
+        None => has_read || says_something(output),
     }
 }
 

@@ -43,10 +43,13 @@ impl Record {
         if matches!(outcome, Some(EventType::Ok | EventType::Fail)) {
             return (outcome, error);
         }
+
         origin.has_ok_field |= self.fields.name(Role::Outcome).eq_ignore_ascii_case("ok");
         let word = words(status);
+        if status::is_indefinite(&word) {
+            return (Some(EventType::Info), error);
+        }
         let error = match error {
-            _ if status::is_indefinite(&word) => return (Some(EventType::Info), error),
             Some(error) if status::of_word(&word).is_some() => error,
             Some(error) => format!("{word}: {error}"),
             None => word,
@@ -59,8 +62,11 @@ impl Record {
     fn argument(&mut self, f: &str) -> Value {
         let value = self.take(Role::Input);
         let is_new = f.eq_ignore_ascii_case("cas") && !value.is_null() && !value.is_array();
+        if !is_new {
+            return value;
+        }
         let is_old = |place: &usize| is_expected(self.fields.meaning(*place));
-        match (0..self.values.len()).filter(|_| is_new).find(is_old) {
+        match (0..self.values.len()).find(is_old) {
             Some(place) => Value::Array(vec![self.values[place].take(), value]),
             None => value,
         }
@@ -112,7 +118,8 @@ impl Record {
         let outer = self.fields.place(Role::Function).map(|place| &self.values[place]);
         let is_weak = |name: &str| matches!(name.to_lowercase().as_str(), "type" | "kind");
         let yields = is_weak(name) && !is_weak(inner.name(Role::Function));
-        f.is_some() && (outer.is_none() || outer == f || yields)
+        let outer_agrees = outer.is_none() || outer == f || yields;
+        f.is_some() && outer_agrees
     }
 
     /// Notes which field has the output.
@@ -172,6 +179,7 @@ impl<'a> Records<'a> {
         if !record.is_request(input, &inner) {
             return record;
         }
+
         layout.is_nested = true;
         for name in inner.others() {
             if !layout.input_fields.contains(name) {
@@ -198,7 +206,8 @@ pub(crate) struct Clients {
 impl Clients {
     pub(crate) fn number(&mut self, client: Value) -> Result<u64, String> {
         let kind = discriminant(&client);
-        if *self.kind.get_or_insert(kind) != kind {
+        let first_kind = *self.kind.get_or_insert(kind);
+        if kind != first_kind {
             return Err(format!(
                 "its client is {client}, but earlier clients have a different type: give each \
                  operation a number or a name"

@@ -13,6 +13,9 @@ use super::text::SyntaxError;
 use crate::history::number;
 use crate::input::DEPTH_MAX;
 
+/// The length of `\u` with its four digits.
+const UNICODE_ESCAPE_BYTES: usize = 6;
+
 /// A parser at a place in a text.
 pub(crate) struct Cursor<'a> {
     pub(crate) bytes: &'a [u8],
@@ -308,28 +311,30 @@ impl<'a> Cursor<'a> {
 
     /// Reads `\u` and four digits, or a surrogate pair of them.
     fn unicode(&mut self) -> Read<char> {
-        if self.at + 6 > self.bytes.len() {
+        if self.at + UNICODE_ESCAPE_BYTES > self.bytes.len() {
             return self.ended("a string");
         }
         let Some(high) = self.unit(self.at) else {
             return self.wrong("four hexadecimal digits must follow `\\u`");
         };
         if let Some(whole) = char::from_u32(high.into()) {
-            self.at += 6;
+            self.at += UNICODE_ESCAPE_BYTES;
             return Ok(whole);
         }
-        if self.at + 12 > self.bytes.len() {
+
+        if self.at + 2 * UNICODE_ESCAPE_BYTES > self.bytes.len() {
             return self.ended("a string");
         }
-        let low = self.unit(self.at + 6);
+        let low = self.unit(self.at + UNICODE_ESCAPE_BYTES);
         let pair = low.and_then(|low| char::decode_utf16([high, low]).next()?.ok());
         let Some(whole) = pair else { return self.wrong("unpaired UTF-16 surrogate") };
-        self.at += 12;
+        self.at += 2 * UNICODE_ESCAPE_BYTES;
         Ok(whole)
     }
 
+    /// Parses the UTF-16 code unit of the escape at an offset.
     fn unit(&self, at: usize) -> Option<u16> {
-        let digits = self.bytes.get(at..at + 6)?.strip_prefix(b"\\u")?;
+        let digits = self.bytes.get(at..at + UNICODE_ESCAPE_BYTES)?.strip_prefix(b"\\u")?;
         hexadecimal(std::str::from_utf8(digits).ok()?)
     }
 }
@@ -342,6 +347,7 @@ fn hexadecimal(digits: &str) -> Option<u16> {
     u16::from_str_radix(digits, 16).ok()
 }
 
+/// Parses the name of a character that is itself, or `u` and four digits.
 fn single(name: &str) -> Option<char> {
     let mut characters = name.chars();
     match (characters.next(), characters.next()) {
@@ -386,7 +392,8 @@ fn parse_number(symbol: &str) -> Option<Value> {
     let plain = symbol.strip_prefix('+').unwrap_or(symbol);
     let unsigned = plain.strip_prefix('-').unwrap_or(plain);
     if let Some((above, below)) = unsigned.split_once('/') {
-        return (digits(above) && digits(below)).then(|| Value::String(plain.into()));
+        let is_ratio = digits(above) && digits(below);
+        return is_ratio.then(|| Value::String(plain.into()));
     }
     if digits(unsigned.strip_suffix('N').unwrap_or(unsigned)) {
         return Some(number::exact(plain.strip_suffix('N').unwrap_or(plain)));

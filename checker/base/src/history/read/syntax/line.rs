@@ -31,7 +31,10 @@ impl ChunkTables {
     /// Returns the map of the fields of the last line that an event does not have.
     #[inline]
     pub(crate) fn take_fields(&mut self) -> Option<ValueId> {
-        (!self.fields.is_empty()).then(|| self.values.push_map(&self.fields))
+        if self.fields.is_empty() {
+            return None;
+        }
+        Some(self.values.push_map(&self.fields))
     }
 
     /// Interns a value in JSON; nothing if serde must parse it.
@@ -45,7 +48,10 @@ impl ChunkTables {
         let (entries, _) = self.stack[base..].as_chunks_mut::<2>();
         entries.sort_unstable_by_key(|[name, _]| self.values.as_text(*name));
         let are_distinct = entries.windows(2).all(|two| two[0][0] != two[1][0]);
-        are_distinct.then(|| self.values.push_map(&self.stack[base..]))
+        if !are_distinct {
+            return None;
+        }
+        Some(self.values.push_map(&self.stack[base..]))
     }
 
     #[inline]
@@ -77,6 +83,7 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
             Fields::default()
         }
     };
+
     loop {
         let name = cursor.text()?;
         cursor.expect(b':')?;
@@ -90,6 +97,7 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
     if !cursor.rest.iter().all(u8::is_ascii_whitespace) {
         return None;
     }
+
     Some((
         fields.index?,
         ClientEvent {
@@ -105,6 +113,7 @@ pub(crate) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, Clien
     ))
 }
 
+/// The fields of an event that a line has had so far.
 #[derive(Default)]
 struct Fields {
     index: Option<u64>,
@@ -177,7 +186,11 @@ impl Fields {
 /// Sets a field; nothing if it was set before.
 #[inline]
 fn once<T>(field: &mut Option<T>, value: T) -> Option<()> {
-    field.is_none().then(|| *field = Some(value))
+    if field.is_some() {
+        return None;
+    }
+    *field = Some(value);
+    Some(())
 }
 
 fn event_type(name: &[u8]) -> Option<EventType> {
@@ -190,6 +203,7 @@ fn event_type(name: &[u8]) -> Option<EventType> {
     }
 }
 
+/// Interns a name. Only a new one is checked for valid UTF-8.
 fn named(names: &mut Names, name: &[u8]) -> Option<u8> {
     match names.known(name) {
         Some(id) => Some(id),
@@ -212,13 +226,15 @@ fn short_integer(text: &[u8]) -> Option<(u64, usize)> {
     // Zeros take the place of what follows, and come first.
     let digits = digits << (64 - 8 * length);
     let pairs = digits.wrapping_mul(10).wrapping_add(digits >> 8);
-    let [first, second] = [pairs, pairs >> 16].map(|pairs| pairs & 0x0000_00ff_0000_00ff);
+    let first = pairs & 0x0000_00ff_0000_00ff;
+    let second = (pairs >> 16) & 0x0000_00ff_0000_00ff;
     let sum = first
         .wrapping_mul(100 + (1_000_000 << 32))
         .wrapping_add(second.wrapping_mul(1 + (10_000 << 32)));
     Some((sum >> 32, length))
 }
 
+/// The part of a line that is not parsed yet.
 struct Cursor<'a> {
     rest: &'a [u8],
 }
@@ -241,7 +257,11 @@ impl<'a> Cursor<'a> {
     /// Reads a byte and the blanks after it.
     #[inline]
     fn expect(&mut self, byte: u8) -> Option<()> {
-        (self.next()? == byte).then(|| self.skip_blanks())
+        if self.next()? != byte {
+            return None;
+        }
+        self.skip_blanks();
+        Some(())
     }
 
     #[inline]
@@ -280,9 +300,14 @@ impl<'a> Cursor<'a> {
             number = number.wrapping_mul(10).wrapping_add(digit.into());
             length += 1;
         }
+
         // Integers of 19 digits always fit. JSON has no leading zeros. A point or an exponent makes
         // it a float.
-        let plain = length == 1 || (2..=19).contains(&length) && self.rest[0] != b'0';
+        let plain = match length {
+            1 => true,
+            2..=19 => self.rest[0] != b'0',
+            _ => false,
+        };
         let next = self.rest.get(length);
         if !plain || matches!(next, Some(b'.' | b'e' | b'E')) {
             return None;

@@ -67,7 +67,10 @@ impl<'a> Data<'a> {
     /// Reads `args: [key]` and `args: [key, value]`.
     fn split_argument_lists(&mut self, groups: &[Group<'a>]) {
         let length = |(places, group): (&Places, &Group<'_>)| {
-            let list = places.argument.as_ref().filter(|_| places.key.is_none())?;
+            if places.key.is_some() {
+                return None;
+            }
+            let list = places.argument.as_ref()?;
             list.of(group.requests[0])
                 .as_array()
                 .filter(|it| !it.iter().any(Value::is_array))
@@ -77,6 +80,7 @@ impl<'a> Data<'a> {
         else {
             return;
         };
+
         // A read has no argument, so its only element shows that the lists begin with the key.
         let begin_with_key = self
             .all
@@ -86,6 +90,7 @@ impl<'a> Data<'a> {
         if !begin_with_key {
             return;
         }
+
         for (places, length) in self.all.iter_mut().zip(lengths) {
             let Some(list) = places.argument.take() else { continue };
             let mut elements = (0..length).map(|at| list.child(&at.to_string()));
@@ -124,10 +129,12 @@ impl<'a> Data<'a> {
         let others = self.all.iter().filter(|places| !places.is_cas());
         let common: Vec<_> =
             others.flat_map(|it| it.inputs.clone()).filter(|it| !of_writes.contains(it)).collect();
-        for (places, group) in self.all.iter_mut().zip(groups).filter(|it| it.0.is_cas()) {
-            if places.has_pair(group) {
+        for (places, group) in self.all.iter_mut().zip(groups) {
+            if !places.is_cas() || places.has_pair(group) {
                 continue;
             }
+
+            // The expected value.
             let mut own = places.inputs.clone();
             own.retain(|it| !common.contains(it) && Some(it) != places.argument.as_ref());
             let named = own.iter().find(|it| names_expected_value(it)).cloned();
@@ -141,6 +148,8 @@ impl<'a> Data<'a> {
                 }
                 places.old = places.unless_tied(best);
             }
+
+            // The new value.
             own.retain(|field| Some(field) != places.old.as_ref());
             if let (None, [new]) = (&places.argument, &own[..]) {
                 // If both fields hold written values, either may be the expected one.
@@ -182,6 +191,7 @@ impl Places {
         self.argument.as_ref().is_some_and(|it| it.of(group.requests[0]).is_array())
     }
 
+    /// Finds the fields whose names say what they hold, among those that are not used yet.
     fn by_name(group: &Group<'_>, used: &BTreeSet<Field>) -> Self {
         let of_request =
             Vec::from_iter(fields(&group.requests).into_iter().filter(|it| !it.is_output()));
@@ -194,18 +204,22 @@ impl Places {
         };
         let inputs = candidates(of_request, &group.requests);
         let outputs = candidates(fields(&group.responses), &group.responses);
+
         // The innermost one, because `input` may only wrap `input.value`.
         let outer = inputs.iter().find(|field| field.role() == Some(Role::Input));
         let is_inner = |it: &&Field| {
             it.role() == Some(Role::Input) && outer.is_some_and(|outer| outer.overlaps(it))
         };
         let argument = inputs.iter().rfind(is_inner).cloned();
+
         let is_set = |it: &Field| !it.distinct(&group.requests).into_iter().all(is_empty);
         // A numbered operation is guessed from its argument, and `add_data` asks the user.
-        let f = match group.op.starts_with(char::is_alphabetic) {
-            true => usual_name(&group.op),
-            false if argument.as_ref().is_some_and(is_set) => "write".into(),
-            false => "read".into(),
+        let f = if group.op.starts_with(char::is_alphabetic) {
+            usual_name(&group.op)
+        } else if argument.as_ref().is_some_and(is_set) {
+            "write".into()
+        } else {
+            "read".into()
         };
         Self { f, key, argument, inputs, outputs, ..Self::default() }
     }
@@ -250,6 +264,7 @@ impl Places {
 }
 
 impl Draft {
+    /// Adds the rules for the data of each operation, and asks about what it cannot find.
     pub(super) fn add_data<'a>(&mut self, groups: &[Group<'a>], data: &Data<'a>) {
         for (places, group) in data.all.iter().zip(groups) {
             let op = &group.op;
@@ -263,6 +278,7 @@ impl Draft {
             if places.may_be_reversed {
                 self.ask(format!("Is the `argument` of {op} in the order `[expected, new]`?"));
             }
+
             if let Some(key) = &places.key {
                 let key = self.read(key);
                 self.add_to(group, "key", key);
@@ -288,6 +304,7 @@ impl Draft {
         }
     }
 
+    /// Returns the expression for the argument of an operation.
     fn argument<'a>(
         &mut self,
         places: &Places,
@@ -301,9 +318,13 @@ impl Draft {
         }
         // Go writes every field of a struct, so a delete may have a `value` that is always empty.
         let is_unset = field.distinct(&group.requests).into_iter().all(is_empty);
-        (places.needs_argument() || !is_unset).then(|| self.read(field))
+        if is_unset && !places.needs_argument() {
+            return None;
+        }
+        Some(self.read(field))
     }
 
+    /// Returns the expression for the result of an operation.
     fn result<'a>(
         &mut self,
         places: &Places,
@@ -311,14 +332,21 @@ impl Draft {
         data: &Data<'a>,
     ) -> Option<String> {
         if !is_read(&places.f) {
+            if let Some(result) = &places.result {
+                return Some(self.read(result));
+            }
+            if is_known(&places.f) {
+                return None;
+            }
             // An operation of a custom object or a lease gets its response as it is.
-            let response = places.named_results(group).first().copied();
+            let field = places.named_results(group).first().copied()?;
             let mut pairs = group.requests.iter().zip(&group.responses);
             // A field that only repeats the request is no response.
-            let is_new = |it: &&Field| it.is_output() || pairs.any(|(a, b)| it.of(a) != it.of(b));
-            let response = response.filter(|_| !is_known(&places.f)).filter(is_new);
-            return Some(self.read(places.result.as_ref().or(response)?));
+            let is_new = field.is_output()
+                || pairs.any(|(request, response)| field.of(request) != field.of(response));
+            return if is_new { Some(self.read(field)) } else { None };
         }
+
         let result = places.result.as_ref()?;
         let is_flag = |field: &Field| {
             status::is_presence(field.name())
@@ -330,15 +358,17 @@ impl Draft {
         })
     }
 
+    /// Returns an expression that reads a field, with `none` for its placeholder.
     fn optional_value<'a>(
         &mut self,
         field: &Field,
         records: &[&'a Value],
         data: &Data<'a>,
     ) -> String {
-        match (self.read(field), data.placeholder(field, records)) {
-            (field, Some(placeholder)) => format!("none if {field} == {placeholder} else {field}"),
-            (field, None) => field,
+        let value = self.read(field);
+        match data.placeholder(field, records) {
+            Some(placeholder) => format!("none if {value} == {placeholder} else {value}"),
+            None => value,
         }
     }
 }
@@ -369,7 +399,8 @@ fn most_shared(fields: &[Field], records: &[&Value], values: &HashSet<&Value>) -
     let mut best: Vec<Field> = Vec::new();
     for (field, count) in fields.iter().zip(counts) {
         let is_same = |other: &Field| records.iter().all(|it| other.of(it) == field.of(it));
-        if count > 0 && count == most && !best.iter().any(is_same) {
+        let has_most = count > 0 && count == most;
+        if has_most && !best.iter().any(is_same) {
             best.push(field.clone());
         }
     }

@@ -26,18 +26,20 @@ pub(super) struct Group<'a> {
 }
 
 impl Draft {
+    /// Adds the rules that find the operations, and returns these grouped by their names.
     pub(super) fn add_layout<'a>(&mut self, records: &'a [Value]) -> Vec<Group<'a>> {
         let mut records = Vec::from_iter(records);
         let all = fields(&records);
         let client = with_role(&all, Role::Client);
-        if let Some(client) =
-            client.filter(|it| records.iter().any(|record| it.of(record) == "nemesis"))
+        if let Some(client) = client
+            && records.iter().any(|record| client.of(record) == "nemesis")
         {
             self.rules.push(("where", format!("{client} != 'nemesis'")));
             records.retain(|record| client.of(record) != "nemesis");
         }
         self.add_field("client", client);
         self.add_field("node", with_role(&all, Role::Node));
+
         let is_time = |field: &Field| field.distinct(&records).iter().any(|it| time(it).is_some());
         let times: Vec<_> = self.unused(&records).into_iter().filter(is_time).collect();
         let pairs = match marker(&all, &records) {
@@ -70,6 +72,7 @@ impl Draft {
     ) -> Vec<(&'a Value, &'a Value)> {
         let invocation = format!("{} == {call}", self.read(marker));
         self.rules.push(("invocation", invocation));
+
         let id = self.unused(records).into_iter().find(|it| is_one(&IDS, &field_name(it.name())));
         // Each client may count its own calls.
         let client = client.filter(|it| records.iter().all(|record| !it.of(record).is_null()));
@@ -82,7 +85,11 @@ impl Draft {
                 .ask("Which field joins an invocation and its completion? Add it as `id`".into()),
             (id, _) => self.add_field("id", id.as_ref()),
         }
-        let time = times.iter().find(|it| is_one(&TIMES, &moment::without_unit(it.name()).0));
+
+        let time = times.iter().find(|field| {
+            let (name, _) = moment::without_unit(field.name());
+            is_one(&TIMES, &name)
+        });
         if let (None, Some(start), Some(end)) =
             (time, with_role(times, Role::Begin), with_role(times, Role::End))
         {
@@ -94,33 +101,39 @@ impl Draft {
             self.add_field("time", time);
             self.add_unit(records, time.as_slice());
         }
+
         let mut open = HashMap::new();
         let mut pairs = Vec::new();
         for record in records.iter().copied() {
             let id = [id.as_ref(), client].map(|field| field.map(|it| it.of(record)));
             if marker.of(record) == call {
-                _ = open.insert(id, record)
-            } else {
-                pairs.extend(open.remove(&id).map(|request| (request, record)))
+                open.insert(id, record);
+            } else if let Some(request) = open.remove(&id) {
+                pairs.push((request, record));
             }
         }
         pairs
     }
 
+    /// Adds the rules for the times of a file with one record for each operation.
     fn add_interval(&mut self, records: &[&Value], times: &[Field]) {
-        let [start, end, duration] =
-            [Role::Begin, Role::End, Role::Duration].map(|it| with_role(times, it));
+        let start = with_role(times, Role::Begin);
+        let end = with_role(times, Role::End);
+        let duration = with_role(times, Role::Duration);
         let (start, key, end) = match (start, end, duration) {
             (Some(start), Some(end), _) => (start, "end", end),
             (Some(start), None, Some(duration)) => (start, "duration", duration),
             _ => {
                 let Some((start, end)) = closest_times(records, times) else {
-                    return self.ask("When does an operation begin and end? Add `start` and `end`, or `invocation` if it has two records".into());
+                    let question = "When does an operation begin and end? Add `start` and `end`, \
+                                    or `invocation` if it has two records";
+                    return self.ask(question.into());
                 };
                 self.comments.push("`start` and `end` were guessed from their values.".into());
                 (start, "end", end)
             }
         };
+
         self.add_field("start", Some(start));
         let mut expression = self.read(end);
         if let (Some(of_start), Some(of_end)) = (unit(start), unit(end))
@@ -136,15 +149,16 @@ impl Draft {
     fn add_unit(&mut self, records: &[&Value], times: &[&Field]) {
         let named = times.iter().find_map(|field| unit(field));
         let has_point = times.iter().any(|field| records.iter().any(|it| field.of(it).is_f64()));
-        match moment::UNITS.iter().find(|known| Some(known.0) == named) {
+        match moment::UNITS.iter().find(|(known, _)| Some(*known) == named) {
             Some((_, names)) => self.rules.push(("unit", names[0].into())),
             None if has_point => self.rules.push(("unit", "s".into())),
             None => {}
         }
     }
 
+    /// Adds the rule `op`, and groups the pairs of requests and responses by it.
     fn add_op<'a>(&mut self, pairs: &[(&'a Value, &'a Value)]) -> Vec<Group<'a>> {
-        let requests = Vec::from_iter(pairs.iter().map(|pair| pair.0));
+        let requests = Vec::from_iter(pairs.iter().map(|(request, _)| *request));
         let best = op_fields(self.unused(&requests), &requests);
         let Some(op) = best.first() else {
             self.ask(
@@ -164,6 +178,7 @@ impl Draft {
         } else {
             self.add_field("op", Some(op))
         }
+
         let mut groups = BTreeMap::<_, Group<'_>>::new();
         for (request, response) in pairs {
             let Some(op) = op_name(op.of(request)) else { continue };
@@ -253,10 +268,17 @@ fn closest_times<'a>(records: &[&Value], fields: &'a [Field]) -> Option<(&'a Fie
     let fields = fields.iter().filter(|field| 2 * field.distinct(records).len() > records.len());
     let times = |field: &Field| Vec::from_iter(records.iter().map(|it| time(field.of(it))));
     let columns: Vec<_> = fields.map(|field| (field, times(field))).collect();
-    let pairs = columns.iter().flat_map(|start| columns.iter().map(move |end| (start, end)));
-    let gaps =
-        pairs.filter_map(|(start, end)| Some((median_gap(&start.1, &end.1)?, (start.0, end.0))));
-    gaps.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, pair)| pair)
+
+    let mut gaps = Vec::new();
+    for (start, starts) in &columns {
+        for (end, ends) in &columns {
+            if let Some(gap) = median_gap(starts, ends) {
+                gaps.push((gap, *start, *end));
+            }
+        }
+    }
+    let (_, start, end) = gaps.into_iter().min_by(|(a, ..), (b, ..)| f64::total_cmp(a, b))?;
+    Some((start, end))
 }
 
 /// Returns nothing unless each operation has a start, and none ends before it.
@@ -274,6 +296,8 @@ fn median_gap(starts: &[Option<f64>], ends: &[Option<f64>]) -> Option<f64> {
     gaps.get(gaps.len() / 2).copied()
 }
 
+/// Returns the unit that the name of a field has.
 fn unit(field: &Field) -> Option<u64> {
-    moment::without_unit(field.name()).1
+    let (_, unit) = moment::without_unit(field.name());
+    unit
 }

@@ -44,6 +44,7 @@ enum Evidence {
 type Conditions = BTreeMap<&'static str, Vec<String>>;
 
 impl Draft {
+    /// Adds the rule for `error`, and the conditions of the outcomes of each operation.
     pub(super) fn add_outcomes<'a>(&mut self, groups: &[Group<'a>], data: &Data<'a>) {
         let responses = Vec::from_iter(groups.iter().flat_map(|it| it.responses.clone()));
         let status = Status::find(groups, data, &responses);
@@ -54,31 +55,31 @@ impl Draft {
             let expression = format!("{} | default(none)", self.read(error));
             self.rules.push(("error", expression));
         }
+
+        // A flag such as `timed_out` leaves the outcome of any operation unknown.
         let is_timeout = |it: &&Field| is_flag(it, &responses) && status::is_indefinite(it.name());
         let timeouts = unused.iter().filter(is_timeout);
         let timeouts =
             Vec::from_iter(timeouts.map(|it| format!("{} | default(false)", self.read(it))));
         let unknown = status.as_ref().map(|it| it.unknown_values(groups, data)).unwrap_or_default();
+
         for (places, group) in data.all.iter().zip(groups) {
             let mut conditions =
                 status.as_ref().map(|it| it.conditions(places, data)).unwrap_or_default();
             conditions.entry("info").or_default().extend(timeouts.iter().cloned());
             if let Some(flag) = self.success_flag(places, group, groups) {
-                // A request that failed has not compared anything.
-                let was_served = conditions.get("ok").map(|ok| ok.concat());
-                let was_served =
-                    was_served.or_else(|| error.map(|it| format!("not {it} | default(none)")));
-                let prefix = was_served.map(|it| it + " and ").unwrap_or_default();
-                conditions.entry("mismatch").or_default().push(format!("{prefix}not {flag}"));
-                conditions.entry("ok").and_modify(|ok| ok[0] += &format!(" and {flag} == true"));
+                require_swap(&mut conditions, &flag, error);
             }
             if places.is_cas() && !conditions.contains_key("mismatch") {
                 conditions.insert("mismatch", Vec::from_iter(self.other_mismatch(group, error)));
             }
-            for (key, alternatives) in conditions.into_iter().filter(|it| !it.1.is_empty()) {
-                self.add_to(group, key, alternatives.join(" or "));
+            for (key, alternatives) in conditions {
+                if !alternatives.is_empty() {
+                    self.add_to(group, key, alternatives.join(" or "));
+                }
             }
         }
+
         if let Some(Status { field, .. }) = status
             && !unknown.is_empty()
         {
@@ -139,37 +140,43 @@ impl Draft {
 impl<'a> Status<'a> {
     /// Prefers a name such as `status` to a value such as `OK`, and both to a boolean output.
     fn find(groups: &[Group<'a>], data: &Data<'a>, responses: &[&'a Value]) -> Option<Self> {
-        let all = || {
-            data.all
-                .iter()
-                .zip(groups)
-                .flat_map(|(places, it)| it.responses.iter().map(move |it| (places, *it)))
-        };
+        let mut all: Vec<(&Places, &'a Value)> = Vec::new();
+        for (places, group) in data.all.iter().zip(groups) {
+            all.extend(group.responses.iter().map(|response| (places, *response)));
+        }
+
         // A flag that only reads or a cas set is their result.
-        let is_write = |places: &Places| !is_read(&places.f) && !places.is_cas();
-        let writes = Vec::from_iter(all().filter(|it| is_write(it.0)).map(|it| it.1));
+        let writes: Vec<&'a Value> = all
+            .iter()
+            .filter(|(places, _)| !is_read(&places.f) && !places.is_cas())
+            .map(|(_, response)| *response)
+            .collect();
+        let sample = if writes.is_empty() { responses } else { &writes };
         let rank = |field: &Field| {
             // A client may write any value, even "ok".
             let is_argument = data.all.iter().any(|it| it.argument.as_ref() == Some(field));
             if is_argument {
                 return None;
             }
-            Evidence::of(
-                field,
-                &field.distinct(if writes.is_empty() { responses } else { &writes }),
-            )
+            Evidence::of(field, &field.distinct(sample))
         };
-        let field = fields(responses)
-            .into_iter()
-            .filter_map(|it| Some((rank(&it)?, it)))
-            .min_by_key(|it| it.0)?
-            .1;
-        // The same field may hold the status of a write and the result of a read.
-        let has_status =
-            |it: &(&Places, _)| !it.0.result.as_ref().is_some_and(|it| it.overlaps(&field));
-        let successes = all().filter(has_status).filter(|it| data.has_found(it.0, it.1));
-        let of_successes = successes.map(|it| field.of(it.1)).collect();
-        let mut values = field.distinct(&Vec::from_iter(all().filter(has_status).map(|it| it.1)));
+        let ranked = fields(responses).into_iter().filter_map(|it| Some((rank(&it)?, it)));
+        let (_, field) = ranked.min_by_key(|(evidence, _)| *evidence)?;
+
+        let mut with_status = Vec::new();
+        let mut of_successes = HashSet::new();
+        for (places, response) in all {
+            // The same field may hold the status of a write and the result of a read.
+            let holds_result = places.result.as_ref().is_some_and(|it| it.overlaps(&field));
+            if holds_result {
+                continue;
+            }
+            with_status.push(response);
+            if data.has_found(places, response) {
+                of_successes.insert(field.of(response));
+            }
+        }
+        let mut values = field.distinct(&with_status);
         values.truncate(STATUSES_MAX);
         Some(Self { field, values, of_successes })
     }
@@ -179,9 +186,10 @@ impl<'a> Status<'a> {
         let word = words(value.clone());
         // If 0 is the success, 1 is not.
         let is_exit_code = self.of_successes.contains(&Value::from(0));
+        let outcome = if is_exit_code { None } else { status::outcome(value) };
         // For these, "not found" is a response about the object, and no failure.
         let may_find_nothing = is_read(&places.f) || places.f == "delete";
-        match (status::outcome(value).filter(|_| !is_exit_code), Hint::of(&word)) {
+        match (outcome, Hint::of(&word)) {
             (Some(EventType::Ok), _) => Some("ok"),
             (Some(EventType::Fail), _) => Some("fail"),
             (_, Some(Hint::Absent)) if may_find_nothing => Some("ok"),
@@ -194,6 +202,7 @@ impl<'a> Status<'a> {
         }
     }
 
+    /// Returns the conditions that the status gives one kind of operation.
     fn conditions(&self, places: &Places, data: &Data<'_>) -> Conditions {
         let field = &self.field;
         let holds_result = places.result.as_ref().is_some_and(|it| it.overlaps(field));
@@ -202,9 +211,12 @@ impl<'a> Status<'a> {
             let is_result = holds_result || (field.is_output() && places.is_cas());
             // A read that found a value without the flag shows that reads do not set it.
             let is_unset = is_read(&places.f) && self.of_successes.iter().any(|it| **it != true);
-            let ok = ("ok", vec![format!("{field} == true")]);
-            return Conditions::from_iter((!is_result && !is_unset).then_some(ok));
+            if is_result || is_unset {
+                return Conditions::new();
+            }
+            return Conditions::from([("ok", vec![format!("{field} == true")])]);
         }
+
         let mut values = BTreeMap::<_, Vec<Value>>::new();
         for value in &self.values {
             // A written value is data, even if it reads like a status.
@@ -227,17 +239,21 @@ impl<'a> Status<'a> {
 
     /// Lists the values that some operation has, and whose meaning for it is not known.
     fn unknown_values(&self, groups: &[Group<'_>], data: &Data<'_>) -> Vec<Value> {
-        let is_unknown = |value: &&&Value| {
-            let mut all =
-                data.all.iter().zip(groups).filter(|it| self.meaning(value, it.0).is_none());
-            all.any(|(_, group)| group.responses.iter().any(|it| self.field.of(it) == **value))
-        };
-        self.values
-            .iter()
-            .filter(|it| !is_plain_failure(it))
-            .filter(is_unknown)
-            .map(|it| (*it).clone())
-            .collect()
+        let mut unknown = Vec::new();
+        for &value in &self.values {
+            if is_plain_failure(value) {
+                continue;
+            }
+            let occurs_in =
+                |group: &Group<'_>| group.responses.iter().any(|it| self.field.of(it) == value);
+            let mut operations = data.all.iter().zip(groups);
+            if operations
+                .any(|(places, group)| self.meaning(value, places).is_none() && occurs_in(group))
+            {
+                unknown.push(value.clone());
+            }
+        }
+        unknown
     }
 }
 
@@ -261,11 +277,24 @@ impl Evidence {
     }
 }
 
+/// Makes the outcome of a cas depend on the flag that says whether it swapped.
+fn require_swap(conditions: &mut Conditions, flag: &str, error: Option<&Field>) {
+    // A request that failed has not compared anything.
+    let if_served = match (conditions.get("ok"), error) {
+        (Some(ok), _) => ok.concat() + " and ",
+        (None, Some(error)) => format!("not {error} | default(none) and "),
+        (None, None) => String::new(),
+    };
+    conditions.entry("mismatch").or_default().push(format!("{if_served}not {flag}"));
+    conditions.entry("ok").and_modify(|ok| ok[0] += &format!(" and {flag} == true"));
+}
+
 /// Whether the reader takes a status for *info*, as it does `false` and `error`.
 fn is_plain_failure(value: &Value) -> bool {
     status::of_word(&words(value.clone())) == Some(EventType::Info)
 }
 
+/// Whether a field has only boolean values in these records.
 fn is_flag(field: &Field, records: &[&Value]) -> bool {
     field.distinct(records).iter().all(|value| value.is_boolean())
 }

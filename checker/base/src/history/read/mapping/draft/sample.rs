@@ -123,8 +123,11 @@ pub(super) fn with_role(fields: &[Field], role: Role) -> Option<&Field> {
 
 /// Returns a number, or a date as one.
 pub(super) fn time(value: &Value) -> Option<f64> {
-    let of_text = || Some(moment::nanoseconds(value, 1).ok()?? as f64);
-    value.as_f64().or_else(|| value.as_str().and_then(|_| of_text()))
+    if !value.is_string() {
+        return value.as_f64();
+    }
+    let Ok(Some(nanoseconds)) = moment::nanoseconds(value, 1) else { return None };
+    Some(nanoseconds as f64)
 }
 
 /// Whether a value is what Go writes for a field that was not set.
@@ -142,9 +145,12 @@ fn role(name: &str) -> Option<Role> {
     }
 }
 
+/// Adds the fields within a value, up to the limits.
 fn add_fields(value: &Value, parent: &Field, all: &mut BTreeSet<Field>) {
+    if parent.0.len() == DEPTH_MAX {
+        return;
+    }
     let parts: Vec<_> = match value {
-        _ if parent.0.len() == DEPTH_MAX => return,
         Value::Object(parts) => parts.iter().map(|(name, it)| (parent.child(name), it)).collect(),
         Value::Array(items) if items.len() <= ELEMENTS_MAX => {
             let scalars =

@@ -13,6 +13,10 @@ use super::limits::{Budget, GaveUp};
 /// More states than this are more than a proof needs.
 const STATES_MAX: usize = 1_000;
 
+/// The estimated memory of a map, and of each of its entries beyond its name and value.
+const MAP_BYTES: usize = 512;
+const MAP_ENTRY_BYTES: usize = 96;
+
 /// An operation on the object.
 #[derive(Clone, Debug)]
 pub(super) struct CustomCall {
@@ -79,11 +83,11 @@ impl CustomCall {
         let Self { context, f, argument, result, is_forbidden } = self;
         let call = Call { f, argument, result: result.as_ref(), is_refused: *is_forbidden };
         let next = context.approximation.step(&*context.object.specification, state, &call)?;
-        Ok(if *is_forbidden {
-            Vec::from_iter(next.is_empty().then(|| state.clone()))
-        } else {
-            next
-        })
+        if !*is_forbidden {
+            return Ok(next);
+        }
+        // A forbidden operation fits only a state from which it leads nowhere, and keeps it.
+        Ok(if next.is_empty() { vec![state.clone()] } else { Vec::new() })
     }
 
     fn give_up(&self, reason: GaveUp) -> Vec<Value> {
@@ -183,8 +187,9 @@ pub(super) fn bytes(value: &Value) -> usize {
         Value::String(text) => text.len(),
         Value::Array(items) => items.iter().map(bytes).sum(),
         Value::Object(fields) => {
-            let fields = fields.iter().map(|(name, value)| 96 + name.len() + bytes(value));
-            512 + fields.sum::<usize>()
+            let fields =
+                fields.iter().map(|(name, value)| MAP_ENTRY_BYTES + name.len() + bytes(value));
+            MAP_BYTES + fields.sum::<usize>()
         }
         _ => 0,
     };

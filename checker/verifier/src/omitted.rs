@@ -70,6 +70,7 @@ pub(super) fn first_relevant(
     omitted.iter().find(|left| matters(&left.item)).map(|left| left.place)
 }
 
+/// Returns the test whether the core may have observed an omitted write of a register.
 fn seen_in_register(core: &[CoreOperation], end: u32) -> Box<dyn Fn(&CoreOperation) -> bool> {
     let mut seen: HashMap<(ValueId, ValueId), u32> = HashMap::new();
     let mut refuted = 0;
@@ -106,7 +107,8 @@ fn versions(action: &Action, written: bool) -> Vec<(ValueId, ValueId)> {
                         let (Access::Read(of, _) | Access::Write(of, _)) = step;
                         *of == key
                     };
-                    (!written && !steps[..place].iter().any(met)).then_some((key, value))
+                    let is_observation = !written && !steps[..place].iter().any(met);
+                    is_observation.then_some((key, value))
                 }
                 Access::Write(key, value) => written.then_some((key, value)),
             };
@@ -125,6 +127,7 @@ fn shows(read: &Action, change: &Action) -> bool {
     }
 }
 
+/// Returns the test whether an omitted change of a queue, stack or list matters to the core.
 fn in_sequence(core: &[CoreOperation]) -> Box<dyn Fn(&CoreOperation) -> bool> {
     let mut mentioned = HashSet::new();
     let mut seen = HashSet::new();
@@ -143,6 +146,7 @@ fn in_sequence(core: &[CoreOperation]) -> Box<dyn Fn(&CoreOperation) -> bool> {
     })
 }
 
+/// Returns the test whether an omitted change of a set matters to the core.
 fn in_set<'a>(
     core: &'a [CoreOperation],
     omitted: &'a [OmittedChange],
@@ -161,6 +165,7 @@ fn in_set<'a>(
             changes.entry(element).or_default().push(&left.item);
         }
     }
+
     Box::new(move |left| {
         let Some(element) = left.action.element() else { return true };
         let Some(mentions) = of_core.get(&element) else { return false };

@@ -67,6 +67,7 @@ pub(super) fn stuck_at(
     }
     events.retain(|(event, _)| *event != NEVER);
     events.sort_unstable();
+
     let configurations = initial.into_iter().map(|state| (Rc::new(state), 0)).collect();
     let places = Vec::new();
     let open = Vec::new();
@@ -139,6 +140,7 @@ impl Reached {
 }
 
 impl Search<'_> {
+    /// Gives an operation a slot. An observer is linearized at once where the state fits.
     fn invoke(&mut self, number: usize) -> Result<(), GaveUp> {
         let free = self.places.iter().position(Option::is_none);
         let place = free.unwrap_or(self.places.len());
@@ -186,6 +188,7 @@ impl Search<'_> {
         self.configurations.sort_by_key(|(_, used)| (used & optional).count_ones());
         let mut pending = VecDeque::from(std::mem::take(&mut self.configurations));
         pending.retain(|configuration| reached.insert(configuration));
+
         while let Some((state, used)) = pending.pop_front() {
             if used & goal != 0 {
                 continue;
@@ -194,9 +197,18 @@ impl Search<'_> {
             for (action, slot, is_optional) in self.moves(used) {
                 self.budget.check(self.steps, reached.bytes)?;
                 let mut after = State::clone(&state);
-                if after.apply(action) && !(is_optional && after == *state) {
-                    let next = self.settle(after, used | slot);
-                    pending.extend(reached.insert(&next).then_some(next));
+                let is_possible = after.apply(action);
+                if !is_possible {
+                    continue;
+                }
+                let is_needless = is_optional && after == *state;
+                if is_needless {
+                    continue;
+                }
+                let next = self.settle(after, used | slot);
+                let is_new = reached.insert(&next);
+                if is_new {
+                    pending.push_back(next);
                 }
             }
         }
@@ -223,8 +235,8 @@ impl Search<'_> {
     /// Returns the open operations that have not been linearized, with their slots.
     fn unused(&self, used: u128) -> impl Iterator<Item = (usize, usize)> {
         let places = self.places.iter().enumerate();
-        places
-            .filter_map(move |(place, open)| (used & 1 << place == 0).then_some((place, (*open)?)))
+        let unused = places.filter(move |(place, _)| used & (1_u128 << *place) == 0);
+        unused.filter_map(|(place, open)| open.map(|number| (place, number)))
     }
 
     /// Linearizes every open observer that the state satisfies.

@@ -182,7 +182,8 @@ impl State {
             (Self::Lock(held, largest), Action::Acquire(token)) => {
                 let grows = token.is_none() || *token > *largest;
                 *largest = token.or(*largest);
-                !std::mem::replace(held, true) && grows
+                let was_held = std::mem::replace(held, true);
+                !was_held && grows
             }
             (Self::Lock(held, _), Action::Release) => std::mem::replace(held, false),
             (Self::Map(map), Action::Transaction(steps)) => {
@@ -293,6 +294,7 @@ impl<'a> ActionReader<'a> {
             let refuted = has_cas && f == "cas" && self.history.is_error(operation, self.mismatch);
             return if refuted { self.cas(operation.value, Outcome::Fail) } else { Ok(None) };
         }
+
         let action = match (self.model, f) {
             (Model::Register | Model::CasRegister, "cas") => {
                 return self.cas(operation.value, operation.outcome);
@@ -303,9 +305,13 @@ impl<'a> ActionReader<'a> {
             (Model::Lock, "acquire") if !certain => Action::Acquire(None),
             (_, f) => self.single(f, operation.value, certain)?,
         };
-        Ok((certain || !action.is_observer()).then_some(action))
+        if !certain && action.is_observer() {
+            return Ok(None);
+        }
+        Ok(Some(action))
     }
 
+    /// Reads an operation with one value. `certain` says that it ended *ok*.
     fn single(&mut self, f: &str, value: ValueId, certain: bool) -> Result<Action, &'static str> {
         let values = self.history.values();
         let integer = || values.as_integer(value).ok_or("is not an integer in the supported range");
@@ -344,13 +350,15 @@ impl<'a> ActionReader<'a> {
             _ => (value, None),
         };
         let element = self.value(element);
+        let certain_response = if certain { response } else { None };
         Ok(match f {
-            "add" => Action::Add(element, response.filter(|_| certain)),
-            "remove" => Action::Remove(element, response.filter(|_| certain)),
+            "add" => Action::Add(element, certain_response),
+            "remove" => Action::Remove(element, certain_response),
             _ => Action::Contains(element, response.ok_or("is not a pair [element, result]")?),
         })
     }
 
+    /// Reads a cas. One that failed has observed another value than it expected.
     fn cas(&mut self, value: ValueId, outcome: Outcome) -> Result<Option<Action>, &'static str> {
         let (old, new) = self.history.values().pair(value).ok_or("is not a pair [old, new]")?;
         let old = self.value(old);

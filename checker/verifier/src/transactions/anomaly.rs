@@ -36,6 +36,7 @@ impl Verifier<'_> {
         {
             return refuse(format!("the history has no operation {place}"));
         }
+
         let involved: Vec<_> =
             places.iter().map(|place| &facts.transactions[*place as usize]).collect();
         let certain: Vec<_> =
@@ -64,6 +65,7 @@ impl Verifier<'_> {
         if !shown {
             return refuse(format!("the transactions show no {name}"));
         }
+
         let (level, _) = parts(self.consistency);
         if !is_known(level) {
             let reason = format!("this verifier does not know the level {level}");
@@ -110,14 +112,20 @@ fn reads(transaction: &Transaction) -> impl Iterator<Item = Version> {
 /// Whether only failed transactions wrote a version, at least one of which the proof names.
 fn aborted(facts: &Facts, involved: &[&Transaction], version: Version) -> bool {
     let failed = involved.iter().filter(|transaction| transaction.outcome == Outcome::Fail);
-    let is_initial = !facts.lists && version.1 == ValueId::NIL;
-    !is_initial && facts.writes(version) == 0 && failed.into_iter().any(|t| t.has_written(version))
+    let has_no_other_source = !is_initial(facts, version) && facts.writes(version) == 0;
+    has_no_other_source && failed.into_iter().any(|t| t.has_written(version))
+}
+
+/// Whether a version is the null with which a register begins.
+fn is_initial(facts: &Facts, version: Version) -> bool {
+    let (_, value) = version;
+    !facts.lists && value == ValueId::NIL
 }
 
 /// Whether no transaction wrote a version, not even a failed one.
 fn unwritten(facts: &Facts, version: Version) -> bool {
-    let is_initial = !facts.lists && version.1 == ValueId::NIL;
-    facts.writes(version) == 0 && !facts.is_failed(version) && !is_initial
+    let is_written = facts.writes(version) > 0 || facts.is_failed(version);
+    !is_written && !is_initial(facts, version)
 }
 
 /// Whether a transaction read an intermediate version of another one.
@@ -125,17 +133,28 @@ fn intermediate(facts: &Facts, reader: &Transaction, writer: &Transaction) -> bo
     let writes: Vec<_> = writer.writes().collect();
     let is_unique =
         |version: &Version| writer.outcome != Outcome::Fail && facts.writes(*version) == 1;
-    writes.iter().enumerate().any(|(at, early)| {
-        let overwrites = |late: &&Version| late.0 == early.0 && (!facts.lists || is_unique(late));
-        let later = writes[at + 1..].iter().filter(overwrites);
-        is_unique(early) && later.into_iter().any(|late| saw_only_first(reader, *early, *late))
-    })
+
+    for (at, &early) in writes.iter().enumerate() {
+        if !is_unique(&early) {
+            continue;
+        }
+        let (key, _) = early;
+        for &late in writes[at + 1..].iter().filter(|(of, _)| *of == key) {
+            let is_ambiguous = facts.lists && !is_unique(&late);
+            if !is_ambiguous && saw_only_first(reader, early, late) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
+/// Whether a transaction read the earlier of two versions of a key without the later one.
 fn saw_only_first(reader: &Transaction, early: Version, late: Version) -> bool {
-    let lists =
-        reader.lists(early.0).any(|list| list.contains(&early.1) && !list.contains(&late.1));
-    lists || reader.steps.contains(&Step::Read(early))
+    let (key, first) = early;
+    let (_, second) = late;
+    let in_list = reader.lists(key).any(|list| list.contains(&first) && !list.contains(&second));
+    in_list || reader.steps.contains(&Step::Read(early))
 }
 
 /// The versions of a key that a transaction has observed so far.
@@ -149,6 +168,7 @@ struct Known {
     appended: Vec<ValueId>,
 }
 
+/// Whether a transaction contradicts its own earlier reads or writes.
 fn contradicts_itself(transaction: &Transaction) -> bool {
     let mut known: HashMap<ValueId, Known> = HashMap::new();
     for step in &transaction.steps {
@@ -180,6 +200,7 @@ fn contradicts_itself(transaction: &Transaction) -> bool {
     false
 }
 
+/// Whether a transaction read a key that it had written, and did not see that.
 fn misses_own_write(transaction: &Transaction) -> bool {
     transaction.steps.iter().enumerate().any(|(at, step)| {
         let of_key = |key: ValueId| {
@@ -198,6 +219,7 @@ fn misses_own_write(transaction: &Transaction) -> bool {
     })
 }
 
+/// Whether a transaction read a repeated element more often than it was appended.
 fn has_duplicates(facts: &Facts, transaction: &Transaction) -> bool {
     transaction.steps.iter().any(|step| {
         let Step::ReadList(key, list) = step else { return false };
@@ -207,6 +229,7 @@ fn has_duplicates(facts: &Facts, transaction: &Transaction) -> bool {
     })
 }
 
+/// Whether two transactions read lists of one key of which neither is a prefix of the other.
 fn incompatible(a: &Transaction, b: &Transaction) -> bool {
     let of_b = b.external_lists();
     a.external_lists().iter().any(|(key, one)| {
@@ -215,19 +238,19 @@ fn incompatible(a: &Transaction, b: &Transaction) -> bool {
     })
 }
 
+/// Whether two transactions read the same version of a key, and both wrote the key.
 fn lost_update(facts: &Facts, a: &Transaction, b: &Transaction) -> bool {
-    a.writes().filter(|(key, _)| b.writes().any(|other| other.0 == *key)).any(|(key, _)| {
+    let read_the_same = |key: ValueId| {
         if facts.lists {
             let one = external_list(a, key);
             let other = external_list(b, key);
             return one.is_some() && one == other;
         }
-        let version = a.external_read(key).map(|value| (key, value));
-        version.is_some_and(|version| {
-            let limit = u32::from(version.1 != ValueId::NIL);
-            b.external_read(key) == Some(version.1) && facts.writes(version) <= limit
-        })
-    })
+        let Some(value) = a.external_read(key) else { return false };
+        let writes_max = u32::from(value != ValueId::NIL);
+        b.external_read(key) == Some(value) && facts.writes((key, value)) <= writes_max
+    };
+    a.writes().any(|(key, _)| b.writes().any(|(other, _)| other == key) && read_the_same(key))
 }
 
 /// Returns the list of a key that a transaction read before it appended to it.
@@ -241,15 +264,20 @@ fn external_list(transaction: &Transaction, key: ValueId) -> Option<&[ValueId]> 
     }
 }
 
+/// Whether a transaction read a version that only it wrote, and only later.
 fn reads_the_future(facts: &Facts, transaction: &Transaction) -> bool {
     transaction.steps.iter().enumerate().any(|(at, step)| {
         let was_read = |version: Version| match step {
             Step::Read(read) => *read == version,
-            Step::ReadList(key, list) => *key == version.0 && list.contains(&version.1),
+            Step::ReadList(of, list) => {
+                let (key, element) = version;
+                *of == key && list.contains(&element)
+            }
             Step::Write(_) => false,
         };
         transaction.steps[at..].iter().any(|later| {
-            matches!(later, Step::Write(version) if was_read(*version) && facts.writes(*version) == 1)
+            let Step::Write(version) = later else { return false };
+            was_read(*version) && facts.writes(*version) == 1
         })
     })
 }
@@ -257,13 +285,16 @@ fn reads_the_future(facts: &Facts, transaction: &Transaction) -> bool {
 /// Whether a read has elements that only this transaction appended in another order, or without an
 /// earlier one.
 fn is_reordered(facts: &Facts, transaction: &Transaction) -> bool {
+    if transaction.outcome == Outcome::Fail {
+        return false;
+    }
     let is_own = |version: &Version| facts.lists && facts.writes(*version) == 1;
     let writes: Vec<_> = transaction.writes().filter(is_own).collect();
     // Elements that no transaction read come after all others.
     let known = |version: &Version| facts.position(*version).unwrap_or(usize::MAX);
-    transaction.outcome != Outcome::Fail
-        && writes.iter().enumerate().any(|(at, early)| {
-            let mut later = writes[at + 1..].iter().filter(|late| late.0 == early.0);
-            later.any(|late| known(late) < known(early))
-        })
+    writes.iter().enumerate().any(|(at, early)| {
+        let (key, _) = early;
+        let mut later = writes[at + 1..].iter().filter(|(of, _)| of == key);
+        later.any(|late| known(late) < known(early))
+    })
 }

@@ -51,8 +51,12 @@ impl Member {
 pub(super) fn members(facts: &Facts, core: &[u32], absent: &[u32], sessions: bool) -> Vec<Member> {
     let mut members: Vec<_> =
         core.iter().map(|place| member(facts, core, absent, *place)).collect();
+    if !sessions {
+        return members;
+    }
+
     let transaction = |place: u32| &facts.transactions[place as usize];
-    for (member, place) in members.iter_mut().zip(core).filter(|_| sessions) {
+    for (member, place) in members.iter_mut().zip(core) {
         let last = transaction(*place);
         let is_earlier =
             |first: &Transaction| first.process == last.process && first.invoked < last.invoked;
@@ -62,12 +66,13 @@ pub(super) fn members(facts: &Facts, core: &[u32], absent: &[u32], sessions: boo
     members
 }
 
+/// Reads one transaction of a core, without the reads whose source may be outside the core.
 fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
     let transaction = &facts.transactions[place as usize];
     let mut member = Member { reads: vec![], writes: vec![], earlier: vec![] };
     let mut own: Vec<(ValueId, ValueId)> = Vec::new();
     for (at, step) in transaction.steps.iter().enumerate() {
-        let (key, seen) = match step {
+        let (key, value) = match step {
             Step::Write((key, value)) => {
                 own.push((*key, *value));
                 let version = (*key, *value);
@@ -79,27 +84,35 @@ fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
             }
             Step::Read((key, value)) => {
                 let last = own.iter().rfind(|(of, _)| of == key);
-                (*key, Some(*value).filter(|value| last.is_none_or(|(_, last)| last != value)))
+                let reads_own_write = last.is_some_and(|(_, last)| last == value);
+                if reads_own_write {
+                    continue;
+                }
+                (*key, *value)
             }
             Step::ReadList(key, list) => {
                 let own = own.iter().filter(|(of, _)| of == key).map(|(_, value)| *value);
                 let own: Vec<_> = own.collect();
                 let others = list.strip_suffix(&own[..]).unwrap_or(list);
-                (*key, Some(others.last().copied().unwrap_or(ValueId::NIL)))
+                (*key, others.last().copied().unwrap_or(ValueId::NIL))
             }
         };
-        let Some(value) = seen else { continue };
+
         if value == ValueId::NIL {
             let others = facts.deleters(key).iter();
             let others = others.filter(|other| **other != place && !absent.contains(other));
             let deleters = others.map(|other| core.iter().position(|member| member == other));
             let deleters: Option<Vec<_>> = deleters.collect();
-            member.reads.extend(deleters.map(|deleters| Read { at, key, source: None, deleters }));
+            if let Some(deleters) = deleters {
+                member.reads.push(Read { at, key, source: None, deleters });
+            }
             continue;
         }
         let writer = facts.writer((key, value)).filter(|writer| *writer != place);
         let source = writer.and_then(|writer| core.iter().position(|other| *other == writer));
-        member.reads.extend(source.map(|_| Read { at, key, source, deleters: vec![] }));
+        if source.is_some() {
+            member.reads.push(Read { at, key, source, deleters: vec![] });
+        }
     }
     member
 }
@@ -147,17 +160,18 @@ pub(super) fn has_order(
 /// Whether a transaction can commit after these: they wrote all that it read, and nothing that
 /// comes later in a list. The earlier ones of its process are among them.
 pub(super) fn may_follow(members: &[Member], order: &[usize], next: usize) -> bool {
-    let has_sources = members[next]
-        .reads
-        .iter()
-        .all(|read| read.source.is_none_or(|source| order.contains(&source)));
-    has_sources
-        && members[next].earlier.iter().all(|earlier| order.contains(earlier))
-        && members[next].writes.iter().all(|write| {
-            let mut earlier = order.iter().filter_map(|other| members[*other].write(write.key));
-            let position = write.position.filter(|position| *position != usize::MAX);
-            position.is_none_or(|position| earlier.all(|other| other.position < Some(position)))
-        })
+    let Member { reads, writes, earlier } = &members[next];
+    let has_source = |read: &Read| read.source.is_none_or(|source| order.contains(&source));
+    let fits_list = |write: &Write| {
+        let Some(position) = write.position.filter(|position| *position != usize::MAX) else {
+            return true;
+        };
+        let mut before = order.iter().filter_map(|other| members[*other].write(write.key));
+        before.all(|other| other.position < Some(position))
+    };
+    reads.iter().all(has_source)
+        && earlier.iter().all(|earlier| order.contains(earlier))
+        && writes.iter().all(fits_list)
 }
 
 /// Which levels are defined here.
@@ -209,8 +223,8 @@ fn has_snapshots(level: &str, members: &[Member], order: &[usize], at: usize) ->
     let must_see = |other: &usize| member.earlier.contains(other);
     let mut now = order[..at].iter().rposition(must_see).map_or(0, |last| last + 1);
     if level != "monotonic-snapshot-read" {
-        now = windows.iter().map(|window| window.0).fold(now, usize::max);
-        return windows.iter().all(|window| now <= window.1);
+        now = windows.iter().map(|(first, _)| *first).fold(now, usize::max);
+        return windows.iter().all(|(_, last)| now <= *last);
     }
     windows.iter().all(|(first, last)| {
         now = now.max(*first);
@@ -248,6 +262,7 @@ fn must_see(
         writes.any(|write| members[order[a]].write(write.key).is_some())
     };
     let depends = |a: usize, b: usize, until: usize| reads(a, b, until) || overwrites(a, b, until);
+
     let always = usize::MAX;
     match level {
         "read-committed" => false,

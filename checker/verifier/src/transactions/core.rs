@@ -18,7 +18,8 @@ const CORE_MAX: usize = 64;
 
 /// Whether a level requires that transactions take effect one by one, or read from snapshots.
 pub(super) fn is_executed(consistency: &str) -> bool {
-    requires_snapshots(parts(consistency).0)
+    let (level, _) = parts(consistency);
+    requires_snapshots(level)
 }
 
 impl Verifier<'_> {
@@ -71,6 +72,7 @@ struct Moment {
     values: Vec<ValueId>,
 }
 
+/// A depth-first search for an execution that explains all members.
 struct Search {
     members: Vec<Member>,
     /// The members that certainly took effect.
@@ -92,23 +94,27 @@ impl Search {
             search.add(facts, core, time, transaction(place));
             search.certain |= u64::from(transaction(place).outcome == Outcome::Ok) << at;
         }
+
         let mut writers = vec![0_u64; search.keys.len()];
         for (at, member) in search.members.iter().enumerate() {
             member.writes.iter().for_each(|(key, _)| writers[*key] |= 1 << at);
         }
+
         for (at, member) in search.members.iter_mut().enumerate() {
             member.conflicting = member.writes.iter().fold(0, |all, (key, _)| all | writers[*key]);
             member.conflicting &= !(1 << at);
             for (other, place) in core.iter().enumerate().filter(|(other, _)| *other != at) {
-                let [this, place] = [transaction(&core[at]), transaction(place)];
+                let this = transaction(&core[at]);
+                let that = transaction(place);
                 let is_before = |a, b| is_before(time, a, b) || appended_before(facts, a, b);
-                member.earlier |= u64::from(is_before(place, this)) << other;
-                member.later |= u64::from(is_before(this, place)) << other;
+                member.earlier |= u64::from(is_before(that, this)) << other;
+                member.later |= u64::from(is_before(this, that)) << other;
             }
         }
         search
     }
 
+    /// Adds a transaction as a member, with the reads that the core can explain.
     fn add(&mut self, facts: &Facts, core: &[u32], time: TimeOrder, transaction: &Transaction) {
         let is_known = |version: &Version| match version {
             (key, ValueId::NIL) => !may_see_other_delete(facts, core, time, transaction, *key),
@@ -142,12 +148,18 @@ impl Search {
             }
             for at in 0..self.members.len() {
                 let has = |set: u64| set >> at & 1 == 1;
-                let next = match has(moment.begun) {
-                    false if self.may_begin(&moment, at) => self.begin(&moment, at),
-                    true if !has(moment.committed) => self.commit(moment.clone(), at),
-                    _ => continue,
+                let next = if has(moment.begun) {
+                    if has(moment.committed) {
+                        continue;
+                    }
+                    self.commit(moment.clone(), at)
+                } else if self.may_begin(&moment, at) {
+                    self.begin(&moment, at)
+                } else {
+                    continue;
                 };
-                if self.met.insert(next.clone()) {
+                let is_new = self.met.insert(next.clone());
+                if is_new {
                     pending.push(next);
                 }
             }
@@ -155,15 +167,16 @@ impl Search {
         Some(false)
     }
 
+    /// Whether a member may take its snapshot at this moment.
     fn may_begin(&self, moment: &Moment, at: usize) -> bool {
         let member = &self.members[at];
         let open = moment.begun & !moment.committed;
         // A transaction that may not have happened need not come first: it may never happen.
-        let awaited = open | self.certain & !moment.committed;
-        member.reads.iter().all(|(key, value)| moment.values[*key] == *value)
-            && member.conflicting & open == 0
-            && member.earlier & awaited == 0
-            && member.later & moment.begun == 0
+        let awaited = open | (self.certain & !moment.committed);
+        let sees_its_reads = member.reads.iter().all(|(key, value)| moment.values[*key] == *value);
+        let has_no_conflict = member.conflicting & open == 0;
+        let is_in_order = member.earlier & awaited == 0 && member.later & moment.begun == 0;
+        sees_its_reads && has_no_conflict && is_in_order
     }
 
     fn begin(&self, moment: &Moment, at: usize) -> Moment {
@@ -182,17 +195,20 @@ impl Search {
 /// element.
 fn external_reads(transaction: &Transaction) -> Vec<Version> {
     let mut written = HashSet::new();
-    let registers = transaction.steps.iter().filter_map(|step| match step {
-        Step::Read(version) => (!written.contains(&version.0)).then_some(*version),
-        Step::Write(version) => {
-            written.insert(version.0);
-            None
+    let mut reads = Vec::new();
+    for step in &transaction.steps {
+        match step {
+            Step::Read((key, value)) if !written.contains(key) => reads.push((*key, *value)),
+            Step::Write((key, _)) => {
+                written.insert(*key);
+            }
+            Step::Read(_) | Step::ReadList(..) => {}
         }
-        Step::ReadList(..) => None,
-    });
-    let last = |list: &[ValueId]| list.last().copied().unwrap_or(ValueId::NIL);
-    let lists = transaction.external_lists().into_iter().map(|(key, list)| (key, last(list)));
-    registers.chain(lists).collect()
+    }
+    for (key, list) in transaction.external_lists() {
+        reads.push((key, list.last().copied().unwrap_or(ValueId::NIL)));
+    }
+    reads
 }
 
 /// Whether a read of null may have seen a delete from outside the core. Real time rules out those
@@ -219,14 +235,17 @@ fn may_see_other_delete(
 /// Whether a list shows that one transaction appended to it before another. Appends that were never
 /// read follow all others.
 fn appended_before(facts: &Facts, first: &Transaction, second: &Transaction) -> bool {
+    if !facts.lists {
+        return false;
+    }
     let position = |version| facts.position(version).unwrap_or(usize::MAX);
     // An element that was appended twice does not show who appended it when.
     let is_unique = |version: &Version| facts.writer(*version).is_some();
-    facts.lists
-        && first.writes().filter(is_unique).any(|one| {
-            let mut others = second.writes().filter(|other| other.0 == one.0 && is_unique(other));
-            others.any(|other| position(one) < position(other))
-        })
+    first.writes().filter(is_unique).any(|one| {
+        let (key, _) = one;
+        let of_key = second.writes().filter(|(other_key, _)| *other_key == key);
+        of_key.filter(is_unique).any(|other| position(one) < position(other))
+    })
 }
 
 /// Whether the level guarantees that one transaction takes effect before another.

@@ -80,6 +80,7 @@ impl Verifier<'_> {
             (0, _) => TimeOrder::Process,
             _ => TimeOrder::RealTime,
         };
+
         let is_anti = |edge: &Edge| edge.kind == Dependency::ReadWrite;
         let pairs = edges.iter().zip(edges.iter().cycle().skip(1));
         let adjacent = pairs.into_iter().any(|(edge, next)| is_anti(edge) && is_anti(next));
@@ -87,14 +88,15 @@ impl Verifier<'_> {
         if is_fractured_read(facts, edges) && forbids_fractured_reads(level) {
             return Ok(());
         }
-        if needed > time
-            || !forbids_cycle(level, writes_only, count(Dependency::ReadWrite), adjacent)
-        {
+        let is_forbidden = needed <= time
+            && forbids_cycle(level, writes_only, count(Dependency::ReadWrite), adjacent);
+        if !is_forbidden {
             return refuse(format!("{} allows a cycle of this kind", self.consistency));
         }
         Ok(())
     }
 
+    /// Whether an edge follows from its two transactions.
     fn holds(&self, facts: &Facts, edge: &Edge) -> bool {
         let from = &facts.transactions[edge.from as usize];
         let to = &facts.transactions[edge.to as usize];
@@ -110,7 +112,7 @@ impl Verifier<'_> {
                 facts.writer(version) == Some(edge.from) && to.steps.contains(&Step::Read(version))
             }
             Dependency::WriteWrite => {
-                let mut overwrites = to.writes().filter(|written| written.0 == edge.key);
+                let mut overwrites = to.writes().filter(|(key, _)| *key == edge.key);
                 facts.writer(version) == Some(edge.from)
                     && overwrites.any(|later| self.is_older(facts, version, later, to))
             }
@@ -122,31 +124,39 @@ impl Verifier<'_> {
                 let once = |read| facts.writes((edge.key, read)) <= u32::from(read != ValueId::NIL);
                 // Where a key has an initial value, deletes write a null of their own.
                 let is_null = |value| self.history.values().json(value).is_null();
-                let is_it = |(key, value): &Version| {
-                    *key == edge.key
-                        && (*value == edge.value || edge.value == ValueId::NIL && is_null(*value))
+                let is_its_value = |value: ValueId| {
+                    let is_its_delete = || edge.value == ValueId::NIL && is_null(value);
+                    value == edge.value || is_its_delete()
                 };
-                to.writes().find(is_it).zip(read).is_some_and(|(version, read)| {
-                    once(read) && self.is_older(facts, (edge.key, read), version, to)
-                })
+                let written =
+                    to.writes().find(|(key, value)| *key == edge.key && is_its_value(*value));
+                let (Some(written), Some(read)) = (written, read) else { return false };
+                once(read) && self.is_older(facts, (edge.key, read), written, to)
             }
         }
     }
 
     /// Whether one version of a register certainly precedes another, which `last` wrote.
     fn is_older(&self, facts: &Facts, first: Version, second: Version, last: &Transaction) -> bool {
-        let is_delete = second.1 == ValueId::NIL;
+        let (_, second_value) = second;
+        let is_delete = second_value == ValueId::NIL;
         if !is_delete && facts.writer(second).is_none() {
             return false;
         }
+
         let mut met = HashSet::from([first]);
         let mut pending = vec![first];
         while let Some(version) = pending.pop() {
-            if (version != second || is_delete) && self.is_directly_older(facts, version, last) {
+            let may_precede = version != second || is_delete;
+            if may_precede && self.is_directly_older(facts, version, last) {
                 return true;
             }
             for next in overwriters(facts, version) {
-                if met.len() < VERSIONS_MAX && met.insert(next) {
+                if met.len() >= VERSIONS_MAX {
+                    break;
+                }
+                let is_new = met.insert(next);
+                if is_new {
                     pending.push(next);
                 }
             }
@@ -154,6 +164,7 @@ impl Verifier<'_> {
         false
     }
 
+    /// Whether one of the three rules puts a version before the write of `last`.
     fn is_directly_older(&self, facts: &Facts, version: Version, last: &Transaction) -> bool {
         let (key, value) = version;
         if value == ValueId::NIL && facts.writes(version) == 0 {
@@ -164,7 +175,8 @@ impl Verifier<'_> {
         }
         let Some(place) = facts.writer(version) else { return false };
         let writer = &facts.transactions[place as usize];
-        match parts(self.consistency).1 {
+        let (_, time) = parts(self.consistency);
+        match time {
             TimeOrder::None => false,
             TimeOrder::Process => writer.is_before_in_process(last),
             TimeOrder::RealTime => writer.is_before(last),
@@ -180,7 +192,10 @@ fn overwriters(facts: &Facts, version: Version) -> Vec<Version> {
     };
     let overwriters = facts.transactions.iter().enumerate().filter(read_it);
     let versions = overwriters.flat_map(|(_, transaction)| transaction.writes());
-    versions.filter(|version| version.0 == key && facts.writer(*version).is_some()).collect()
+    versions
+        .filter(|(of, _)| *of == key)
+        .filter(|version| facts.writer(*version).is_some())
+        .collect()
 }
 
 /// Whether one transaction read a version that another wrote, and missed another of its writes.
@@ -188,12 +203,16 @@ fn is_fractured_read(facts: &Facts, edges: &[Edge]) -> bool {
     let is_kind = |kind| move |edge: &&Edge| edge.kind == kind;
     let read = edges.iter().find(is_kind(Dependency::WriteRead));
     let missed = edges.iter().any(|edge| edge.kind == Dependency::ReadWrite);
-    let (Some(read), true, 2) = (read, missed, edges.len()) else { return false };
+    let Some(read) = read else { return false };
+    if !missed || edges.len() != 2 {
+        return false;
+    }
     let lists = facts.transactions[read.to as usize].external_lists();
     let mut last = lists.iter().filter(|(key, _)| *key == read.key).map(|(_, list)| list.last());
     !facts.lists || last.any(|last| last == Some(&read.value))
 }
 
+/// Whether an edge between transactions on lists follows from them.
 fn lists(facts: &Facts, edge: &Edge, version: Version) -> bool {
     let from = &facts.transactions[edge.from as usize];
     let to = &facts.transactions[edge.to as usize];
@@ -204,7 +223,7 @@ fn lists(facts: &Facts, edge: &Edge, version: Version) -> bool {
         }
         Dependency::WriteWrite => {
             let Some(position) = facts.position(version) else { return false };
-            let mut appended = to.writes().filter(|written| written.0 == edge.key);
+            let mut appended = to.writes().filter(|(key, _)| *key == edge.key);
             let is_later = |later: Version| facts.position(later).is_none_or(|at| at > position);
             facts.writer(version) == Some(edge.from)
                 && appended.any(|later| facts.writer(later) == Some(edge.to) && is_later(later))

@@ -131,7 +131,9 @@ pub(super) struct Facts {
 impl Facts {
     /// Collects the facts that count at the claimed level.
     pub(super) fn read(verifier: &mut Verifier<'_>) -> Result<Self, Refusal> {
-        Self::with_gaps(verifier, !allows_phantoms(parts(verifier.consistency).0))
+        let (level, _) = parts(verifier.consistency);
+        let has_gaps = !allows_phantoms(level);
+        Self::with_gaps(verifier, has_gaps)
     }
 
     /// Collects the facts, with or without the keys that scans did not find.
@@ -158,15 +160,17 @@ impl Facts {
     fn find_writers(&mut self) {
         for (place, transaction) in self.transactions.iter().enumerate() {
             for version in transaction.writes() {
-                if version.1 == ValueId::NIL {
-                    let is_last = transaction.last_write(version.0) == Some(ValueId::NIL);
+                let (key, value) = version;
+                if value == ValueId::NIL {
+                    let is_last = transaction.last_write(key) == Some(ValueId::NIL);
                     if is_last && transaction.outcome != Outcome::Fail {
-                        self.deleters.entry(version.0).or_default().push(place as u32);
+                        self.deleters.entry(key).or_default().push(place as u32);
                     }
                 } else if transaction.outcome == Outcome::Fail {
                     self.failed.insert(version, place as u32);
                 } else {
-                    self.writers.entry(version).or_insert((place as u32, 0)).1 += 1;
+                    let (_, count) = self.writers.entry(version).or_insert((place as u32, 0));
+                    *count += 1;
                 }
             }
         }
@@ -176,7 +180,9 @@ impl Facts {
         let mut longest: HashMap<ValueId, &[ValueId]> = HashMap::new();
         for (key, list) in self.transactions.iter().flat_map(Transaction::external_lists) {
             let known = longest.entry(key).or_default();
-            *known = if list.len() > known.len() { list } else { known };
+            if list.len() > known.len() {
+                *known = list;
+            }
         }
         for (key, list) in longest {
             for (position, element) in list.iter().enumerate() {
@@ -193,7 +199,10 @@ impl Facts {
     /// Forgets the reads of null that may have seen a delete of another transaction. All others
     /// that precede the reader's own writes then saw the initial state.
     pub(super) fn without_ambiguous_reads(mut self) -> Self {
-        for transaction in self.transactions.iter_mut().filter(|_| !self.deleters.is_empty()) {
+        if self.deleters.is_empty() {
+            return self;
+        }
+        for transaction in &mut self.transactions {
             let mut written = HashSet::new();
             transaction.steps.retain(|step| match step {
                 Step::Read((key, ValueId::NIL)) => {
@@ -242,10 +251,12 @@ impl Facts {
         }
     }
 
+    /// Whether some transaction read a version.
     fn was_seen(&self, version: Version) -> bool {
         if self.lists {
-            let has = |list: &[ValueId]| list.contains(&version.1);
-            let saw_it = |transaction: &Transaction| transaction.lists(version.0).any(has);
+            let (key, element) = version;
+            let has = |list: &[ValueId]| list.contains(&element);
+            let saw_it = |transaction: &Transaction| transaction.lists(key).any(has);
             return self.position(version).is_some() || self.transactions.iter().any(saw_it);
         }
         let reads = |step: &Step| *step == Step::Read(version);

@@ -24,12 +24,15 @@ impl Verifier<'_> {
         let (level, time) = parts(self.consistency);
         // An unknown level may guarantee anything.
         let time = if is_known(level) { time } else { TimeOrder::RealTime };
+
+        // How often each transaction is still to occur.
         let mut left: HashMap<u32, u32> = HashMap::new();
         order.iter().for_each(|place| *left.entry(*place).or_default() += 1);
         let mut clock = Clock { time, latest: 0, of_process: HashMap::new() };
         let mut store = Store { allows_old_reads: allows_old_reads(level), ..Store::default() };
         // What each transaction between its two places wrote.
         let mut open: HashMap<u32, Snapshot> = HashMap::new();
+
         for (now, place) in order.iter().enumerate() {
             let left = left.entry(*place).or_default();
             *left -= 1;
@@ -63,15 +66,18 @@ impl Verifier<'_> {
                 _ => return refuse(format!("{} is named too often", self.describe(*place))),
             }
         }
+
         let missing = places.iter().find(|place| {
             let must = facts.transactions[**place as usize].outcome == Outcome::Ok;
             must && !self.named[**place as usize]
         });
-        missing.map_or(Ok(()), |place| {
-            refuse(format!("{} is missing from the order", self.describe(*place)))
-        })
+        match missing {
+            Some(place) => refuse(format!("{} is missing from the order", self.describe(*place))),
+            None => Ok(()),
+        }
     }
 
+    /// Commits a transaction, unless time or a conflicting write forbids it.
     fn commit(
         &self,
         facts: &Facts,
@@ -84,7 +90,8 @@ impl Verifier<'_> {
         if !clock.may_commit(&facts.transactions[place as usize]) {
             return refuse(format!("{} comes after one that began later", self.describe(place)));
         }
-        if !store.write(snapshot, now) {
+        let has_committed = store.write(snapshot, now);
+        if !has_committed {
             return refuse(format!(
                 "{} overwrites what another transaction committed since its snapshot",
                 self.describe(place)
@@ -148,16 +155,19 @@ impl Store {
         let mut writes = Values::new();
         for step in &transaction.steps {
             let (Step::Read((key, _)) | Step::ReadList(key, _) | Step::Write((key, _))) = step;
-            let [own, committed] = [&writes, &self.values]
-                .map(|values| values.get(key).map_or(&[][..], Vec::as_slice));
+            let own = writes.get(key).map_or(&[][..], Vec::as_slice);
+            let committed = self.values.get(key).map_or(&[][..], Vec::as_slice);
             let was_value = |value: ValueId| {
-                self.allows_old_reads
-                    && (value == ValueId::NIL || self.versions.contains(&(*key, value)))
+                if !self.allows_old_reads {
+                    return false;
+                }
+                value == ValueId::NIL || self.versions.contains(&(*key, value))
             };
             let was_list = |list: &[ValueId]| {
                 let is_whole = list.is_empty() || self.lengths.contains(&(*key, list.len()));
                 self.allows_old_reads && is_whole && committed.starts_with(list)
             };
+
             let is_right = match step {
                 Step::Read((_, value)) if own.is_empty() && was_value(*value) => true,
                 Step::ReadList(_, list) if list.strip_suffix(own).is_some_and(was_list) => true,

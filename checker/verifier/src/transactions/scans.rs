@@ -21,12 +21,16 @@ pub(super) fn has_stray_row(history: &History, place: u32, anomaly: &str) -> boo
     let scans = Scans::new(history, false);
     let values = history.values();
     let shows = |scan: MicroOperation<'_>| {
-        let ranks = values.list(scan.value)?.iter().map(|row| scans.rank(values.pair(*row)?.0));
+        let ranks = values.list(scan.value)?.iter().map(|row| {
+            let (key, _) = values.pair(*row)?;
+            scans.rank(key)
+        });
         let ranks: Vec<_> = ranks.collect::<Option<_>>()?;
         let (from, to, limit) = scans.request(scan.key)?;
         // A string may be inside the range under another collation.
         let is_outside = |rank: &Rank<'_>| {
-            rank.0.is_some() && (*rank < from || to.is_some_and(|to| *rank >= to))
+            let is_out_of_range = *rank < from || to.is_some_and(|to| *rank >= to);
+            is_integer(rank) && is_out_of_range
         };
         Some(match anomaly {
             "duplicate-elements" => ranks.iter().collect::<HashSet<_>>().len() < ranks.len(),
@@ -34,11 +38,18 @@ pub(super) fn has_stray_row(history: &History, place: u32, anomaly: &str) -> boo
             _ => false,
         })
     };
+
     let operation = history.operations().get(place as usize).filter(|it| it.outcome == Outcome::Ok);
     let steps = operation.and_then(|it| micro_operations(history, it).ok()).unwrap_or_default();
     steps.into_iter().any(|step| step.f == "scan" && shows(step) == Some(true))
 }
 
+/// Whether a rank is that of an integer.
+fn is_integer(rank: &Rank<'_>) -> bool {
+    matches!(rank, (Some(_), _))
+}
+
+/// Expands the scans of a history to reads.
 pub(super) struct Scans<'a> {
     history: &'a History,
     /// Whether gaps count as reads.
@@ -67,6 +78,7 @@ impl<'a> Scans<'a> {
         if self.covered > READS_MAX {
             return Err("scans too many keys");
         }
+
         let known = steps.iter().filter_map(|step| match step {
             Step::Read((_, ValueId::NIL)) | Step::ReadList(..) => None,
             Step::Read((key, _)) | Step::Write((key, _)) => Some(*key),
@@ -90,8 +102,8 @@ impl<'a> Scans<'a> {
         let values = self.history.values();
         let rank = (values.as_integer(key), values.as_text(key));
         let ends = self.keys.iter().flat_map(|keys| [keys.keys().next(), keys.keys().next_back()]);
-        let is_alike = ends.flatten().all(|other| other.0.is_some() == rank.0.is_some());
-        (is_alike && rank != (None, None)).then_some(rank)
+        let is_alike = ends.flatten().all(|other| is_integer(other) == is_integer(&rank));
+        if is_alike && rank != (None, None) { Some(rank) } else { None }
     }
 
     /// Returns the start, the end and the limit of a scan.
@@ -108,21 +120,31 @@ impl<'a> Scans<'a> {
         Some((from, to, limit))
     }
 
+    /// Lists the keys that a scan covers, each with the value that it found; nothing if the scan is
+    /// malformed.
     fn reads(&self, scan: MicroOperation<'_>) -> Option<Vec<(ValueId, ValueId)>> {
         let values = self.history.values();
         let (from, to, limit) = self.request(scan.key)?;
         let is_within = |rank: Rank<'_>| from <= rank && to.is_none_or(|to| rank < to);
         let mut reads = BTreeMap::new();
         for row in values.list(scan.value)? {
-            let row = values.pair(*row)?;
-            let rank = self.rank(row.0).filter(|rank| is_within(*rank))?;
-            if reads.insert(rank, row).is_some() || reads.len() > limit {
+            let (key, value) = values.pair(*row)?;
+            let rank = self.rank(key)?;
+            if !is_within(rank) {
+                return None;
+            }
+            let is_duplicate = reads.insert(rank, (key, value)).is_some();
+            if is_duplicate || reads.len() > limit {
                 return None;
             }
         }
-        let last = if reads.len() == limit { Some(*reads.last_key_value()?.0) } else { None };
+
+        // A scan that reached its limit says nothing about later keys.
+        let last = if reads.len() == limit { Some(*reads.keys().next_back()?) } else { None };
         let is_covered = |rank: Rank<'_>| is_within(rank) && last.is_none_or(|last| rank <= last);
-        for (rank, key) in self.keys.as_ref()?.range(from..).take_while(|it| is_covered(*it.0)) {
+        for (rank, key) in
+            self.keys.as_ref()?.range(from..).take_while(|(rank, _)| is_covered(**rank))
+        {
             reads.entry(*rank).or_insert((*key, ValueId::NIL));
         }
         Some(reads.into_values().collect())

@@ -117,6 +117,7 @@ fn periods_of_faults(history: &History) -> Vec<Period> {
             (_, Some(Stage::End), Some(fault)) => drop(outages.remove(fault)),
             _ => continue,
         }
+
         let Some(stated) = &stated else { continue };
         let mut conditions = stated.clone();
         for outage in outages.values() {
@@ -174,18 +175,23 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
         let Some(mut voters) = all.untouched_voters(premise) else {
             continue;
         };
+
+        // Extend the stretch while some majority stays untouched.
         while let Some(Period { conditions: new, .. }) = periods.get(next) {
             let is_brief = begin(next + 1).saturating_sub(begin(next)) <= TRANSITION_MAX;
-            if new.voters != conditions.voters || !is_brief && new.leader_may_be_impaired() {
+            let may_impair_leader = || !is_brief && new.leader_may_be_impaired();
+            if new.voters != conditions.voters || may_impair_leader() {
                 break;
             }
-            if all.add(new) {
+            let touches_more = all.add(new);
+            if touches_more {
                 let Some(healthy) = all.untouched_voters(premise) else { break };
                 voters = healthy;
             }
             touched.add(next, new);
             next += 1;
         }
+
         if stretches.last().is_none_or(|last| last.to < begin(next)) {
             stretches.push(HealthyStretch { from: *from, to: begin(next), voters });
         }
@@ -289,16 +295,21 @@ impl Conditions {
         if nodes.len() > VOTERS_MAX {
             return None;
         }
+
+        // Each bit of a number says whether one node is in the set.
         let sets = (1_u32..1 << nodes.len()).map(|set| {
             let members = nodes.iter().enumerate().filter(|(place, _)| set & (1 << place) != 0);
             members.map(|(_, node)| *node).collect::<Vec<_>>()
         });
-        let connected = sets.filter(|set| {
-            self.is_majority(|node| set.contains(&node))
-                && set.iter().all(|a| set.iter().all(|b| a == b || self.is_healthy(a, b)))
-        });
+        let connected = sets
+            .filter(|set| self.is_majority(|node| set.contains(&node)) && self.are_connected(set));
         let largest = connected.max_by_key(Vec::len)?;
         Some(largest.into_iter().cloned().collect())
+    }
+
+    /// Whether all of these nodes reach each other over healthy links.
+    fn are_connected(&self, nodes: &[&String]) -> bool {
+        nodes.iter().all(|a| nodes.iter().all(|b| a == b || self.is_healthy(a, b)))
     }
 
     /// Whether a node that faults touch, but do not stop, may be the leader. It may keep its
@@ -358,21 +369,21 @@ impl Conditions {
         !self.can_lead(leader) && self.possible_leaders().next().is_some()
     }
 
+    /// Whether a node runs, and can exchange messages with a majority.
     fn can_lead(&self, node: &String) -> bool {
         let Outage { stopped, cut } = &self.outage;
         let is_cut = |from: &String, to: &String| cut.contains(&(from.clone(), to.clone()));
-        !stopped.contains(node)
-            && self.is_majority(|other| {
-                let is_apart = is_cut(node, other) || is_cut(other, node);
-                other == node || !stopped.contains(other) && !is_apart
-            })
+        let reaches = |other: &String| {
+            let is_apart = is_cut(node, other) || is_cut(other, node);
+            !stopped.contains(other) && !is_apart
+        };
+        !stopped.contains(node) && self.is_majority(|other| other == node || reaches(other))
     }
 
     /// Whether no fault keeps a node from leading a majority and from serving clients.
     fn can_serve(&self, node: &String) -> bool {
-        !self.down.contains(node)
-            && !self.clients_impaired.contains(node)
-            && self.is_majority(|other| other == node || self.is_healthy(node, other))
+        let is_touched = self.down.contains(node) || self.clients_impaired.contains(node);
+        !is_touched && self.is_majority(|other| other == node || self.is_healthy(node, other))
     }
 
     /// Whether no fault touches the other node or the links between the two.
@@ -385,13 +396,14 @@ impl Conditions {
     /// Whether these nodes are a majority of each set of voters. Never, where the voters are
     /// unknown.
     fn is_majority(&self, has: impl Fn(&String) -> bool) -> bool {
-        self.voters.as_ref().is_some_and(|sets| {
-            let is_majority = |set: &BTreeSet<String>| {
-                let count = set.iter().filter(|node| has(node)).count();
-                2 * count > set.len() && (!self.sharded || count + 1 >= set.len())
-            };
-            !sets.is_empty() && sets.iter().all(is_majority)
-        })
+        let Some(sets) = &self.voters else { return false };
+        let is_majority = |set: &BTreeSet<String>| {
+            let count = set.iter().filter(|node| has(node)).count();
+            // Any two missing voters may be all that a shard has.
+            let may_lack_shard = self.sharded && count + 1 < set.len();
+            2 * count > set.len() && !may_lack_shard
+        };
+        !sets.is_empty() && sets.iter().all(is_majority)
     }
 
     fn all_voters(&self) -> Vec<&String> {

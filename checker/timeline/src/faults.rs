@@ -23,7 +23,9 @@ pub fn faults(history: &History) -> Vec<FaultReport> {
 
 /// Like [`faults`], but each lasts until the harness ended it. Time limits count from there.
 pub fn until_healed(history: &History) -> Vec<FaultReport> {
-    let [done, ended] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
+    let done = by_fault(history, Stage::Done);
+    let ended = by_fault(history, Stage::End);
+
     // The caller that requested such a fault got an error, and does not count on it.
     let is_rejected = |plan: &Event| {
         ended
@@ -32,6 +34,7 @@ pub fn until_healed(history: &History) -> Vec<FaultReport> {
     };
     let planned =
         history.nemesis().iter().filter(|it| it.stage == Some(Stage::Plan) && !is_rejected(it));
+
     let nodes_talked = nodes_talked(history);
     let report = |plan: &Event| {
         let id = plan.fault.as_deref();
@@ -62,6 +65,7 @@ pub fn by_fault(history: &History, stage: Stage) -> BTreeMap<Option<&str>, &Even
     lines
 }
 
+/// Builds the report of a fault from the lines of its stages.
 fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport {
     let kind = plan.value.as_object().and_then(|plan| plan.keys().next());
     let action = done.and_then(|done| FaultLine::of(done).action());

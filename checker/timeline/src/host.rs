@@ -28,9 +28,9 @@ use super::responses::is_served;
 
 /// Name of the check.
 pub const NAME: &str = "host";
-/// The figure of `host` with the time that the run lost, in nanoseconds.
+/// The metric of `host` with the time that the run lost, in nanoseconds.
 pub const LOST: &str = "lost_ns";
-/// The figure of `host` with the delay above which the host is slow.
+/// The metric of `host` with the delay above which the host is slow.
 pub const BOUND: &str = "slow_after_ns";
 
 /// How long before and after its invocation the host matters to an operation, in nanoseconds.
@@ -115,8 +115,9 @@ impl Host {
     /// The same for a time in which the system did not serve. That is known only for as long as
     /// clients asked.
     pub fn excuse_outage(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
-        let asked_until = Some(self.responses.last).filter(|last| *last > from);
-        Excuse::of(&self.outage_losses, from, to.min(asked_until.unwrap_or(to)), limit)
+        let last_asked = self.responses.last;
+        let known_until = if last_asked > from { to.min(last_asked) } else { to };
+        Excuse::of(&self.outage_losses, from, known_until, limit)
     }
 
     /// Whether the host slowed the requests of a phase down. Too few successes are its doing only
@@ -134,11 +135,15 @@ impl Host {
     /// the slow time may have deposed a leader.
     pub fn explains(&self, history: &History, operation: &View<'_>) -> bool {
         let invoked = operation.invoked_time();
-        let is_timeout = operation.cause() == Some(Cause::Timeout);
-        let has_leaders =
-            || history.nemesis().iter().any(|it| matches!(&*it.f, "leader" | "leaders"));
-        self.slow(invoked.saturating_sub(AROUND), invoked.saturating_add(AROUND)) > 0
-            && (is_timeout || has_leaders() && !is_served(operation))
+        let slow_nearby = self.slow(invoked.saturating_sub(AROUND), invoked.saturating_add(AROUND));
+        if slow_nearby == 0 {
+            return false;
+        }
+        if operation.cause() == Some(Cause::Timeout) {
+            return true;
+        }
+        let has_leaders = history.nemesis().iter().any(|it| matches!(&*it.f, "leader" | "leaders"));
+        has_leaders && !is_served(operation)
     }
 
     /// Builds the report. `excused` names the checks that the host has made unknown.
@@ -158,6 +163,7 @@ impl Host {
         } else {
             (Verdict::Valid, format!("{words}, which decided no check"))
         };
+
         let mut figures = self.figures();
         figures.insert(LOST.into(), json!(slow));
         let mut report = Report { figures, ..Report::new(NAME, verdict, detail) };
@@ -165,6 +171,7 @@ impl Host {
         Some(report)
     }
 
+    /// Describes the worst measurements of the run.
     fn worst(&self) -> String {
         let worst = |of: fn(&Noise) -> u64| duration(self.noise.iter().map(of).max().unwrap_or(0));
         let late = worst(|noise| noise.scheduling.max_ns);
@@ -189,16 +196,16 @@ impl Host {
             *scheduling = scheduling.worst(noise.scheduling);
             *fsync = fsync.worst(noise.fsync);
         }
-        let each = |of: fn(&(Spread, Spread)) -> Spread| -> Value {
-            phases
-                .iter()
-                .map(|(phase, both)| (phase.to_string(), of(both).json()))
-                .collect::<serde_json::Map<_, _>>()
-                .into()
-        };
+
+        let mut scheduling_by_phase = serde_json::Map::new();
+        let mut fsync_by_phase = serde_json::Map::new();
+        for (phase, (scheduling, fsync)) in phases {
+            scheduling_by_phase.insert(phase.to_string(), scheduling.json());
+            fsync_by_phase.insert(phase.to_string(), fsync.json());
+        }
         BTreeMap::from([
-            ("scheduling".to_string(), each(|both| both.0)),
-            ("fsync".to_string(), each(|both| both.1)),
+            ("scheduling".to_string(), Value::Object(scheduling_by_phase)),
+            ("fsync".to_string(), Value::Object(fsync_by_phase)),
             ("processors_waited".to_string(), json!(self.longest_waits())),
             (BOUND.to_string(), json!(self.bound)),
         ])

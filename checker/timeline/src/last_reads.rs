@@ -98,7 +98,9 @@ impl QuietTime {
 
     /// Like [`Self::of`], for a history that marks its final reads.
     pub fn of_marked(history: &History) -> Option<Self> {
-        marks(history).map(|_| Self::of(history, None)).filter(|quiet| quiet.marks.is_some())
+        marks(history)?;
+        let quiet = Self::of(history, None);
+        if quiet.marks.is_some() { Some(quiet) } else { None }
     }
 
     /// Finds the last reads of an object.
@@ -126,15 +128,21 @@ impl QuietTime {
                 }
             }
         }
+        if readers.is_empty() {
+            return None;
+        }
+
         let mut reads: Vec<_> =
             last.values().map(|&place| LastRead { place, is_late: true }).collect();
         reads.sort_unstable_by_key(|read| read.place);
-        let failed = readers.iter().filter(|reader| !last.contains_key(reader)).find_map(|it| it.0);
+        let failed =
+            readers.iter().filter(|reader| !last.contains_key(reader)).find_map(|(node, _)| *node);
         let doubt = match failed {
             Some(node) => Some(format!("the last read of {node} failed")),
-            None => reads.is_empty().then(|| "no final read succeeded".into()),
+            None if reads.is_empty() => Some("no final read succeeded".into()),
+            None => None,
         };
-        (!readers.is_empty()).then_some(LastReads { reads, doubt, marked: Some(marked) })
+        Some(LastReads { reads, doubt, marked: Some(marked) })
     }
 
     /// Finds the last read of each node after the last change.
@@ -157,6 +165,7 @@ impl QuietTime {
                 responses.insert(reader, response);
             }
         }
+
         let mut reads = LastReads::default();
         for ((node, _), place) in last {
             let operation = &history.operations()[place as usize];
@@ -186,7 +195,7 @@ impl QuietTime {
 }
 
 /// Returns the operations of the workload. A run repeats its final reads as often as it must, so
-/// these would flatter every figure that is divided by the number of operations.
+/// these would flatter every metric that is divided by the number of operations.
 pub fn before_final_reads(history: &History) -> &[Operation] {
     match history.phase("final-reads") {
         Some(phase) => begun_before(history, phase.time),

@@ -61,9 +61,17 @@ struct Reference<'a> {
 impl<'a> Reference<'a> {
     /// The first read has the total, unless it alone differs from several others.
     fn of(sums: &[(View<'a>, i128)], total: Option<i128>) -> Option<Self> {
-        let is_outlier = sums.len() > 2 && sums[1..].iter().all(|(_, sum)| *sum == sums[1].1);
-        let (read, sum) = *sums.get(usize::from(is_outlier && sums[0].1 != sums[1].1))?;
-        Some(Self { total: total.unwrap_or(sum), read: total.is_none().then_some(read) })
+        let first_is_outlier = match sums {
+            [(_, first), (_, second), rest @ ..] if !rest.is_empty() => {
+                first != second && rest.iter().all(|(_, sum)| sum == second)
+            }
+            _ => false,
+        };
+        let (read, sum) = if first_is_outlier { sums[1] } else { *sums.first()? };
+        match total {
+            Some(total) => Some(Self { total, read: None }),
+            None => Some(Self { total: sum, read: Some(read) }),
+        }
     }
 }
 
@@ -81,6 +89,7 @@ impl<'a> Banks<'a> {
         }
     }
 
+    /// Checks all reads of one bank.
     fn evaluate(&mut self, object: &Object<'_>, total: Option<i128>) {
         let history = self.history;
         let read = history.function("read");
@@ -125,7 +134,7 @@ impl<'a> Banks<'a> {
         accounts: &mut Accounts<'a>,
     ) -> Option<i128> {
         let mut sum = 0;
-        let mut whole = true;
+        let mut is_complete = true;
         for (name, balance) in balances {
             if name.is_some_and(|name| accounts.is_unexpected(name)) {
                 let name = self.account(name);
@@ -139,12 +148,12 @@ impl<'a> Banks<'a> {
                     self.check_balance(view, name, amount);
                 }
                 None if is_other_number(self.history.values().shape(balance)) => {
-                    whole = false;
+                    is_complete = false;
                     let line = view.line();
                     self.doubts.push(format!("a balance in line {line} is not an integer"));
                 }
                 None => {
-                    whole = false;
+                    is_complete = false;
                     let name = self.account(name);
                     let shown = text::describe_value(&self.history.values().json(balance));
                     self.note(NO_BALANCE, 0);
@@ -153,7 +162,7 @@ impl<'a> Banks<'a> {
                 }
             }
         }
-        whole.then_some(sum)
+        is_complete.then_some(sum)
     }
 
     fn check_balance(&mut self, view: View<'a>, name: Option<ValueId>, amount: i128) {
@@ -170,6 +179,7 @@ impl<'a> Banks<'a> {
         name.map_or_else(|| "an account".to_string(), words)
     }
 
+    /// Counts an error, and updates the extremes of its kind.
     fn note(&mut self, kind: &'static str, value: i128) {
         let (count, lowest, highest) = self.extremes.entry(kind).or_insert((0, value, value));
         *count += 1;
@@ -188,17 +198,19 @@ impl<'a> Banks<'a> {
             counted(self.reads, "read"),
             counted(self.accounts, "account")
         );
-        let error = |(kind, (count, lowest, highest)): (&&str, &(usize, i128, i128))| {
-            let error = json!({"count": count, "lowest": lowest.to_string(), "highest": highest.to_string()});
-            (kind.to_string(), error)
-        };
-        let errors: Value =
-            self.extremes.iter().map(error).collect::<serde_json::Map<_, _>>().into();
+
+        let mut errors = serde_json::Map::new();
+        for (kind, (count, lowest, highest)) in &self.extremes {
+            let lowest = lowest.to_string();
+            let highest = highest.to_string();
+            let error = json!({"count": count, "lowest": lowest, "highest": highest});
+            errors.insert(kind.to_string(), error);
+        }
         let figures = BTreeMap::from([
             ("reads".to_string(), json!(self.reads)),
             ("accounts".to_string(), json!(self.accounts)),
             ("totals".to_string(), json!(self.totals)),
-            ("errors".to_string(), errors),
+            ("errors".to_string(), Value::Object(errors)),
         ]);
         self.findings.report(NAME, scope, &self.doubts, figures)
     }

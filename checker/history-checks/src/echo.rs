@@ -52,7 +52,8 @@ fn is_echo(values: &Values, sent: ValueId, got: ValueId) -> bool {
 
 fn wrong(history: &History, place: usize, sent: ValueId, got: ValueId) -> Violation {
     let view = history.view(place);
-    let [sent, got] = [sent, got].map(|value| describe_value(&history.values().json(value)));
+    let sent = describe_value(&history.values().json(sent));
+    let got = describe_value(&history.values().json(got));
     let fingerprint = fingerprint!("{} sent {sent} and got {got}", describe_process(view));
     let summary = format!("{} sent {sent} and got {got}", describe_process(view));
     let step =

@@ -19,7 +19,7 @@ use serde_json::json;
 pub const NAME: &str = "eventual-counter";
 /// With more ranges, everything between the lowest and the highest sum is allowed.
 const RANGES_MAX: usize = 1024;
-/// A violation lists so many additions of unknown outcome.
+/// A violation lists at most this many additions of unknown outcome.
 const LISTED_ADDS_MAX: usize = 8;
 
 /// Checks every counter of a history.
@@ -67,7 +67,7 @@ struct Counter<'a> {
     /// The sum of the acknowledged ones.
     certain: i128,
     /// Whether an addition is not a number, so that the sum is unknown.
-    has_odd_add: bool,
+    has_non_integer_add: bool,
     sums: PossibleSums,
     /// The last read of each node, with its value.
     reads: Vec<(View<'a>, i128)>,
@@ -88,7 +88,7 @@ impl<'a> Counter<'a> {
             adds: 0,
             uncertain: Vec::new(),
             certain: 0,
-            has_odd_add: false,
+            has_non_integer_add: false,
             sums: PossibleSums::default(),
             reads: Vec::new(),
             must_agree: last.marked.is_none(),
@@ -113,21 +113,29 @@ impl<'a> Counter<'a> {
         counter
     }
 
-    /// Takes the last reads. Early ones may show that all is well, and no violation.
+    /// Takes the last reads. An early read can confirm the sum, but cannot prove a violation.
     fn take_reads(&mut self, last: &[LastRead]) {
         let mut late = Vec::new();
         for read in last {
             let view = self.history.view(read.place as usize);
             let Some(value) = self.number(view) else { continue };
             self.reads.push((view, value));
-            late.extend(read.is_late.then_some((view, value)));
+            if read.is_late {
+                late.push((view, value));
+            }
         }
-        let is_sound =
-            |(_, value): &(_, i128)| self.sums.contain(*value) && *value == self.reads[0].1;
-        if late.len() < self.reads.len() && !self.reads.iter().all(is_sound) {
+
+        let has_early_reads = late.len() < self.reads.len();
+        if has_early_reads && !self.reads_agree_on_possible_sum() {
             self.reads = late;
             self.doubt = Some(MAY_LEARN.into());
         }
+    }
+
+    /// Whether all reads returned the same value, and the additions allow it.
+    fn reads_agree_on_possible_sum(&self) -> bool {
+        let Some(&(_, first)) = self.reads.first() else { return true };
+        self.sums.contain(first) && self.reads.iter().all(|(_, value)| *value == first)
     }
 
     /// Takes the reads with the field `final`. One is not final if an addition went on after it.
@@ -153,7 +161,7 @@ impl<'a> Counter<'a> {
     fn add(&mut self, add: View<'a>) {
         self.adds += 1;
         let Some(amount) = self.number(add) else {
-            self.has_odd_add = true;
+            self.has_non_integer_add = true;
             return;
         };
         match add.outcome() {
@@ -176,8 +184,9 @@ impl<'a> Counter<'a> {
         number.map(i128::from)
     }
 
+    /// Reports reads of an impossible sum, or else nodes that disagree.
     fn evaluate(&self, findings: &mut Findings) {
-        if self.has_odd_add {
+        if self.has_non_integer_add {
             return;
         }
         let (allowed, wrong): (Vec<_>, _) =
@@ -255,8 +264,10 @@ impl PossibleSums {
             let mut all: Vec<_> = ranges.iter().copied().chain(with).collect();
             all.sort(); // Two ascending lists, which takes linear time.
             ranges = joined(&all);
-            if let (true, [first, .., last]) = (ranges.len() > RANGES_MAX, ranges.as_slice()) {
-                ranges = vec![(first.0, last.1)];
+            if ranges.len() > RANGES_MAX {
+                let (lowest, _) = ranges[0];
+                let (_, highest) = ranges[ranges.len() - 1];
+                ranges = vec![(lowest, highest)];
             }
         }
         Self(ranges)
@@ -272,9 +283,9 @@ impl PossibleSums {
 fn joined(ranges: &[(i128, i128)]) -> Vec<(i128, i128)> {
     let mut joined: Vec<(i128, i128)> = Vec::new();
     for (low, high) in ranges {
-        match joined.last_mut().filter(|last| *low <= last.1 + 1) {
-            Some(last) => last.1 = last.1.max(*high),
-            None => joined.push((*low, *high)),
+        match joined.last_mut() {
+            Some((_, end)) if *low <= *end + 1 => *end = (*end).max(*high),
+            _ => joined.push((*low, *high)),
         }
     }
     joined
@@ -287,7 +298,7 @@ impl std::fmt::Display for PossibleSums {
             if low == high { low.to_string() } else { format!("{low} to {high}") }
         };
         match self.0.as_slice() {
-            [only] if only.0 == only.1 => write!(f, "exactly {}", only.0),
+            [(low, high)] if low == high => write!(f, "exactly {low}"),
             [a, b, c, .., last] if self.0.len() > 4 => {
                 write!(f, "{}, {}, {}, … or {}", range(a), range(b), range(c), range(last))
             }

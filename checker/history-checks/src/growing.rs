@@ -29,40 +29,61 @@ pub(super) fn ranked<'a>(
     values: &'a Values,
     received: &[(u32, &'a Operation)],
 ) -> Option<Vec<Received<'a>>> {
-    let readers = [number, entry, text];
-    let mut readings = readers.iter().map(|read| {
-        let rank = |(place, operation): &(u32, &'a Operation)| {
-            let rank = read(values, operation.value)?;
-            Some(Received { place: *place, operation, rank })
-        };
-        received.iter().map(rank).collect::<Option<Vec<_>>>()
-    });
-    let ranked = readings.find_map(|ranks| ranks)?;
+    let ranked = rank_all(values, received, number)
+        .or_else(|| rank_all(values, received, entry))
+        .or_else(|| rank_all(values, received, text))?;
+
+    // Strings of different lengths have no obvious order: "9" sorts after "10".
     let length = |value: &Received<'_>| match value.rank {
         Rank::Text(text) => text.len(),
         Rank::Number(_) | Rank::Entry(..) => 0,
     };
-    ranked.iter().all(|value| length(value) == length(&ranked[0])).then_some(ranked)
+    let have_equal_lengths = ranked.iter().all(|value| length(value) == length(&ranked[0]));
+    have_equal_lengths.then_some(ranked)
 }
 
-/// Whether a value is a number or an entry of a Redis stream. Other texts may grow, or be random.
+/// Ranks all values as one kind. Returns nothing if `read` rejects any of them.
+fn rank_all<'a>(
+    values: &'a Values,
+    received: &[(u32, &'a Operation)],
+    read: impl Fn(&'a Values, ValueId) -> Option<Rank<'a>>,
+) -> Option<Vec<Received<'a>>> {
+    let mut ranked = Vec::new();
+    for &(place, operation) in received {
+        let rank = read(values, operation.value)?;
+        ranked.push(Received { place, operation, rank });
+    }
+    Some(ranked)
+}
+
+/// Whether a value is a number or an entry of a Redis stream. Other strings may be random.
 pub(super) fn is_counted(values: &Values, id: ValueId) -> bool {
-    number(values, id).or_else(|| entry(values, id)).is_some()
+    number(values, id).is_some() || entry(values, id).is_some()
 }
 
-/// Lists the values that are not greater than one that a client had received before they were asked
-/// for, each behind the greatest such value. `received` is in the order of the invocations.
+/// Finds the values that failed to grow, as pairs `(earlier, later)`. `earlier` is the greatest
+/// value that a client had received before `later` was requested, and `later` does not exceed it.
+///
+/// `received` must be in order of invocation.
 pub(super) fn not_grown<'a>(received: &[Received<'a>]) -> Vec<(Received<'a>, Received<'a>)> {
     let mut ended = received.to_vec();
     ended.sort_unstable_by_key(|value| value.operation.completed);
     let mut ended = ended.into_iter().peekable();
+
     let mut greatest: Option<Received<'a>> = None;
     let mut found = Vec::new();
     for later in received {
+        // Catch up with the operations that completed before this one was invoked.
         while let Some(value) = ended.next_if(|value| precedes(value, later)) {
-            greatest = greatest.filter(|greatest| greatest.rank >= value.rank).or(Some(value));
+            if greatest.is_none_or(|greatest| value.rank > greatest.rank) {
+                greatest = Some(value);
+            }
         }
-        found.extend(greatest.filter(|before| before.rank >= later.rank).map(|it| (it, *later)));
+        if let Some(earlier) = greatest
+            && earlier.rank >= later.rank
+        {
+            found.push((earlier, *later));
+        }
     }
     found
 }
@@ -72,7 +93,7 @@ pub(super) fn precedes(earlier: &Received<'_>, later: &Received<'_>) -> bool {
     earlier.operation.completed < later.operation.invoked
 }
 
-/// Reads an integer. One that 64 bits cannot hold is a text of digits.
+/// Reads an integer. One that 64 bits cannot hold is a string of digits.
 fn number<'a>(values: &'a Values, id: ValueId) -> Option<Rank<'a>> {
     let number = match values.shape(id) {
         Shape::Integer(number) => Some(number.into()),
@@ -83,12 +104,16 @@ fn number<'a>(values: &'a Values, id: ValueId) -> Option<Rank<'a>> {
     number.map(Rank::Number)
 }
 
+/// Reads the ID of an entry of a Redis stream, such as `1700-0`.
 fn entry<'a>(values: &'a Values, id: ValueId) -> Option<Rank<'a>> {
     let (time, sequence) = values.as_text(id)?.split_once('-')?;
-    let is_entry = is_digits(time) && is_digits(sequence);
-    is_entry.then_some(Rank::Entry(time.parse().ok()?, sequence.parse().ok()?))
+    if !is_digits(time) || !is_digits(sequence) {
+        return None;
+    }
+    Some(Rank::Entry(time.parse().ok()?, sequence.parse().ok()?))
 }
 
+/// Reads any string.
 fn text<'a>(values: &'a Values, id: ValueId) -> Option<Rank<'a>> {
     values.as_text(id).map(Rank::Text)
 }

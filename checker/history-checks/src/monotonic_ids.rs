@@ -41,6 +41,7 @@ pub fn check(history: &History) -> Report {
     if !is_ordered {
         doubts.push("no identifier was requested after another had been received".into());
     }
+
     let figures = BTreeMap::from([
         ("acknowledged".to_string(), json!(acknowledged)),
         ("not_grown".to_string(), json!(findings.count("identifier that did not grow"))),
@@ -55,6 +56,7 @@ fn is_received(operation: &Operation, generate: Option<u8>) -> bool {
         && operation.value != ValueId::NIL
 }
 
+/// Describes the first `generate` that succeeded without returning an identifier.
 fn without_identifier(
     history: &History,
     object: &Object<'_>,
@@ -73,19 +75,23 @@ fn are_ordered(received: &[Received<'_>]) -> bool {
     first.zip(received.last()).is_some_and(|(first, last)| precedes(first, last))
 }
 
+/// Explains that an identifier is not greater than one that was received before.
 fn smaller(history: &History, earlier: Received<'_>, later: Received<'_>) -> Violation {
-    let [a, b] = [earlier, later].map(|id| history.view(id.place as usize));
-    let [before, id] = [a, b].map(|view| describe_value(&view.value()));
+    let first = history.view(earlier.place as usize);
+    let second = history.view(later.place as usize);
+    let before = describe_value(&first.value());
+    let id = describe_value(&second.value());
+
     let steps = vec![
-        format!("{} got {before}, {}.", describe_process(a), describe_interval(a)),
+        format!("{} got {before}, {}.", describe_process(first), describe_interval(first)),
         format!(
             "{} asked after that, and got {id}, {}.",
-            describe_process(b),
-            describe_interval(b)
+            describe_process(second),
+            describe_interval(second)
         ),
     ];
     let fingerprint =
         fingerprint!("identifier {id} is not greater than {before}, which came before");
     let summary = format!("identifier {id} is not greater than {before}, which came before");
-    violation(b, fingerprint, &summary, steps, vec![a, b])
+    violation(second, fingerprint, &summary, steps, vec![first, second])
 }

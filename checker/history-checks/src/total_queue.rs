@@ -8,7 +8,7 @@
 //! An element is lost only if the queue was found empty after it was acknowledged: by a `drain`, or
 //! by a `dequeue` that returned `null`. Jepsen assumes that the queue was drained; here nothing is
 //! proved without that. A `dequeue` of unknown outcome may have taken one element, and a `drain`
-//! any number of them. So many losses are unknown.
+//! any number of them. Up to that many losses make the verdict unknown.
 
 use std::collections::BTreeMap;
 
@@ -70,6 +70,7 @@ struct Element {
     taken_last: u32,
 }
 
+/// An element that no operation has mentioned yet.
 const UNKNOWN: Element = Element {
     attempts: 0,
     acknowledged: 0,
@@ -113,10 +114,13 @@ impl<'a> Queue<'a> {
             dequeued: 0,
             null_since: NEVER,
         };
-        let [enqueue, dequeue, drain] =
-            ["enqueue", "dequeue", "drain"].map(|f| history.function(f));
+        let enqueue = history.function("enqueue");
+        let dequeue = history.function("dequeue");
+        let drain = history.function("drain");
         let enqueues = || object.iter().filter(|(_, it)| Some(it.function) == enqueue);
-        enqueues().for_each(|(place, operation)| queue.enqueue(place, operation));
+        for (place, operation) in enqueues() {
+            queue.enqueue(place, operation);
+        }
         // Where completions name the elements, an enqueue without a value is not one of null.
         let is_named_late = |(place, operation): (u32, &Operation)| {
             history.recorded()[place as usize].argument == ValueId::NIL
@@ -125,11 +129,13 @@ impl<'a> Queue<'a> {
         if enqueues().any(is_named_late) {
             queue.null_since = NEVER;
         }
+
         for (place, operation) in object.iter() {
-            match Some(operation.function) {
-                function if function == dequeue => queue.dequeue(place, operation),
-                function if function == drain => queue.drain(place, operation),
-                _ => {}
+            let function = Some(operation.function);
+            if function == dequeue {
+                queue.dequeue(place, operation);
+            } else if function == drain {
+                queue.drain(place, operation);
             }
         }
         queue
@@ -189,6 +195,7 @@ impl<'a> Queue<'a> {
         }
     }
 
+    /// Records that the operation at `place` removed an element.
     fn take(&mut self, place: u32, id: ValueId) {
         self.dequeued += 1;
         let history = self.history;
@@ -212,27 +219,34 @@ impl<'a> Queue<'a> {
             totals.attempts += element.attempts as usize;
             totals.acknowledged += element.acknowledged as usize;
             let missing = element.acknowledged.saturating_sub(element.out) as usize;
-            match self.found_empty.map(|place| self.view(place)) {
-                _ if missing == 0 => {}
-                Some(look) if look.invoked() > element.known as usize => {
+            if missing > 0 {
+                if self.was_empty_after(element.known) {
                     lost.push(number);
                     copies += missing;
+                } else {
+                    unseen += missing;
                 }
-                _ => unseen += missing,
             }
             self.count_surplus(number, element, totals);
         }
         totals.dequeued += self.dequeued;
+
         let doubt = self.doubt(copies, unseen);
-        if end && !self.unknown_drain && copies > self.unknown_dequeues {
+        // Operations of unknown outcome may have taken the missing elements.
+        let may_be_taken = self.unknown_drain || copies <= self.unknown_dequeues;
+        if end && !may_be_taken {
             totals.lost += lost.len();
             for number in lost {
-                totals
-                    .findings
-                    .add_lost(true, self.view(self.elements[number].put), || self.lost(number));
+                let enqueue = self.view(self.elements[number].put);
+                totals.findings.add_lost(true, enqueue, || self.lost(number));
             }
         }
         totals.doubts.extend(doubt.map(|doubt| at_key(&self.key) + &doubt));
+    }
+
+    /// Whether an operation that began after this event found the queue empty.
+    fn was_empty_after(&self, event: u32) -> bool {
+        self.found_empty.is_some_and(|place| self.view(place).invoked() > event as usize)
     }
 
     /// Counts an element that was dequeued without an enqueue, or too often.
@@ -281,6 +295,7 @@ impl<'a> Queue<'a> {
         self.history.view(place as usize)
     }
 
+    /// Explains that an acknowledged element was never dequeued.
     fn lost(&self, number: usize) -> Violation {
         let element = &self.elements[number];
         let words = self.numbers.words(number);
@@ -318,10 +333,11 @@ impl<'a> Queue<'a> {
         )
     }
 
+    /// Explains that an element was dequeued before any enqueue can have added it.
     fn unexpected(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let taker = self.view(element.taken);
-        let put = (element.put != NONE).then(|| self.view(element.put));
+        let put = if element.put == NONE { None } else { Some(self.view(element.put)) };
         let step = match put {
             None => format!("{words} was never enqueued."),
             Some(put) if element.attempts == 0 => format!(

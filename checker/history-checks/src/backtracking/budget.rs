@@ -26,10 +26,12 @@ impl Budget {
     /// Names the limit at which the last search gave up, at this time of the history. `remedy` is
     /// that for too much work.
     pub(crate) fn describe_limit(&self, time: u64, remedy: &str) -> String {
-        let (limit, remedy) = match self.lacked_memory.get() {
-            _ if self.is_late() => ("the time limit", "raise --time-limit"),
-            true => ("the memory limit", "raise --memory-limit"),
-            false => ("its limit", remedy),
+        let (limit, remedy) = if self.is_late() {
+            ("the time limit", "raise --time-limit")
+        } else if self.lacked_memory.get() {
+            ("the memory limit", "raise --memory-limit")
+        } else {
+            ("its limit", remedy)
         };
         format!("{limit} at {}: {remedy}", seconds(time))
     }
@@ -38,10 +40,13 @@ impl Budget {
         self.left().time.is_zero()
     }
 
-    /// Whether a search that uses so much memory may go on.
+    /// Whether a search that uses this much memory may go on.
     pub(super) fn allows(&self, bytes: usize) -> bool {
-        self.lacked_memory.set(self.lacked_memory.get() || bytes as u64 > self.limits.memory_bytes);
-        bytes as u64 <= self.limits.memory_bytes && !self.is_late()
+        if bytes as u64 > self.limits.memory_bytes {
+            self.lacked_memory.set(true);
+            return false;
+        }
+        !self.is_late()
     }
 
     /// Begins the searches of another object.

@@ -73,10 +73,14 @@ pub(super) trait Problem {
     }
 }
 
-/// The work that a search may spend in dead ends: for each object, and for each of its operations.
-const WORK_MAX: (u64, u64) = (3_000_000, 50);
-/// The same for a part.
-const PART_WORK_MAX: (u64, u64) = (100_000, 2);
+/// The work that the search of one object may spend in dead ends.
+const WORK_MAX: u64 = 3_000_000;
+/// What each operation of the object adds to that.
+const WORK_PER_OPERATION: u64 = 50;
+/// The work that the search of a part may spend in dead ends.
+const PART_WORK_MAX: u64 = 100_000;
+/// What each operation of the part adds to that.
+const PART_WORK_PER_OPERATION: u64 = 2;
 /// The work that remembering a dead end counts as. It limits the memory.
 const WORK_PER_DEAD_END: u64 = 32;
 /// How often a search looks at its budget, in steps.
@@ -93,10 +97,12 @@ pub(super) fn conclude<P: Problem>(
     budget: &Budget,
 ) -> Conclusion<P::Item> {
     budget.free_memory();
-    let found = problem.search(items, WORK_MAX.0 + WORK_MAX.1 * items.len() as u64, budget);
+    let work_max = WORK_MAX + WORK_PER_OPERATION * items.len() as u64;
+    let found = problem.search(items, work_max, budget);
     let (Search::Impossible(event) | Search::GaveUp(event)) = found else {
         return Conclusion::Explained;
     };
+
     let has_given_up = found == Search::GaveUp(event);
     if has_given_up
         && !budget.is_late()
@@ -124,6 +130,8 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget)
             return Search::GaveUp(furthest.max(deadline));
         }
         steps += 1;
+
+        // Step forward. That is free beyond the latest dead end.
         let mut free = 0;
         let cost = if deadline > dead_ends.latest { &mut free } else { &mut work };
         furthest = furthest.max(deadline);
@@ -132,6 +140,8 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget)
             path.push((step, machine.apply(step)));
             continue;
         }
+
+        // No step is left here, so take the last one back.
         dead_ends.add(&machine, deadline, &mut work);
         let Some((step, undo)) = path.pop() else { return Search::Impossible(furthest) };
         if work > work_max.min(dead_ends.work_limit(furthest, work)) {
@@ -172,8 +182,10 @@ struct DeadEnds {
     fingerprints: FxHashSet<u128>,
     /// The latest deadline among them.
     latest: u32,
-    /// The furthest deadline of the search, and the work until its first dead end.
-    progress: (u32, u64),
+    /// The furthest deadline of the search.
+    furthest: u32,
+    /// The work until the first dead end after that deadline was reached.
+    work_at_furthest: u64,
 }
 
 impl DeadEnds {
@@ -193,10 +205,11 @@ impl DeadEnds {
 
     /// A long history does not get more work at one place than a short one.
     fn work_limit(&mut self, furthest: u32, work: u64) -> u64 {
-        if furthest > self.progress.0 {
-            self.progress = (furthest, work);
+        if furthest > self.furthest {
+            self.furthest = furthest;
+            self.work_at_furthest = work;
         }
-        self.progress.1 + WORK_MAX.0
+        self.work_at_furthest + WORK_MAX
     }
 }
 
@@ -215,6 +228,7 @@ fn contradiction_near<P: Problem>(
     counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())], budget))
 }
 
+/// Shrinks a contradiction to the witnesses that it needs, unless it has too many.
 fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>, budget: &Budget) -> Vec<P::Item> {
     let witnesses = witnesses(problem, &part);
     if witnesses.len() > WITNESSES_MAX {
@@ -228,10 +242,12 @@ fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>, budget: &Budget) -> Vec
     minimize(Core { witnesses, part: part.clone() }, impossible).part
 }
 
+/// Returns the indices of the operations that can be part of a contradiction.
 fn witnesses<P: Problem>(problem: &P, items: &[P::Item]) -> Vec<u32> {
     (0..).zip(items).filter(|(_, item)| problem.witness(item).is_some()).map(|(at, _)| at).collect()
 }
 
+/// Returns the closure of these witnesses, if a search proves that it has no order.
 fn contradiction<P: Problem>(
     problem: &P,
     items: &[P::Item],
@@ -242,6 +258,9 @@ fn contradiction<P: Problem>(
         return None;
     }
     let part = problem.closure(items, witnesses)?;
-    let work_max = PART_WORK_MAX.0 + PART_WORK_MAX.1 * part.len() as u64;
-    matches!(problem.search(&part, work_max, budget), Search::Impossible(_)).then_some(part)
+    let work_max = PART_WORK_MAX + PART_WORK_PER_OPERATION * part.len() as u64;
+    match problem.search(&part, work_max, budget) {
+        Search::Impossible(_) => Some(part),
+        Search::Explained | Search::GaveUp(_) => None,
+    }
 }

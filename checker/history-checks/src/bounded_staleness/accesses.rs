@@ -82,25 +82,32 @@ pub(super) fn read(
     let initial = initial_value(history, object);
     let mut reader = Reader::new(history, object.len(), initial.unwrap_or_default());
     let mut earliest = 0;
-    let access = |(place, operation): (u32, &Operation)| {
+    let mut accesses = Vec::new();
+    // The write that stands for the initial value is no access.
+    for (place, operation) in object.iter().skip(usize::from(initial.is_some())) {
         let Operation { invoked, completed, .. } = *operation;
         let since = times[invoked as usize].saturating_sub(age_max.unwrap_or(u64::MAX));
         earliest = first_event_from(times, earliest as usize, since);
-        Some(Access { place, kind: reader.kind(operation)?, invoked, completed, earliest })
-    };
-    object.iter().skip(initial.iter().len()).filter_map(access).collect()
+        if let Some(kind) = reader.kind(operation) {
+            accesses.push(Access { place, kind, invoked, completed, earliest });
+        }
+    }
+    accesses
 }
 
 /// Returns the value that the options give a register. A write before all others stands for it.
 pub(super) fn initial_value(history: &History, object: &Object<'_>) -> Option<ValueId> {
     let (place, first) = object.iter().next()?;
-    history.view(place as usize).is_initial().then_some(first.value)
+    let is_initial = history.view(place as usize).is_initial();
+    is_initial.then_some(first.value)
 }
 
 struct Reader<'a> {
     history: &'a History,
     values: Elements<'a>,
-    functions: [Option<u8>; 3],
+    read: Option<u8>,
+    write: Option<u8>,
+    cas: Option<u8>,
     forbidden: Option<u8>,
 }
 
@@ -108,22 +115,32 @@ impl<'a> Reader<'a> {
     fn new(history: &'a History, operations: usize, initial: ValueId) -> Self {
         let mut values = Elements::new(history.values(), operations);
         values.number(initial);
-        let functions = ["read", "write", "cas"].map(|f| history.function(f));
-        Self { history, values, functions, forbidden: history.error(FORBIDDEN) }
+        Self {
+            history,
+            values,
+            read: history.function("read"),
+            write: history.function("write"),
+            cas: history.function("cas"),
+            forbidden: history.error(FORBIDDEN),
+        }
     }
 
+    /// Returns what an operation does, or nothing if it neither observed nor may have written.
     fn kind(&mut self, operation: &Operation) -> Option<Kind> {
-        let [is_read, is_write, is_cas] = self.functions.map(|f| f == Some(operation.function));
-        let pair = || self.history.values().pair(operation.value).filter(|_| is_cas);
+        let function = Some(operation.function);
+        let is_read = function == self.read;
+        let is_write = function == self.write;
+        let is_cas = function == self.cas;
+        let pair = if is_cas { self.history.values().pair(operation.value) } else { None };
         let mut number = |value| self.values.number(value) as u32;
         match operation.outcome {
             Outcome::Ok if is_read => Some(Kind::Read(number(operation.value))),
             Outcome::Fail if self.history.is_error(operation, self.forbidden) => {
-                pair().map(|(old, _)| Kind::Mismatch(number(old)))
+                pair.map(|(old, _)| Kind::Mismatch(number(old)))
             }
             Outcome::Fail => None,
             _ if is_write => Some(Kind::Write(number(operation.value))),
-            _ => pair().map(|(old, new)| Kind::Cas(number(old), number(new))),
+            _ => pair.map(|(old, new)| Kind::Cas(number(old), number(new))),
         }
     }
 }

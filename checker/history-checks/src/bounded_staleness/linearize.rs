@@ -28,6 +28,7 @@ pub(super) fn linearize(
     if report.verdict == Verdict::Valid {
         return Some(Conclusion::Explained);
     }
+
     let Proof::Core(core) = &proofs.first()?.proof else { return None };
     let access = |place: &u32| accesses[history.operations()[*place as usize].process as usize];
     let mut part: Vec<_> = core.iter().map(access).collect();
@@ -40,8 +41,11 @@ fn events(accesses: &[Access], begin: fn(&Access) -> u32) -> Vec<(u32, bool, u32
     let mut events = Vec::with_capacity(2 * accesses.len());
     for (at, access) in (0..).zip(accesses) {
         let is_write = access.kind.written().is_some();
-        events.push((if is_write { access.invoked } else { begin(access) }, false, at));
-        events.extend((access.completed != NEVER).then_some((access.completed, true, at)));
+        let invoked = if is_write { access.invoked } else { begin(access) };
+        events.push((invoked, false, at));
+        if access.completed != NEVER {
+            events.push((access.completed, true, at));
+        }
     }
     events.sort_unstable();
     events
@@ -56,10 +60,12 @@ fn event(index: u64, access: u32, kind: Kind, is_completion: bool) -> Event {
         Kind::Cas(old, new) => ("cas", json!([json(old), json(new)])),
         Kind::Mismatch(old) => ("cas", json!([json(old), null])),
     };
-    let event_type = match kind {
-        _ if !is_completion => EventType::Invoke,
-        Kind::Mismatch(_) => EventType::Fail,
-        _ => EventType::Ok,
+    let event_type = if !is_completion {
+        EventType::Invoke
+    } else if matches!(kind, Kind::Mismatch(_)) {
+        EventType::Fail
+    } else {
+        EventType::Ok
     };
     Event {
         index,
@@ -70,7 +76,7 @@ fn event(index: u64, access: u32, kind: Kind, is_completion: bool) -> Event {
         key: None,
         value,
         node: None,
-        error: (event_type == EventType::Fail).then(|| FORBIDDEN.into()),
+        error: if event_type == EventType::Fail { Some(FORBIDDEN.into()) } else { None },
         fault: None,
         stage: None,
     }

@@ -110,7 +110,8 @@ impl Totals {
         let age_max = options.staleness_max.filter(|limit| age > *limit);
         if let Some(limit) = age_max {
             self.findings.add_at("read that was too old", register.view(found.read.place), || {
-                let [age, limit] = [age, limit].map(duration);
+                let age = duration(age);
+                let limit = duration(limit);
                 let summary =
                     format!("a read returned what was replaced {age} before; the limit is {limit}");
                 let fingerprint =

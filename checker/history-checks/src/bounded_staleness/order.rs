@@ -25,7 +25,7 @@ impl Problem for Bounds {
     }
 
     fn witness(&self, access: &Access) -> Option<u32> {
-        Some(access.completed).filter(|event| *event != NEVER)
+        if access.completed == NEVER { None } else { Some(access.completed) }
     }
 
     /// Adds every write whose value an operation may have observed. Without the others, no read
@@ -36,14 +36,17 @@ impl Problem for Bounds {
         let mut pending = witnesses.to_vec();
         let mut comparisons = 0;
         while let Some(at) = pending.pop() {
-            if !std::mem::replace(&mut is_kept[at as usize], true) {
+            if !is_kept[at as usize] {
+                is_kept[at as usize] = true;
                 comparisons += writers.add_sources(&accesses[at as usize], &mut pending);
             }
             if comparisons > COMPARISONS_MAX {
                 return None;
             }
         }
-        Some(renumbered(accesses.iter().zip(is_kept).filter(|it| it.1).map(|it| it.0)))
+
+        let kept = accesses.iter().zip(is_kept).filter(|(_, is_kept)| *is_kept);
+        Some(renumbered(kept.map(|(access, _)| access)))
     }
 
     /// A history is within a limit of the age exactly if it is linearizable with earlier reads. It
@@ -73,15 +76,14 @@ pub(super) fn explain(history: &History, accesses: &[Access], limits: &str) -> V
     };
     let last = &accesses[accesses.len().saturating_sub(SENTENCES_MAX)..];
     let mut steps: Vec<_> = last.iter().map(sentence).collect();
-    steps.push(
-        match accesses.iter().any(|access| access.kind.expected().is_some()) {
-            true => {
-                "In every order a cas replaces another value than it expects, or a read is too old."
-            }
-            false => "In every order of the writes, one of the reads is too old.",
-        }
-        .into(),
-    );
+    let has_cas = accesses.iter().any(|access| access.kind.expected().is_some());
+    let conclusion = if has_cas {
+        "In every order a cas replaces another value than it expects, or a read is too old."
+    } else {
+        "In every order of the writes, one of the reads is too old."
+    };
+    steps.push(conclusion.into());
+
     let fingerprint =
         fingerprint!("no order of the writes explains all responses; the limit is {limits}");
     let summary = format!("no order of the writes explains all responses; the limit is {limits}");
@@ -121,16 +123,19 @@ impl<'a> Writers<'a> {
         let first = |value| self.by_value.partition_point(|(other, _)| *other < value);
         let candidates: Vec<u32> = match observer.kind {
             Kind::Mismatch(_) => self.all.clone(),
-            _ => self.by_value[first(value)..first(value + 1)].iter().map(|it| it.1).collect(),
+            _ => self.by_value[first(value)..first(value + 1)].iter().map(|(_, at)| *at).collect(),
         };
+
         let mut since = 0;
         for at in candidates.iter().rev() {
             let write = &self.accesses[*at as usize];
             let fits = write.kind.written().is_some_and(|value| observer.kind.accepts(value));
-            if fits && write.invoked < observer.completed && write.completed > since {
+            let may_be_latest = write.invoked < observer.completed && write.completed > since;
+            if fits && may_be_latest {
                 sources.push(*at);
-                since =
-                    since.max(if write.completed < observer.invoked { write.invoked } else { 0 });
+                if write.completed < observer.invoked {
+                    since = since.max(write.invoked);
+                }
             }
         }
         candidates.len()

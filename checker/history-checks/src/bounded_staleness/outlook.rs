@@ -71,8 +71,11 @@ impl Outlook {
     /// Whether a value has several writes, so that it is open which one a read returned.
     pub(super) fn is_repeated(&self, value: u32) -> bool {
         let Value { first_write, is_observed, .. } = self.values[value as usize];
-        let has_second = || self.writes[first_write as usize].next != NONE;
-        is_observed && first_write != NONE && (value == INITIAL || has_second())
+        if !is_observed || first_write == NONE {
+            return false;
+        }
+        // The initial value counts as written once already.
+        value == INITIAL || self.writes[first_write as usize].next != NONE
     }
 
     /// Links the writes of each value, and its reads.

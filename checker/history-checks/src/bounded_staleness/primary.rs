@@ -100,6 +100,7 @@ impl<'a> Primary<'a> {
         while self.next_read().is_some_and(|it| it.completed < due && self.versions.explain(it)) {
             self.progress.reads += 1;
         }
+
         let Some(behind) = self.versions_behind_max else { return };
         let read = self.demand(self.versions.current(), NONE).invoked;
         while let Some(at) = self.outlook.required.get(self.limits.len()).copied()
@@ -146,16 +147,21 @@ impl<'a> Primary<'a> {
         if deadline < demand.earliest || is_overdrawn {
             return None;
         }
+
         let mut left = self.by_due.iter();
         let first = left.next();
         let second = left.next();
         let read = self.next_read().filter(|read| read.completed == deadline);
-        let urgent = read.or_else(|| first.map(|at| &self.accesses[at as usize]))?.kind;
+        let urgent = match read {
+            Some(read) => read.kind,
+            None => self.accesses[first? as usize].kind,
+        };
+        let needs_write = read.is_some() || !urgent.accepts(current);
         Some(Situation {
             deadline,
             current,
             needs_cas: self.replacements[current as usize] < demand.replacements,
-            wanted: Some(urgent).filter(|kind| read.is_some() || !kind.accepts(current)),
+            wanted: needs_write.then_some(urgent),
             first: first.unwrap_or(NONE),
             dues: [first, second].map(|at| at.map_or(NEVER, |at| self.due(at))),
         })
@@ -164,23 +170,38 @@ impl<'a> Primary<'a> {
     /// Returns a write as a step, unless it is impossible now.
     fn step(&self, write: u32, now: &Situation) -> Option<Step> {
         let Access { kind, invoked, .. } = self.accesses[write as usize];
-        let fits = kind.expected().map_or(!now.needs_cas, |old| old == now.current);
-        let value = kind.written().filter(|_| fits && invoked < now.deadline)?;
-        let demand = self.demand(value, write);
-        let due = self.due(write);
-        if now.dues[usize::from(write == now.first)] < demand.earliest {
+        let fits = match kind.expected() {
+            Some(old) => old == now.current,
+            None => !now.needs_cas,
+        };
+        if !fits || invoked >= now.deadline {
             return None;
         }
+
+        let value = kind.written()?;
+        let demand = self.demand(value, write);
+        let due = self.due(write);
+        let [first_due, second_due] = now.dues;
+        let next_due = if write == now.first { second_due } else { first_due };
+        if next_due < demand.earliest {
+            return None;
+        }
+
         let is_repeated = self.outlook.is_repeated(value);
         // Almost any write explains a mismatch, so a spare one is the last choice.
-        let suits =
-            |kind: Kind| kind.accepts(value) && (due != NEVER || kind.observed() == Some(value));
+        let suits = |kind: Kind| {
+            let is_worthwhile = due != NEVER || kind.observed() == Some(value);
+            kind.accepts(value) && is_worthwhile
+        };
         let is_wanted = is_repeated && now.wanted.is_some_and(suits);
-        let (class, priority) = match due {
-            _ if is_wanted => (Class::Wanted, due),
-            NEVER => (Class::Spare, 0),
-            _ if is_repeated && self.has_rival(value, write) => (Class::Required, due),
-            _ => (Class::Required, invoked.max(demand.invoked)),
+        let (class, priority) = if is_wanted {
+            (Class::Wanted, due)
+        } else if due == NEVER {
+            (Class::Spare, 0)
+        } else if is_repeated && self.has_rival(value, write) {
+            (Class::Required, due)
+        } else {
+            (Class::Required, invoked.max(demand.invoked))
         };
         Some(Step { class, priority, write })
     }
@@ -211,8 +232,10 @@ impl<'a> Primary<'a> {
         let wanted = now.wanted.and_then(Kind::observed);
         let wanted = wanted.into_iter().flat_map(|value| self.spares.writing(now.current, value));
         let likely = required.chain(wanted).filter_map(&mut step).min();
-        let likely = likely.filter(|step| step.class != Class::Spare);
-        likely.or_else(|| self.spares.all(now.current).filter_map(step).min())
+        match likely {
+            Some(best) if best.class != Class::Spare => Some(best),
+            _ => self.spares.all(now.current).filter_map(step).min(),
+        }
     }
 
     /// Finds a rank below `rank` up to which the writes need all the next versions.
@@ -255,7 +278,8 @@ impl Machine for Primary<'_> {
         }
     }
 
-    fn apply(&mut self, Step { write, .. }: Step) -> Undo {
+    fn apply(&mut self, step: Step) -> Undo {
+        let write = step.write;
         let kind = self.accesses[write as usize].kind;
         let deadline = self.deadline();
         let value = kind.written().unwrap_or_default();
@@ -263,6 +287,7 @@ impl Machine for Primary<'_> {
         let next = self.unwritten(value, write);
         let first_unwritten = std::mem::replace(&mut self.first_unwritten[value as usize], next);
         let undo = Undo { progress: self.progress, first_unwritten, limits };
+
         self.versions.push(value, deadline.unwrap_or(NEVER), &self.outlook);
         if self.ranks[write as usize] == NONE {
             self.spares.pool(kind, &self.outlook).pop();
@@ -271,13 +296,16 @@ impl Machine for Primary<'_> {
         self.by_due.remove(write);
         self.is_written[write as usize] = true;
         self.written ^= hash(0, write, 0);
-        kind.expected().into_iter().for_each(|old| self.replacements[old as usize] += 1);
+        if let Some(old) = kind.expected() {
+            self.replacements[old as usize] += 1;
+        }
         self.progress.owed -= u32::from(self.ranks[write as usize] < limits);
         self.advance();
         undo
     }
 
-    fn undo(&mut self, Step { write, .. }: Step, undo: Undo) {
+    fn undo(&mut self, step: Step, undo: Undo) {
+        let write = step.write;
         let kind = self.accesses[write as usize].kind;
         self.first_unwritten[self.versions.current() as usize] = undo.first_unwritten;
         self.progress = undo.progress;
@@ -290,7 +318,9 @@ impl Machine for Primary<'_> {
         self.by_due.restore(write);
         self.is_written[write as usize] = false;
         self.written ^= hash(0, write, 0);
-        kind.expected().into_iter().for_each(|old| self.replacements[old as usize] -= 1);
+        if let Some(old) = kind.expected() {
+            self.replacements[old as usize] -= 1;
+        }
     }
 
     fn fingerprint(&self, work: &mut u64) -> u128 {

@@ -22,10 +22,12 @@ use super::accesses::initial_value;
 /// A position among the events, from 1. The initial value was there at position 0.
 type Position = u64;
 
+/// Returns the position of the invocation.
 fn begun(operation: &Operation) -> Position {
     u64::from(operation.invoked) + 1
 }
 
+/// Returns the position of the completion, which is never reached if the outcome is unknown.
 fn over(operation: &Operation) -> Position {
     if operation.completed == NEVER { Position::MAX } else { u64::from(operation.completed) + 1 }
 }
@@ -116,13 +118,20 @@ impl<'a> Register<'a> {
         let mut values = Elements::new(history.values(), object.len());
         let initial = Write { place: None, begun: 0, over: 0, read_by: None };
         let source = Source { value: values.number(ValueId::NIL), begun: 0, write: 0 };
-        let (reads, first_over, failed) = Default::default();
-        let writes = vec![initial];
-        let sources = vec![source];
-        let has_initial_value = initial_value(history, object).is_some();
-        let mut register =
-            Self { history, times, has_initial_value, writes, sources, reads, first_over, failed };
-        let [read, write, cas] = ["read", "write", "cas"].map(|f| history.function(f));
+        let mut register = Self {
+            history,
+            times,
+            has_initial_value: initial_value(history, object).is_some(),
+            writes: vec![initial],
+            sources: vec![source],
+            reads: Vec::new(),
+            first_over: Vec::new(),
+            failed: BTreeMap::new(),
+        };
+
+        let read = history.function("read");
+        let write = history.function("write");
+        let cas = history.function("cas");
         for (place, operation) in object.iter() {
             let f = Some(operation.function);
             if f == read && operation.outcome == Outcome::Ok {
@@ -151,16 +160,19 @@ impl<'a> Register<'a> {
         self.writes.push(Write { place: Some(place), begun, over, read_by: None });
     }
 
+    /// Sorts the writes by value, and fills [`Self::first_over`].
     fn order(&mut self) {
         self.sources.sort_unstable();
         self.note_reads();
         for number in 1..self.sources.len() {
-            let [before, source] = [self.sources[number - 1], self.sources[number]];
+            let before = self.sources[number - 1];
+            let source = self.sources[number];
             let is_later = self.writes[before.write].over > self.writes[source.write].over;
             if before.value == source.value && is_later {
                 self.sources[number].write = before.write;
             }
         }
+
         self.first_over = (0..self.writes.len()).collect();
         for number in (1..self.writes.len()).rev() {
             let after = self.first_over[number];
@@ -189,7 +201,7 @@ impl<'a> Register<'a> {
     fn last_source(&self, value: usize, by: Position) -> Option<usize> {
         let is_before = |source: &Source| (source.value, source.begun) <= (value, by);
         let last = self.sources.partition_point(is_before).checked_sub(1)?;
-        (self.sources[last].value == value).then_some(last)
+        if self.sources[last].value == value { Some(last) } else { None }
     }
 
     /// Checks the reads, in order of invocation.
@@ -229,10 +241,11 @@ impl<'a> Register<'a> {
         let later = self.writes.partition_point(is_earlier);
         let replaced_by = *self.first_over.get(later)?;
         let since = self.writes[replaced_by].over;
-        (since < at).then(|| {
-            let age = self.time(at) - self.time(since);
-            Staleness { source, replaced_by, age, missed: done.from(later) }
-        })
+        if since >= at {
+            return None;
+        }
+        let age = self.time(at) - self.time(since);
+        Some(Staleness { source, replaced_by, age, missed: done.from(later) })
     }
 
     fn time(&self, position: Position) -> u64 {
@@ -245,7 +258,7 @@ impl<'a> Register<'a> {
         self.history.view(place as usize)
     }
 
-    /// Explains why a read was stale, and lists so many of the writes that it missed.
+    /// Explains why a read was stale, and lists up to `writes` of the writes that it missed.
     pub(super) fn stale(
         &self,
         read: &Read<'_>,

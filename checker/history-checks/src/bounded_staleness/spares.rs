@@ -25,12 +25,16 @@ impl Spares {
         let mut spares = Self::default();
         for (at, access) in accesses.iter().enumerate().rev() {
             let is_spare = access.completed == NEVER && outlook.writes[at].due == NEVER;
-            let class = is_spare.then(|| class(access.kind, outlook));
-            let Some(class) = class.filter(|(_, value)| *value != NONE || has_mismatch) else {
+            if !is_spare {
                 continue;
-            };
+            }
+            let class = class(access.kind, outlook);
+            let (expected, value) = class;
+            if value == NONE && !has_mismatch {
+                continue;
+            }
             let new_pool = || {
-                spares.by_expected.entry(class.0).or_default().push(class);
+                spares.by_expected.entry(expected).or_default().push(class);
                 Vec::new()
             };
             spares.pools.entry(class).or_insert_with(new_pool).push(at as u32);

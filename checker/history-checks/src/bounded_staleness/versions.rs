@@ -124,7 +124,9 @@ impl<'a> Versions<'a> {
             let next = later.and_then(|later| self.all.get(version as usize + later as usize + 1));
             next.map_or(NEVER, |next| next.written)
         };
-        (written(self.bounds.limits_age.then_some(0)), written(self.bounds.versions_behind_max))
+        let replaced = if self.bounds.limits_age { written(Some(0)) } else { NEVER };
+        let too_far_behind = written(self.bounds.versions_behind_max);
+        (replaced, too_far_behind)
     }
 
     /// Returns the version that the last write closed.

@@ -47,25 +47,28 @@ impl<'a> Channels<'a> {
         let values = traffic.history.values();
         let is_numbered = traffic.deliveries.iter().all(|it| values.as_integer(it.tag).is_some());
         let is_keyless = |reply: &Reply| traffic.queues[reply.queue as usize].key == ValueId::NIL;
-        let is_shared = cumulative.iter().any(|(reply, _)| is_keyless(reply))
-            || (is_numbered && counts_across_queues(traffic));
+        let has_keyless_reply = cumulative.iter().any(|(reply, _)| is_keyless(reply));
+        let has_shared_tags = || is_numbered && counts_across_queues(traffic);
+        let is_shared = has_keyless_reply || has_shared_tags();
         Self { traffic, is_shared, is_numbered, open: FxHashMap::default(), delivered: 0 }
     }
 
+    /// Adds to their channels the deliveries that were requested before the operation at `place`.
     fn deliver_before(&mut self, place: u32) {
         let traffic = self.traffic;
-        while let Some(next) =
-            traffic.deliveries.get(self.delivered as usize).filter(|it| it.place < place)
+        while let Some(next) = traffic.deliveries.get(self.delivered as usize)
+            && next.place < place
         {
             let number = self.delivered;
             let rank = self.rank(self.delivered);
             let channel = self.channel(next.place, traffic.message(number).queue);
             // The same tag for another message in a later response belongs to a new channel.
-            while let Some(&old) = channel.range((rank, 0)..(rank, number)).next_back()
-                && let other = traffic.deliveries[old.1 as usize]
-                && (other.place != next.place && other.message != next.message)
-            {
-                channel.remove(&old);
+            while let Some(&(_, old)) = channel.range((rank, 0)..(rank, number)).next_back() {
+                let other = traffic.deliveries[old as usize];
+                if other.place == next.place || other.message == next.message {
+                    break;
+                }
+                channel.remove(&(rank, old));
             }
             channel.insert((rank, number));
             self.delivered += 1;
@@ -77,7 +80,8 @@ impl<'a> Channels<'a> {
         let traffic = self.traffic;
         let limit = last.map_or(i64::MAX, |last| self.rank(last));
         let channel = self.channel(reply.place, reply.queue);
-        while let Some((_, delivery)) = channel.first().copied().filter(|(rank, _)| *rank <= limit)
+        while let Some(&(rank, delivery)) = channel.first()
+            && rank <= limit
         {
             channel.pop_first();
             if replies.fates[delivery as usize].returned.is_some_and(|nack| nack < reply.place) {
@@ -104,7 +108,7 @@ impl<'a> Channels<'a> {
         let mut limit = None;
         for (number, delivery) in self.traffic.deliveries.iter().enumerate().rev() {
             while let Some(reply) = later.next_if(|reply| reply.place > delivery.place) {
-                let tag = values.as_integer(reply.name).filter(|_| self.is_numbered);
+                let tag = if self.is_numbered { values.as_integer(reply.name) } else { None };
                 limit = limit.max(Some(tag.unwrap_or(i64::MAX)));
             }
             if limit.is_some_and(|limit| self.rank(number as u32) <= limit) {
@@ -118,13 +122,13 @@ impl<'a> Channels<'a> {
         self.open.entry((process, if self.is_shared { 0 } else { queue })).or_default()
     }
 
+    /// Orders a delivery within its channel: by tag if all tags are integers, else by number.
     fn rank(&self, delivery: u32) -> i64 {
-        let tag = self
-            .traffic
-            .history
-            .values()
-            .as_integer(self.traffic.deliveries[delivery as usize].tag);
-        tag.filter(|_| self.is_numbered).unwrap_or_else(|| delivery.into())
+        let tag = self.traffic.deliveries[delivery as usize].tag;
+        match self.traffic.history.values().as_integer(tag) {
+            Some(tag) if self.is_numbered => tag,
+            _ => delivery.into(),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ pub(super) fn readings(history: &History) -> Vec<Reading<'_>> {
     }
     let mut left: Vec<_> = all.into_iter().map(|it| (Misfit::of(&it.traffic), it)).collect();
     left.shared_sort_by_key(|(misfit, _)| 2 * misfit.senseless + misfit.all);
-    let best = left[0].0;
+    let (best, _) = left[0];
     left.retain(|(misfit, _)| !best.rules_out(misfit));
     left.into_iter().map(|(_, reading)| reading).collect()
 }
@@ -69,14 +69,15 @@ fn layouts(history: &History) -> Vec<Layout> {
         Some(_) => &[false, true][..],
         None => &[false],
     };
-    let [publishes, receives, acks] =
-        [&["publish"][..], &["receive"], &["ack", "nack"]].map(choices);
+    let publishes = choices(&["publish"][..]);
+    let receives = choices(&["receive"][..]);
+    let acks = choices(&["ack", "nack"][..]);
     let mut layouts = Vec::new();
     for &publishes_batches in publishes {
         for &receives_batches in receives {
-            let layout =
-                |&acks_batches| Layout { publishes_batches, receives_batches, acks_batches };
-            layouts.extend(acks.iter().map(layout));
+            for &acks_batches in acks {
+                layouts.push(Layout { publishes_batches, receives_batches, acks_batches });
+            }
         }
     }
     layouts
@@ -146,7 +147,8 @@ fn unknown_names(traffic: &Traffic<'_>, own: bool) -> [usize; 2] {
     let mut tags = FxHashSet::default();
     let mut messages = FxHashSet::default();
     let mut deliveries = traffic.deliveries.iter().peekable();
-    let mut unknown = [0, 0];
+    let mut unknown_tags = 0;
+    let mut unknown_messages = 0;
     for reply in &traffic.replies {
         let end = traffic.ends[reply.place as usize];
         while let Some(delivery) =
@@ -156,17 +158,18 @@ fn unknown_names(traffic: &Traffic<'_>, own: bool) -> [usize; 2] {
             tags.insert((process(delivery.place), delivery.tag));
             messages.insert((process(delivery.place), value));
         }
-        let name = (process(reply.place), reply.name);
-        if reply.name != ValueId::NIL
-            && (reply.is_tag || !reply.is_cumulative || !is_zero(reply.name))
-        {
-            let is_tag = tags.contains(&name);
-            unknown[0] += usize::from(!is_tag);
-            unknown[1] +=
-                usize::from(if reply.is_tag { !is_tag } else { !messages.contains(&name) });
+
+        let names_all = !reply.is_tag && reply.is_cumulative && is_zero(reply.name);
+        if reply.name == ValueId::NIL || names_all {
+            continue;
         }
+        let name = (process(reply.place), reply.name);
+        let fits_tag = tags.contains(&name);
+        let fits_message = if reply.is_tag { fits_tag } else { messages.contains(&name) };
+        unknown_tags += usize::from(!fits_tag);
+        unknown_messages += usize::from(!fits_message);
     }
-    unknown
+    [unknown_tags, unknown_messages]
 }
 
 /// Whether a name is 0, which stands for all deliveries in a cumulative reply of AMQP.
@@ -199,5 +202,8 @@ fn false_pairs(traffic: &Traffic<'_>) -> usize {
     let delivered: FxHashSet<_> =
         deliveries.map(|it| (it.tag, traffic.messages[it.message as usize].value)).collect();
     let tags: FxHashSet<_> = delivered.iter().map(|(tag, _)| *tag).collect();
-    pairs.iter().filter(|pair| tags.contains(&pair.0) && !delivered.contains(pair)).count()
+    pairs
+        .iter()
+        .filter(|&&(tag, message)| tags.contains(&tag) && !delivered.contains(&(tag, message)))
+        .count()
 }

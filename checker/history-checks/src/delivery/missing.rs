@@ -126,14 +126,13 @@ impl Doubt {
     fn about(copy: &Unsettled<'_>, replies: &Replies, drain: &Drain<'_>) -> (Self, u64) {
         let queue = copy.copies.message.queue;
         let Some(looks) = drain.looks(queue, copy.publish) else { return (Self::NotDrained, 0) };
+        let may_hold = |last: &u32| drain.may_hold(*last, &replies.fates[*last as usize]);
         let is_held = !drain.is_due(queue, copy.publish)
-            || copy
-                .copies
-                .deliveries
-                .last()
-                .is_some_and(|last| drain.may_hold(*last, &replies.fates[*last as usize]));
+            || copy.copies.deliveries.last().is_some_and(may_hold);
+        if !is_held {
+            return (Self::UnclearAck, 0);
+        }
         match drain.limit {
-            _ if !is_held => (Self::UnclearAck, 0),
             None => (Self::NoLimit, 0),
             Some(_) => (Self::TooEarly, drain.watched(&looks)),
         }

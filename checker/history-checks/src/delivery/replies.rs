@@ -119,7 +119,8 @@ impl Replies {
 fn confirm(traffic: &Traffic<'_>, reply: &Reply, first: &mut Option<u32>) {
     let ack = traffic.operation(reply.place);
     let is_first = first.is_none_or(|first| ack.completed < traffic.operation(first).completed);
-    if reply.kind == ReplyKind::Ack && ack.outcome == Outcome::Ok && is_first {
+    let is_successful_ack = reply.kind == ReplyKind::Ack && ack.outcome == Outcome::Ok;
+    if is_successful_ack && is_first {
         *first = Some(reply.place);
     }
 }
@@ -153,6 +154,7 @@ struct Resolver<'a> {
 }
 
 impl<'a> Resolver<'a> {
+    /// Looks the replies up in one scope after another, from the most specific to the least.
     fn resolve_all(&mut self) {
         let by_message = replies_name_messages(self.traffic);
         let namings = if by_message {
@@ -161,6 +163,7 @@ impl<'a> Resolver<'a> {
             [Naming::Tag, Naming::Message]
         };
         self.take_replies_to_all(by_message);
+
         let named = self.open.len();
         let values = self.traffic.history.values();
         let is_number = |value| values.as_integer(value).is_some();
@@ -168,19 +171,22 @@ impl<'a> Resolver<'a> {
             && self.traffic.messages.iter().any(|it| is_number(it.value));
         for naming in namings {
             // A number that fits in the other way does so by chance.
-            let is_meant = |it: &Reply| {
-                naming == namings[0] || it.is_tag || !(has_numbers && is_number(it.name))
+            let is_intended = |reply: &Reply| {
+                let may_fit_by_chance = has_numbers && !reply.is_tag && is_number(reply.name);
+                naming == namings[0] || !may_fit_by_chance
             };
-            self.resolve(Scope { naming, is_own: true }, is_meant);
+            self.resolve(Scope { naming, is_own: true }, is_intended);
             let may_share = self.sharing_rule(naming);
-            self.resolve(Scope { naming, is_own: false }, |it| is_meant(it) && may_share(it));
+            self.resolve(Scope { naming, is_own: false }, |it| is_intended(it) && may_share(it));
         }
+
         // Tags that only the replies have, such as receipt handles, say nothing.
         let fits_none = self.open.len() == named;
         let is_opaque =
             fits_none && self.traffic.deliveries.iter().all(|it| it.tag == ValueId::NIL);
         self.resolve(Scope { naming: Naming::Nothing, is_own: true }, |reply| {
-            (is_opaque || reply.name == ValueId::NIL) && !reply.is_cumulative
+            let names_nothing = is_opaque || reply.name == ValueId::NIL;
+            names_nothing && !reply.is_cumulative
         });
         self.take_strays(fits_none);
     }
@@ -192,7 +198,8 @@ impl<'a> Resolver<'a> {
             is_zero(if by_message { self.traffic.message(number).value } else { delivery.tag })
         });
         let all = self.open.extract_if(.., |reply| {
-            let is_all = reply.name == ValueId::NIL || (is_zero(reply.name) && !is_zero_a_name);
+            let is_wildcard = is_zero(reply.name) && !is_zero_a_name;
+            let is_all = reply.name == ValueId::NIL || is_wildcard;
             reply.is_cumulative && is_all
         });
         self.replies.cumulative.extend(all.map(|reply| (reply, Target::All)));
@@ -203,9 +210,11 @@ impl<'a> Resolver<'a> {
     fn sharing_rule(&self, naming: Naming) -> impl Fn(&Reply) -> bool + use<'a> {
         let traffic = self.traffic;
         let is_local = naming == Naming::Tag && !self.open.is_empty() && self.tags_repeat();
-        let deliveries = traffic.deliveries.iter().filter(|_| is_local);
-        let consumers: FxHashSet<_> =
-            deliveries.map(|it| traffic.operation(it.place).process).collect();
+        let consumers: FxHashSet<_> = if is_local {
+            traffic.deliveries.iter().map(|it| traffic.operation(it.place).process).collect()
+        } else {
+            FxHashSet::default()
+        };
         move |reply| !consumers.contains(&traffic.operation(reply.place).process)
     }
 
@@ -314,23 +323,24 @@ impl<'a> Resolver<'a> {
         let mut seen = 0;
         for reply in replies {
             let count = self.count_before(deliveries, reply);
-            deliveries[seen..count].iter().for_each(|delivery| run.add(self.traffic, *delivery));
+            for delivery in &deliveries[seen..count] {
+                run.add(self.traffic, *delivery);
+            }
             seen = count;
             let Some(last) = run.waiting.pop() else {
-                match deliveries[..count].last().filter(|_| !scope.is_own) {
-                    Some(last) => self.repeat(reply, *last),
-                    None => self.open.push(*reply),
+                match deliveries[..count].last() {
+                    Some(last) if !scope.is_own => self.repeat(reply, *last),
+                    _ => self.open.push(*reply),
                 }
                 continue;
             };
+
             run.take(self.traffic, &mut self.replies, reply, last);
             if scope.naming == Naming::Nothing && reply.kind != ReplyKind::Requeue {
                 self.doubt_rest_of_batch(&run, last);
             }
-            self.note_cumulative(
-                reply,
-                if scope.is_own { Target::Own(last) } else { Target::Unknown },
-            );
+            let target = if scope.is_own { Target::Own(last) } else { Target::Unknown };
+            self.note_cumulative(reply, target);
             if run.waiting.is_empty() {
                 run = new();
             }
@@ -426,13 +436,16 @@ impl Run {
 
     /// Applies a reply that is about a delivery of the run, most likely about the `last`.
     fn take(&mut self, traffic: &Traffic<'_>, replies: &mut Replies, reply: &Reply, last: u32) {
-        if self.all.len() == 1 || (!self.is_mixed && traffic.message(last).attempts == 1) {
+        let is_one_copy = !self.is_mixed && traffic.message(last).attempts == 1;
+        if self.all.len() == 1 || is_one_copy {
             return replies.apply(traffic, reply, last);
         }
+
         let is_ok = traffic.operation(reply.place).outcome == Outcome::Ok;
         self.has_gap |= reply.kind != ReplyKind::Ack || !is_ok;
         replies.presume(traffic, reply, last);
-        if self.has_gap || self.is_mixed || !self.is_own {
+        let is_ambiguous = self.has_gap || self.is_mixed || !self.is_own;
+        if is_ambiguous {
             if reply.kind != ReplyKind::Requeue {
                 self.add_slot(replies, false);
             }

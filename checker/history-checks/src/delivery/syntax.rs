@@ -60,7 +60,8 @@ fn reject_unclear_zeros(history: &History, options: &CheckOptions) -> Result<(),
 fn reject_envelopes(history: &History) -> Result<(), String> {
     let values = history.values();
     let recorded = history.recorded();
-    let [publish, receive] = ["publish", "receive"].map(|f| history.function(f));
+    let publish = history.function("publish");
+    let receive = history.function("receive");
     let mut operations = history.operations().iter();
     let envelope = operations.clone().zip(recorded).position(|(it, recorded)| {
         Some(it.function) == receive

@@ -113,19 +113,30 @@ impl<'a> Traffic<'a> {
             let all = (0..).zip(history.operations());
             all.filter(move |(_, operation)| Some(operation.function) == function)
         };
-        named("publish").for_each(|(place, operation)| reader.publish(place, operation));
+
+        for (place, operation) in named("publish") {
+            reader.publish(place, operation);
+        }
+
+        // How one response is read depends on what the others look like.
         reader.has_responses = named("receive").any(|(place, operation)| {
             operation.outcome == Outcome::Ok
                 && history.recorded()[place as usize].response != ValueId::NIL
         });
         reader.has_plain_empties = named("receive").any(|(place, operation)| {
             let response = history.recorded()[place as usize].response;
-            operation.outcome == Outcome::Ok
-                && (response == ValueId::NIL || history.values().list(response) == Some(&[]))
+            let is_plain_empty =
+                response == ValueId::NIL || history.values().list(response) == Some(&[]);
+            operation.outcome == Outcome::Ok && is_plain_empty
         });
-        named("receive").for_each(|(place, operation)| reader.receive(place, operation));
+        for (place, operation) in named("receive") {
+            reader.receive(place, operation);
+        }
+
         reader.replies();
-        reader.traffic.odd_values += if reader.has_flat_pairs { reader.flat_batches } else { 0 };
+        if reader.has_flat_pairs {
+            reader.traffic.odd_values += reader.flat_batches;
+        }
         reader.traffic
     }
 
@@ -219,15 +230,16 @@ impl<'a> Reader<'a> {
     fn publish(&mut self, place: u32, operation: &Operation) {
         let queue = self.queue(operation.key);
         let is_batch = self.stated_batch(place).unwrap_or(self.layout.publishes_batches);
-        match self.list(operation.value).filter(|_| is_batch) {
-            None => self.publish_one(place, queue, operation.value),
-            Some(batch) => {
-                if batch.len() == 2 {
-                    let pair = self.canonical(operation.value);
-                    self.pairs.insert(pair);
-                }
-                batch.iter().for_each(|value| self.publish_one(place, queue, *value));
+        if is_batch && let Some(batch) = self.list(operation.value) {
+            if batch.len() == 2 {
+                let pair = self.canonical(operation.value);
+                self.pairs.insert(pair);
             }
+            for value in batch {
+                self.publish_one(place, queue, *value);
+            }
+        } else {
+            self.publish_one(place, queue, operation.value);
         }
     }
 
@@ -237,15 +249,21 @@ impl<'a> Reader<'a> {
             self.traffic.queues[queue as usize].is_nameless |= outcome != Outcome::Fail;
             return;
         }
+
         self.has_structures |= !value.is_scalar();
         let values = self.traffic.history.values();
-        self.blanks.extend(is_blank(values, value).then(|| values.json(value).to_string()));
+        if is_blank(values, value) {
+            self.blanks.insert(values.json(value).to_string());
+        }
+
         let number = self.message(queue, value);
         let message = &mut self.traffic.messages[number as usize];
-        if message.publish.is_none() || (message.attempts == 0 && outcome != Outcome::Fail) {
+        let is_attempt = outcome != Outcome::Fail;
+        let is_first_attempt = is_attempt && message.attempts == 0;
+        if message.publish.is_none() || is_first_attempt {
             message.publish = Some(place);
         }
-        if outcome != Outcome::Fail {
+        if is_attempt {
             message.attempts += 1;
             message.acknowledged += u32::from(outcome == Outcome::Ok);
             self.traffic.publishes.push(Publish { place, message: number });
@@ -279,18 +297,22 @@ impl<'a> Reader<'a> {
             return recorded.response;
         }
         let value = recorded.argument;
+        let parts = self.list(value).unwrap_or_default();
         let is_delivery = self.is_published(queue, value)
-            || self
-                .list(value)
-                .is_some_and(|list| list.iter().any(|it| self.is_published(queue, *it)));
+            || parts.iter().any(|part| self.is_published(queue, *part));
         if is_delivery { value } else { ValueId::NIL }
     }
 
+    /// Records the deliveries in a response: none, one, or a batch.
     fn deliver_all(&mut self, place: u32, queue: u32, response: ValueId) {
+        if self.is_nothing(response) {
+            return;
+        }
         match self.list(response) {
-            _ if self.is_nothing(response) => {}
             Some(list) if self.is_received_batch(place, queue, response, list) => {
-                list.iter().for_each(|value| self.deliver(place, queue, *value));
+                for value in list {
+                    self.deliver(place, queue, *value);
+                }
             }
             _ => self.deliver(place, queue, response),
         }
@@ -302,13 +324,17 @@ impl<'a> Reader<'a> {
         let values = self.traffic.history.values();
         let is_null = response == ValueId::NIL
             || self.list(response).is_some_and(|list| list.iter().all(|it| *it == ValueId::NIL));
-        (is_null || (!self.has_plain_empties && is_blank(values, response)))
-            && !parts
-                .iter()
-                .chain([&response])
-                .any(|it| self.blanks.contains(&values.json(*it).to_string()))
+        let may_mean_empty = !self.has_plain_empties && is_blank(values, response);
+        if !is_null && !may_mean_empty {
+            return false;
+        }
+
+        let is_message = |value: &ValueId| self.blanks.contains(&values.json(*value).to_string());
+        !parts.iter().any(is_message) && !is_message(&response)
     }
 
+    /// Whether a received list is a batch, and not one message or `[tag, message]`. Also counts the
+    /// values that speak against the layout.
     fn is_received_batch(
         &mut self,
         place: u32,
@@ -342,23 +368,30 @@ impl<'a> Reader<'a> {
         !self.is_published(queue, tag) && self.is_published(queue, message)
     }
 
-    /// A tag may equal another message by chance only if both are numbers.
+    /// Whether `[a, b]`, which is read as a tag with its message, looks like two messages.
     fn looks_like_batch(&mut self, queue: u32, value: ValueId, a: ValueId, b: ValueId) -> bool {
+        // A tag may equal another message by chance only if both are numbers.
         let is_number = self.traffic.history.values().as_integer(a).is_some();
         // A message may be its own tag, and that counts only once.
-        let is_new = a != b || !std::mem::replace(&mut self.has_twins, true);
-        (!is_number && is_new && self.is_published(queue, a))
-            || (!self.pairs.is_empty() && {
-                let pair = self.canonical(value);
-                self.pairs.contains(&pair)
-            })
+        let is_new = a != b || !self.has_twins;
+        self.has_twins |= a == b;
+        let tag_is_suspect = !is_number && is_new;
+        if tag_is_suspect && self.is_published(queue, a) {
+            return true;
+        }
+
+        if self.pairs.is_empty() {
+            return false;
+        }
+        let pair = self.canonical(value);
+        self.pairs.contains(&pair)
     }
 
     /// Records a message, or a tag with its message, or a tag with a batch.
     fn deliver(&mut self, place: u32, queue: u32, value: ValueId) {
-        let pair = self.traffic.history.values().pair(value);
-        let Some((tag, body)) = pair.filter(|_| !self.is_published(queue, value)) else {
-            return self.push_delivery(place, queue, ValueId::NIL, value);
+        let (tag, body) = match self.traffic.history.values().pair(value) {
+            Some(pair) if !self.is_published(queue, value) => pair,
+            _ => return self.push_delivery(place, queue, ValueId::NIL, value),
         };
         let batch = self.list(body).filter(|batch| {
             !self.is_published(queue, body) && batch.iter().any(|it| self.is_published(queue, *it))
@@ -375,14 +408,17 @@ impl<'a> Reader<'a> {
         self.traffic.deliveries.push(Delivery { place, message, tag });
     }
 
+    /// Records the acks and nacks that may have taken effect.
     fn replies(&mut self) {
         let history = self.traffic.history;
-        let [ack, nack] = ["ack", "nack"].map(|f| history.function(f));
+        let ack = history.function("ack");
+        let nack = history.function("nack");
         let multiple = history.field("multiple");
         let requeue = history.field("requeue");
         let names = self.list_names();
         let outputs = history.field(OUTPUT);
         let has_counts = !acks_return_only_zero(history);
+
         for (place, operation) in (0..).zip(history.operations()) {
             if ![ack, nack].contains(&Some(operation.function)) {
                 continue;
@@ -391,12 +427,18 @@ impl<'a> Reader<'a> {
             let discards =
                 flag(requeue.get(place)).or_else(|| flag(arguments.requeue)) == Some(false);
             let found_none = has_counts && Some(outputs.get(place)) == ValueId::integer(0);
-            let kind = match Some(operation.function) {
-                _ if operation.outcome == Outcome::Fail => continue,
-                function if function == ack && found_none => continue,
-                function if function == ack => ReplyKind::Ack,
-                _ if discards => ReplyKind::Discard,
-                _ => ReplyKind::Requeue,
+            let is_ack = Some(operation.function) == ack;
+            let acked_nothing = is_ack && found_none;
+            if operation.outcome == Outcome::Fail || acked_nothing {
+                continue;
+            }
+
+            let kind = if is_ack {
+                ReplyKind::Ack
+            } else if discards {
+                ReplyKind::Discard
+            } else {
+                ReplyKind::Requeue
             };
             let is_cumulative = multiple.is_set(place) || flag(arguments.multiple) == Some(true);
             let place = place as u32;
@@ -426,6 +468,7 @@ impl<'a> Reader<'a> {
         tags.chain(messages).filter(|name| !name.is_scalar()).collect()
     }
 
+    /// Records one reply for each delivery that an operation names.
     fn reply_all(&mut self, reply: Reply, names: &FxHashSet<ValueId>) {
         let stated = self.stated_batch(reply.place);
         let batch = self.list(reply.name).filter(|list| {
@@ -434,10 +477,15 @@ impl<'a> Reader<'a> {
         });
         for name in batch.unwrap_or(&[reply.name]) {
             let pair = self.traffic.history.values().pair(*name);
-            let reply = match pair.filter(|_| !self.is_among(*name, names)) {
-                Some((ValueId::NIL, message)) => Reply { name: self.canonical(message), ..reply },
-                Some((tag, _)) => Reply { name: self.canonical(tag), is_tag: true, ..reply },
-                None => Reply { name: self.canonical(*name), ..reply },
+            let is_pair = pair.is_some() && !self.is_among(*name, names);
+            let reply = match pair {
+                Some((ValueId::NIL, message)) if is_pair => {
+                    Reply { name: self.canonical(message), ..reply }
+                }
+                Some((tag, _)) if is_pair => {
+                    Reply { name: self.canonical(tag), is_tag: true, ..reply }
+                }
+                _ => Reply { name: self.canonical(*name), ..reply },
             };
             self.traffic.replies.push(reply);
         }
@@ -447,9 +495,13 @@ impl<'a> Reader<'a> {
         !names.is_empty() && names.contains(&self.canonical(value))
     }
 
+    /// Returns the field `batch` of an operation, if it has one.
     fn stated_batch(&self, place: u32) -> Option<bool> {
         let place = place as usize;
-        (self.batch.get(place) != ValueId::NIL).then(|| self.batch.is_set(place))
+        if self.batch.get(place) == ValueId::NIL {
+            return None;
+        }
+        Some(self.batch.is_set(place))
     }
 
     fn list(&self, value: ValueId) -> Option<&'a [ValueId]> {

@@ -57,15 +57,23 @@ impl<'a> Names<'a> {
     fn has_unread_flags(&mut self, reply: &View<'_>) -> bool {
         let values = self.history.values();
         let Arguments { tag, multiple, requeue } = Arguments::of(values, reply.id());
-        let is_unread = |it| it != ValueId::NIL && (tag == ValueId::NIL || flag(it).is_none());
-        let matters =
-            |it: ValueId| it == ValueId::TRUE || (it == ValueId::FALSE && reply.f() == "nack");
+        let is_unread = |field: ValueId| {
+            let is_readable = tag != ValueId::NIL && flag(field).is_some();
+            field != ValueId::NIL && !is_readable
+        };
+        let matters = |part: ValueId| match part {
+            ValueId::TRUE => true,
+            ValueId::FALSE => reply.f() == "nack",
+            _ => false,
+        };
+
         let mut parts = values.list(reply.id()).unwrap_or_default().iter().skip(1);
         let has_flag = parts.any(|part| matters(*part) && !self.is_published(*part));
-        (has_flag || is_unread(multiple) || is_unread(requeue)) && !self.is_published(reply.id())
+        let looks_like_flags = has_flag || is_unread(multiple) || is_unread(requeue);
+        looks_like_flags && !self.is_published(reply.id())
     }
 
-    /// In a batch, messages stand anywhere. In tuples, one column has them and another has none.
+    /// Rejects a history whose received lists are all tuples of one width.
     fn check_deliveries(&mut self) -> Result<(), String> {
         let rows = self.rows();
         let Some((place, first)) = rows.first() else { return Ok(()) };
@@ -81,20 +89,23 @@ impl<'a> Names<'a> {
         ))
     }
 
+    /// In a batch, messages stand anywhere. In tuples, one column has them and another has none.
     fn are_tuples(&mut self, rows: &[(usize, &[ValueId])]) -> bool {
         let values = self.history.values();
-        let width = rows[0].1.len();
+        let (_, first_row) = rows[0];
+        let width = first_row.len();
         let column = |index: usize| rows.iter().map(move |(_, row)| row[index]);
         let count = |index| column(index).filter(|it| self.is_published(*it)).count();
         let counts: Vec<_> = (0..width).map(count).collect();
         if width != 2 {
             return counts.contains(&rows.len()) && counts.contains(&0);
         }
+
         // A tag that is a number may equal a message by chance.
         let may_be_tags = column(0).all(|it| values.as_integer(it).is_some());
         let mut is_named =
             |index| column(index).any(|it| self.replied.contains(&self.elements.number(it)));
-        let is_reversed = !may_be_tags || (is_named(1) && !is_named(0));
+        let is_reversed = if may_be_tags { is_named(1) && !is_named(0) } else { true };
         let has_batches = column(1).any(|it| values.list(it).is_some());
         counts == [rows.len(), 0] && is_reversed && !has_batches
     }
@@ -112,8 +123,10 @@ impl<'a> Names<'a> {
             }
             let Some(list) = self.row(view.id()) else { continue };
             let inner: Option<Vec<_>> = list.iter().map(|it| self.row(*it)).collect();
+            if is_blank(values, view.id()) {
+                continue;
+            }
             match inner {
-                _ if is_blank(values, view.id()) => {}
                 Some(inner) => rows.extend(inner.into_iter().map(|row| (place, row))),
                 None if batch.get(place) == ValueId::NIL => rows.push((place, list)),
                 None => {}
@@ -122,8 +135,10 @@ impl<'a> Names<'a> {
         rows
     }
 
+    /// Returns the elements of a list, unless the list itself is a message.
     fn row(&mut self, value: ValueId) -> Option<&'a [ValueId]> {
-        self.history.values().list(value).filter(|_| !self.is_published(value))
+        let list = self.history.values().list(value)?;
+        if self.is_published(value) { None } else { Some(list) }
     }
 
     fn is_published(&mut self, value: ValueId) -> bool {

@@ -22,41 +22,50 @@ pub(super) struct Explainer<'a> {
 }
 
 impl<'a> Explainer<'a> {
+    /// Explains that two clients could rely on the lease at the same time.
     pub(super) fn two_holders(&self, first: &Hold<'_>, second: &Hold<'_>) -> Violation {
-        let [a, b] = [first, second].map(|hold| self.view(hold.request.place));
-        let steps = [first, second].map(|hold| self.relies(hold.request, hold.until));
         let fingerprint = fingerprint!("two clients held the lease");
         let summary = format!("two clients held the lease at {}", seconds(second.from));
-        let acquisitions = [first, second].map(|hold| self.acquisition(hold.request));
-        violation(
-            b,
-            fingerprint,
-            &summary,
-            steps.into(),
-            acquisitions.into_iter().flatten().chain([a]).collect(),
-        )
+        let steps = vec![
+            self.relies(first.request, first.until),
+            self.relies(second.request, second.until),
+        ];
+
+        let mut shown = Vec::new();
+        shown.extend(self.acquisition(first.request));
+        shown.extend(self.acquisition(second.request));
+        shown.push(self.view(first.request.place));
+        violation(self.view(second.request.place), fingerprint, &summary, steps, shown)
     }
 
+    /// Explains that a later grant did not get a greater fencing token.
     pub(super) fn smaller_token(&self, before: &Request, after: &Request) -> Violation {
-        let [a, b] = [before, after].map(|request| self.view(request.place));
-        let [old, new] = [before, after].map(|request| self.words(request.token));
-        let steps = [before, after].map(|request| self.sentence(request));
+        let earlier = self.view(before.place);
+        let later = self.view(after.place);
+        let old = self.words(before.token);
+        let new = self.words(after.token);
+
+        let steps = vec![self.sentence(before), self.sentence(after)];
         let fingerprint = fingerprint!("token {new} is not greater than {old}, which came before");
         let summary = format!("token {new} is not greater than {old}, which came before");
-        violation(b, fingerprint, &summary, steps.into(), vec![a, b])
+        violation(later, fingerprint, &summary, steps, vec![earlier, later])
     }
 
+    /// Explains that the storage accepted an old token after a newer one.
     pub(super) fn stale_write(&self, before: &Line, after: &Line) -> Violation {
-        let [a, b] = [before, after].map(|line| self.view(line.place));
-        let [new, old] = [before, after].map(|line| self.words(tokens::of_write(line)));
+        let earlier = self.view(before.place);
+        let later = self.view(after.place);
+        let new = self.words(tokens::of_write(before));
+        let old = self.words(tokens::of_write(after));
+
         let steps = vec![
-            format!("{}. The storage accepted token {new}.", describe(a)),
-            format!("{}. It had to reject token {old}.", describe(b)),
+            format!("{}. The storage accepted token {new}.", describe(earlier)),
+            format!("{}. It had to reject token {old}.", describe(later)),
         ];
         let fingerprint =
             fingerprint!("a write with token {old} succeeded after one with token {new}");
         let summary = format!("a write with token {old} succeeded after one with token {new}");
-        violation(b, fingerprint, &summary, steps, vec![a, b])
+        violation(later, fingerprint, &summary, steps, vec![earlier, later])
     }
 
     /// Explains calls that no correct server can have executed, in any order.
@@ -67,18 +76,14 @@ impl<'a> Explainer<'a> {
         fingerprint: Fingerprint,
         summary: &str,
     ) -> Violation {
-        let step = |Call { request, .. }: &Call| match request.effect.grants() {
-            true if request.expiry > self.history.time(request.invoked as usize) => {
-                format!("{} It is valid until {}.", self.sentence(request), seconds(request.expiry))
-            }
-            _ => self.sentence(request),
-        };
         let last = &calls[calls.len().saturating_sub(SENTENCES_MAX)..];
-        let mut steps: Vec<_> = last.iter().map(step).collect();
+        let mut steps: Vec<_> =
+            last.iter().map(|call| self.sentence_with_expiry(&call.request)).collect();
         steps.push("No order of the requests leads a correct server to these responses.".into());
+
         let mut shown: Vec<_> = calls.iter().map(|call| self.view(call.request.place)).collect();
-        if let Some(own) =
-            self.other_acquisition(culprit).filter(|it| !shown.contains(&self.view(it.place)))
+        if let Some(own) = self.other_acquisition(culprit)
+            && !shown.contains(&self.view(own.place))
         {
             steps
                 .push(format!("The last lease of that client was another: {}", self.sentence(own)));
@@ -92,11 +97,8 @@ impl<'a> Explainer<'a> {
         let acquires =
             |it: &&Request| matches!(it.effect, Effect::Acquired | Effect::MaybeAcquired);
         let mut all = self.lease.requests.iter().filter(acquires);
-        Some(
-            self.view(
-                all.rfind(|it| it.owner == request.owner && it.place <= request.place)?.place,
-            ),
-        )
+        let last = all.rfind(|it| it.owner == request.owner && it.place <= request.place)?;
+        Some(self.view(last.place))
     }
 
     /// Returns the last lease that the process of a renewal got, if that was for another owner.
@@ -112,6 +114,16 @@ impl<'a> Explainer<'a> {
         format!("{} It may rely on the lease until {}.", self.sentence(request), seconds(until))
     }
 
+    /// Describes a request, and until when the lease that it was granted is valid.
+    fn sentence_with_expiry(&self, request: &Request) -> String {
+        let sentence = self.sentence(request);
+        if request.effect.grants() && request.expiry > self.history.time(request.invoked as usize) {
+            format!("{sentence} It is valid until {}.", seconds(request.expiry))
+        } else {
+            sentence
+        }
+    }
+
     /// Describes a request with what its value may not show.
     fn sentence(&self, request: &Request) -> String {
         let owner = match self.lease.owners[request.owner as usize] {
@@ -122,7 +134,9 @@ impl<'a> Explainer<'a> {
         let facts = facts.into_iter().filter(|(_, value)| *value != ValueId::NIL);
         let mut facts: Vec<_> =
             facts.map(|(it, value)| format!("{it} {}", self.words(value))).collect();
-        facts.extend((request.effect == Effect::Refused).then(|| "refused".into()));
+        if request.effect == Effect::Refused {
+            facts.push("refused".into());
+        }
         let operation = describe(self.view(request.place));
         if facts.is_empty() {
             format!("{operation}.")

@@ -48,7 +48,9 @@ fn holds<'a>(lease: &'a Lease, times: &[u64]) -> Vec<Hold<'a>> {
         } else if request.effect.grants() && !is_released_late {
             let from = times[request.completed as usize];
             let until = request.expiry.min(*given_up);
-            holds.extend((from < until).then_some(Hold { request, from, until }));
+            if from < until {
+                holds.push(Hold { request, from, until });
+            }
         }
     }
     holds.sort_by_key(|hold| hold.from);

@@ -61,14 +61,19 @@ pub(super) struct Parts {
 impl Parts {
     /// Adds a value. The first of each role wins.
     pub(super) fn add(&mut self, role: Option<Role>, value: ValueId) {
+        if value == ValueId::NIL {
+            return;
+        }
         match role {
-            _ if value == ValueId::NIL => {}
             Some(Role::Owner) => self.owner = first([self.owner, value]),
             Some(Role::Token) => self.token = first([self.token, value]),
             Some(Role::Lock | Role::Key | Role::Name) => self.lock = first([self.lock, value]),
             Some(Role::Ttl(unit)) => self.ttl = self.ttl.or(Some((value, unit))),
             Some(Role::Success) => self.is_refusal |= value == ValueId::FALSE,
-            None => (self.unlabelled, self.unknown_keys) = (value, self.unknown_keys + 1),
+            None => {
+                self.unlabelled = value;
+                self.unknown_keys += 1;
+            }
         }
     }
 }
@@ -140,7 +145,10 @@ impl<'a> Labels<'a> {
                 Some(_) => None,
                 None => self.number_in(it[1], any_label),
             }),
-            _ => (any_label && is_counted(values, value)).then_some(value),
+            _ => {
+                let is_number = any_label && is_counted(values, value);
+                is_number.then_some(value)
+            }
         }
     }
 

@@ -19,6 +19,7 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
     if lines.iter().all(|line| lock(line) == lock(&lines[0])) {
         return vec![lines];
     }
+
     let mut numbers = FxHashMap::default();
     let mut groups = Vec::new();
     for line in lines {
@@ -55,7 +56,7 @@ pub(super) fn guess_from_arguments(history: &History, lines: &mut [Line], lock_g
 /// owner: it has the same token, or that process crashed.
 fn shared_argument(history: &History, lines: &[Line]) -> Option<usize> {
     let process = |line: &Line| history.operations()[line.place as usize].process;
-    let mut last = FxHashMap::default();
+    let mut last: FxHashMap<ValueId, &Line> = FxHashMap::default();
     let mut crashed = FxHashSet::default();
     lines.iter().position(|line| {
         if line.ending == Ending::Unknown {
@@ -64,13 +65,13 @@ fn shared_argument(history: &History, lines: &[Line]) -> Option<usize> {
         if !line.is_grant() || line.argument == ValueId::NIL {
             return false;
         }
-        last.insert(line.argument, line).is_some_and(|before| {
-            let has_token =
-                line.response != line.argument && is_counted(history.values(), line.response);
-            process(before) != process(line)
-                && !crashed.contains(&process(before))
-                && !(has_token && before.response == line.response)
-        })
+        let Some(before) = last.insert(line.argument, line) else { return false };
+
+        let has_token =
+            line.response != line.argument && is_counted(history.values(), line.response);
+        let has_same_token = has_token && before.response == line.response;
+        let may_be_same_owner = has_same_token || crashed.contains(&process(before));
+        process(before) != process(line) && !may_be_same_owner
     })
 }
 
@@ -82,7 +83,8 @@ fn arguments_are_no_owners(lines: &[Line]) -> bool {
     });
     let is_no_token = |line: &Line| {
         let has_token = line.refers_back() && line.token != ValueId::NIL;
-        (line.action == Action::Acquire || has_token) && line.argument != line.token
+        let shows_token = line.action == Action::Acquire || has_token;
+        shows_token && line.argument != line.token
     };
     others.clone().any(|line| line.action == Action::Acquire) && others.clone().any(is_no_token)
 }
@@ -94,14 +96,18 @@ fn take_arguments(lines: &mut [Line], has_keys: bool) {
     let names_locks = !has_keys && acquires.clone().all(|line| line.lock == ValueId::NIL);
     let names: FxHashSet<_> = acquires.clone().map(|line| line.argument).collect();
     let tokens: FxHashSet<_> = acquires.map(|line| line.token).collect();
+
     let later = lines.iter().filter(|line| line.refers_back() && line.argument != ValueId::NIL);
     let named = later.clone().filter(|line| names.contains(&line.argument)).count();
     let by_token =
         later.filter(|line| line.token == ValueId::NIL && tokens.contains(&line.argument));
     let are_tokens = by_token.count() > named;
+
     for line in lines.iter_mut().filter(|line| line.action != Action::Write) {
         let argument = std::mem::take(&mut line.argument);
-        if line.refers_back() && (are_tokens || named == 0 && line.token == ValueId::NIL) {
+        let can_only_be_token = named == 0 && line.token == ValueId::NIL;
+        let is_token = are_tokens || can_only_be_token;
+        if line.refers_back() && is_token {
             line.token = first([line.token, argument]);
         } else if names_locks {
             line.lock = argument;
@@ -109,13 +115,22 @@ fn take_arguments(lines: &mut [Line], has_keys: bool) {
     }
 }
 
+/// Who asks for a lock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Client {
+    Owner(ValueId),
+    Process(u32),
+}
+
 /// An operation that names no lock means the one that gave its client its token, or else the last
 /// one that its client asked for.
 fn fill_in(history: &History, lines: &mut [Line]) {
-    let mut locks: FxHashMap<(Result<ValueId, u32>, ValueId), ValueId> = FxHashMap::default();
+    let mut locks: FxHashMap<(Client, ValueId), ValueId> = FxHashMap::default();
     for line in lines {
         let process = history.operations()[line.place as usize].process;
-        let clients = [(line.owner != ValueId::NIL).then_some(Ok(line.owner)), Some(Err(process))];
+        let has_owner = line.owner != ValueId::NIL;
+        let clients =
+            [has_owner.then_some(Client::Owner(line.owner)), Some(Client::Process(process))];
         let tokens = [first([line.token, line.argument]), ValueId::NIL];
         let keys = tokens
             .into_iter()

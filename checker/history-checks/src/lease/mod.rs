@@ -99,6 +99,7 @@ impl Run<'_> {
         else {
             return report;
         };
+
         let is_unsure = match (report.verdict, other.verdict) {
             (Verdict::Valid, Verdict::Invalid) | (Verdict::Invalid, Verdict::Valid) => true,
             (Verdict::Valid | Verdict::Invalid, _) if is_ambiguous => true,
@@ -118,6 +119,7 @@ impl Run<'_> {
         let mut lines = reader::read(self.history, lock_guess)?;
         locks::guess_from_arguments(self.history, &mut lines, lock_guess);
         let guess = lines.iter().find(|line| line.is_lock_guessed).map(|line| line.place);
+
         let found = |report, is_ambiguous| Ok(Found { report, guess, is_ambiguous });
         let mut reread = lines.clone();
         let refusal = refusals::reread(self.history, &mut reread).map(|place| (place, reread));
@@ -171,18 +173,16 @@ struct Totals<'a> {
 
 impl<'a> Totals<'a> {
     fn new(history: &'a History, budget: &'a Budget) -> Self {
-        let (findings, doubts, acquired, expired, lacks_ttl, changed_hands) = Default::default();
-        let times = history.times();
         Self {
             history,
             budget,
-            times,
-            findings,
-            doubts,
-            acquired,
-            expired,
-            lacks_ttl,
-            changed_hands,
+            times: history.times(),
+            findings: Findings::default(),
+            doubts: Vec::new(),
+            acquired: 0,
+            expired: 0,
+            lacks_ttl: false,
+            changed_hands: false,
         }
     }
 
@@ -220,10 +220,13 @@ impl<'a> Totals<'a> {
         let ranking =
             self.rank(granted.iter().map(|at| (requests[*at].place, requests[*at].token)));
         for (before, after) in ranking.not_grown {
-            let [a, b] = [before, after].map(|at| &requests[granted[at]]);
+            let earlier = &requests[granted[before]];
+            let later = &requests[granted[after]];
             // An owner that asks twice may get the same lease again.
-            if ranking.ranks[before] != ranking.ranks[after] || a.owner != b.owner {
-                self.findings.add(TOKEN_NOT_GROWN, || explain.smaller_token(a, b));
+            let is_same_lease =
+                ranking.ranks[before] == ranking.ranks[after] && earlier.owner == later.owner;
+            if !is_same_lease {
+                self.findings.add(TOKEN_NOT_GROWN, || explain.smaller_token(earlier, later));
             }
         }
         let mut ranks = vec![0; requests.len()];
@@ -274,34 +277,38 @@ impl<'a> Totals<'a> {
         let Some(Call { request, .. }) = grants.max_by_key(|it| it.request.completed) else {
             return;
         };
-        let (kind, summary, fingerprint) = match request.effect {
-            _ if is_of_tokens => (
+        let (kind, summary, fingerprint) = if is_of_tokens {
+            (
                 TOKEN_NOT_GROWN,
                 "tokens do not grow in the order of the grants",
                 fingerprint!("tokens do not grow in the order of the grants"),
-            ),
-            Effect::Renewed => (
+            )
+        } else if request.effect == Effect::Renewed {
+            (
                 REVIVED,
                 "a client renewed a lease that it did not hold",
                 fingerprint!("a client renewed a lease that it did not hold"),
-            ),
-            _ => (
+            )
+        } else {
+            (
                 TWO_HOLDERS,
                 "the lease was granted while another client held it",
                 fingerprint!("the lease was granted while another client held it"),
-            ),
+            )
         };
         self.findings.add(kind, || explain.contradiction(calls, request, fingerprint, summary));
     }
 
     fn report(mut self, options: &Options) -> Report {
-        if self.lacks_ttl || self.acquired == 0 && options.ttl.is_none() {
+        let has_no_ttl_at_all = self.acquired == 0 && options.ttl.is_none();
+        if self.lacks_ttl || has_no_ttl_at_all {
             let reason = "the time to live is unknown: give it in nanoseconds, as in --options \
                           '{\"ttl\":2000000000}'";
             self.doubts.push(reason.into());
         } else if !self.changed_hands {
             self.doubts.push("no two clients had the same lease, one after the other".into());
         }
+
         let scope = format!(
             "{} acquired, {} of them never given up",
             counted(self.acquired, "lease"),

@@ -109,7 +109,8 @@ impl Problem for Leases {
     }
 
     fn witness(&self, call: &Call) -> Option<u32> {
-        (call.is_required && call.request.effect.grants()).then_some(call.request.completed)
+        let is_required_grant = call.is_required && call.request.effect.grants();
+        is_required_grant.then_some(call.request.completed)
     }
 
     /// Leaves out other owners and other renewals, which can only be in the way. The search ends

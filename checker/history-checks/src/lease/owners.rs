@@ -53,14 +53,22 @@ impl<'a> Owners<'a> {
         if by_name.known < by_name.all || by_name.own == 0 {
             let tokens = acquires.map(|line| line.token).collect();
             let by_token = Evidence::of(history, lines, &tokens, |line| line.token);
-            if let (0, 0, Some(line)) = (by_name.known, by_token.known, by_name.stray) {
+            let fits_neither = by_name.known == 0 && by_token.known == 0;
+            if fits_neither && let Some(line) = by_name.stray {
                 return Err(unknown_argument(history, &line));
             }
             prefers_tokens = by_token.known > by_name.known || by_token.own == by_token.all;
         }
-        let (by_token, last) = Default::default();
+
         let may_use_tokens = prefers_tokens || by_name.known == 0;
-        Ok(Self { history, names, prefers_tokens, may_use_tokens, by_token, last })
+        Ok(Self {
+            history,
+            names,
+            prefers_tokens,
+            may_use_tokens,
+            by_token: FxHashMap::default(),
+            last: FxHashMap::default(),
+        })
     }
 
     /// Returns the owner of the next operation, and the token of the lease that it is about. That
@@ -87,25 +95,33 @@ impl<'a> Owners<'a> {
 
     /// Whether an operation may name its lease by a token that no response has shown so far.
     pub(super) fn has_unseen_token(&self, line: &Line) -> bool {
-        let is_token =
-            self.may_use_tokens && (self.prefers_tokens || !self.names.contains(&line.argument));
-        is_token
-            && line.owner == ValueId::NIL
-            && line.argument != ValueId::NIL
-            && [line.argument, line.token].iter().all(|token| {
-                // A renewal shows a token too, but not who got it.
-                self.by_token.get(token).is_none_or(|(_, first)| *first == ValueId::NIL)
-            })
+        let has_only_argument = line.owner == ValueId::NIL && line.argument != ValueId::NIL;
+        let is_token = self.may_use_tokens && self.may_be_token(line.argument);
+        // A renewal shows a token too, but not who got it.
+        let is_unseen = |token: ValueId| {
+            self.by_token.get(&token).is_none_or(|(_, first)| *first == ValueId::NIL)
+        };
+        if !has_only_argument || !is_token {
+            return false;
+        }
+        is_unseen(line.argument) && is_unseen(line.token)
     }
 
+    /// Whether an argument may mean a token, and not the name of an owner.
+    fn may_be_token(&self, argument: ValueId) -> bool {
+        self.prefers_tokens || !self.names.contains(&argument)
+    }
+
+    /// Returns the owner and the token of the lease that a renewal or a release refers to.
     fn referred(&self, line: &Line, process: u32) -> (Owner, ValueId) {
-        let is_token = (self.prefers_tokens || !self.names.contains(&line.argument))
-            && self.by_token.contains_key(&line.argument);
+        let is_token =
+            self.may_be_token(line.argument) && self.by_token.contains_key(&line.argument);
         let (name, token) = if is_token {
             (line.owner, first([line.token, line.argument]))
         } else {
             (first([line.owner, line.argument]), line.token)
         };
+
         let granted = self.by_token.get(&token).copied();
         let last = self.last.get(&process).copied();
         let owner = match (name, granted, last) {
@@ -119,7 +135,10 @@ impl<'a> Owners<'a> {
             }
             _ => Owner::Named(name),
         };
-        (owner, granted.filter(|(to, _)| *to == owner).map_or(ValueId::NIL, |(_, token)| token))
+        match granted {
+            Some((to, token)) if to == owner => (owner, token),
+            _ => (owner, ValueId::NIL),
+        }
     }
 }
 

@@ -44,7 +44,8 @@ struct Sources {
 impl Sources {
     fn owner(&self) -> Result<ValueId, String> {
         let owner = first([self.request.owner, self.fields.owner, self.response.owner]);
-        if owner == ValueId::NIL && self.request.unknown_keys > 1 && self.action != Action::Write {
+        let lacks_owner = owner == ValueId::NIL && self.action != Action::Write;
+        if lacks_owner && self.request.unknown_keys > 1 {
             return Err("its value has several keys that may be the owner: call one `owner`".into());
         }
         Ok(owner)
@@ -74,8 +75,10 @@ impl Sources {
 
     /// The time to live that the server granted overrides the requested one.
     fn ttl(&self, values: &Values) -> Result<Option<Ttl>, String> {
+        if !matches!(self.action, Action::Acquire | Action::Renew) {
+            return Ok(None);
+        }
         let ttl = self.response.ttl.or(self.fields.ttl).or(self.request.ttl);
-        let ttl = ttl.filter(|_| matches!(self.action, Action::Acquire | Action::Renew));
         ttl.map(|(value, unit)| Ttl::read(values, value, unit)).transpose()
     }
 
@@ -138,6 +141,7 @@ impl<'a> Reader<'a> {
         let token = sources.token();
         let ttl = sources.ttl(self.values)?;
         let ending = self.ending(operation, sources.is_refusal(ttl));
+
         let is_grant = action == Action::Acquire && ending == Ending::Ok;
         let (lock, is_lock_guessed) = if is_grant && sources.has_handle(operation.key, owner) {
             self.register_handle(&sources, operation.key)
@@ -151,6 +155,7 @@ impl<'a> Reader<'a> {
             }
             _ => ValueId::NIL,
         };
+
         Ok(Line {
             place,
             action,
@@ -204,7 +209,7 @@ impl<'a> Reader<'a> {
     /// Splits an argument that is a handle or contains one. A plain number is none: it may be a
     /// token.
     fn request_by_handle(&mut self, argument: ValueId) -> Option<Parts> {
-        let plain = (!is_counted(self.values, argument)).then_some(argument);
+        let plain = if is_counted(self.values, argument) { None } else { Some(argument) };
         let inner = [Role::Lock, Role::Key, Role::Name].map(|it| self.labels.find(argument, it));
         let handle = plain.into_iter().chain(inner).find(|it| self.handles.contains_key(it))?;
         let parts = self.labels.split(argument);
@@ -234,8 +239,10 @@ impl<'a> Reader<'a> {
         let mut find = |role| self.labels.find(argument, role);
         let name = first([find(Role::Key), find(Role::Name)]);
         let has_owner = first([find(Role::Owner), fields.owner]) != ValueId::NIL;
+        if name == ValueId::NIL || has_owner {
+            return (name, false);
+        }
         match self.guess {
-            _ if name == ValueId::NIL || has_owner => (name, false),
             LockGuess::KeyOrName => (name, true),
             LockGuess::ResponseOrArgument => (ValueId::NIL, true),
         }

@@ -60,12 +60,14 @@ fn refuse_other_holders(values: &Values, lines: &mut [Line]) -> Vec<(bool, u32)>
     let owners: FxHashSet<_> = acquires.map(requester).collect();
     let mut found = Vec::new();
     for line in lines.iter_mut().filter(|line| line.is_ok() && line.action != Action::Write) {
-        let name = Some(line.response).filter(|response| !is_counted(values, *response));
-        let holder = first([line.holder, name.unwrap_or_default()]);
-        let is_other = ![ValueId::NIL, requester(line), line.lock].contains(&holder)
-            && (holder != line.owner || line.holder == holder)
-            && requester(line) != ValueId::NIL;
-        if is_other && owners.contains(&holder) && owners.contains(&requester(line)) {
+        let name = if is_counted(values, line.response) { ValueId::NIL } else { line.response };
+        let holder = first([line.holder, name]);
+        let is_own = holder == line.owner && line.holder != holder;
+        let is_other = !is_own && ![ValueId::NIL, requester(line), line.lock].contains(&holder);
+        let are_known_owners = requester(line) != ValueId::NIL
+            && owners.contains(&holder)
+            && owners.contains(&requester(line));
+        if is_other && are_known_owners {
             line.ending = Ending::Refused;
             line.response = ValueId::NIL;
             found.push((false, line.place));
@@ -136,17 +138,21 @@ impl Kind {
     fn of_map(values: &Values, entries: &[ValueId]) -> Self {
         let named = |entry: &[ValueId]| (field_name(&values.words(entry[0])), entry[1]);
         let entries: Vec<_> = entries.chunks_exact(2).map(named).collect();
-        let get = |key: &str| entries.iter().find(|it| it.0 == key).map(|it| it.1);
+        let get = |key: &str| entries.iter().find(|(name, _)| name == key).map(|(_, id)| *id);
         let is_error =
             |id| id != ValueId::FALSE && !matches!(Self::of(values, id), Self::Null | Self::Zero);
         if ["error", "err"].into_iter().filter_map(get).any(is_error) {
             return Self::No;
         }
-        match (RESULT_KEYS.split(' ').find_map(get), &entries[..]) {
-            (Some(id), _) | (None, &[(_, id)]) => Self::of(values, id),
-            _ if entries.iter().any(|it| it.1 == ValueId::FALSE) => Self::No,
-            _ => Self::Other,
+
+        if let Some(result) = RESULT_KEYS.split(' ').find_map(get) {
+            return Self::of(values, result);
         }
+        if let [(_, only)] = entries.as_slice() {
+            return Self::of(values, *only);
+        }
+        let has_false = entries.iter().any(|(_, id)| *id == ValueId::FALSE);
+        if has_false { Self::No } else { Self::Other }
     }
 }
 
@@ -182,15 +188,18 @@ impl Responses {
         let mut all = Self { are_grants: action == Action::Acquire, ..Self::default() };
         // Protobuf omits a flag that is false: `{"revision":5}` beside `{"succeeded":true,…}`.
         let is_map = |at: usize| matches!(values.shape(recorded(at).response), Shape::Map(_));
-        let says_yes = |at: usize| matches!(values.shape(recorded(at).response), Shape::Map(it) if it.contains(&ValueId::TRUE));
+        let says_yes = |at: usize| match values.shape(recorded(at).response) {
+            Shape::Map(entries) => entries.contains(&ValueId::TRUE),
+            _ => false,
+        };
         let has_flag = own.clone().any(says_yes);
+        let omits_flag = |at: usize| has_flag && is_map(at) && !says_yes(at);
+
         for at in own.filter(|at| has_news || !repeats(*at)) {
             let kind = match Kind::of(values, recorded(at).response) {
                 Kind::Null if all.are_grants && lines[at].token != ValueId::NIL => Kind::Number,
                 Kind::Text(_) | Kind::No | Kind::Other if repeats(at) => continue,
-                Kind::Number | Kind::One | Kind::HttpOk | Kind::HttpError
-                    if has_flag && is_map(at) && !says_yes(at) =>
-                {
+                Kind::Number | Kind::One | Kind::HttpOk | Kind::HttpError if omits_flag(at) => {
                     Kind::No
                 }
                 kind => kind,
@@ -198,6 +207,7 @@ impl Responses {
             all.kinds.push((at, kind));
             *all.counts.entry(kind).or_default() += 1;
         }
+
         all.expects_word = grants_say_yes && !follows_own_grant(history, lines, action);
         all.counts_from_zero = all.are_grants && all.begins_with_zero(history, lines);
         all
@@ -206,13 +216,19 @@ impl Responses {
     /// Whether each 0 was returned before any other request for its lock began.
     fn begins_with_zero(&self, history: &History, lines: &[Line]) -> bool {
         let mut ends = FxHashMap::default();
-        self.kinds.iter().all(|(at, kind)| {
+        for (at, kind) in &self.kinds {
             let Operation { key, invoked, completed, .. } =
                 history.operations()[lines[*at].place as usize];
             let lock = (key, lines[*at].lock);
-            let before = ends.insert(lock, (*kind == Kind::Zero).then_some(completed));
-            before.is_none_or(|end| *kind != Kind::Zero && end.is_none_or(|end| end < invoked))
-        })
+            let is_zero = *kind == Kind::Zero;
+            // Each lock remembers when its last request ended, if that returned 0.
+            let Some(previous) = ends.insert(lock, is_zero.then_some(completed)) else { continue };
+            let overlaps_zero = previous.is_some_and(|end| end >= invoked);
+            if is_zero || overlaps_zero {
+                return false;
+            }
+        }
+        true
     }
 
     /// Returns how an operation may have ended instead. That is unknown where the responses differ
@@ -222,8 +238,12 @@ impl Responses {
         let is_mixed = self.counts.len() > 1;
         let has_success = [Kind::Yes, Kind::One, Kind::HttpOk, Kind::Number].into_iter().any(has);
         // As with exit codes, 0 may be the success.
-        let is_zero_first =
-            || self.kinds[0].1 == Kind::Zero && !self.counts_from_zero && !has(Kind::Number);
+        let is_zero_first = || {
+            let (_, first_kind) = self.kinds[0];
+            first_kind == Kind::Zero && !self.counts_from_zero && !has(Kind::Number)
+        };
+        let may_be_http = || has(Kind::HttpOk) || !self.are_grants;
+
         match kind {
             Kind::No => Some(Ending::Refused),
             Kind::Zero if self.counts_from_zero => None,
@@ -231,9 +251,7 @@ impl Responses {
             Kind::Zero if is_mixed || !self.are_grants => Some(Ending::Refused),
             Kind::Null if is_mixed && !has_success => Some(Ending::Unknown),
             Kind::Null if is_mixed || self.expects_word => Some(Ending::Refused),
-            Kind::HttpError if !has(Kind::Number) && (has(Kind::HttpOk) || !self.are_grants) => {
-                Some(Ending::Refused)
-            }
+            Kind::HttpError if !has(Kind::Number) && may_be_http() => Some(Ending::Refused),
             Kind::Text(_) | Kind::Other if has_success => Some(Ending::Unknown),
             Kind::Text(_) if is_mixed && self.counts[&kind] > 1 => Some(Ending::Unknown),
             _ => None,
@@ -244,8 +262,13 @@ impl Responses {
     fn is_status(&self, kind: Kind) -> bool {
         let has = |kind| self.counts.contains_key(&kind);
         let has_refusal = [Kind::No, Kind::Null, Kind::Zero].into_iter().any(has);
-        let is_code = kind == Kind::HttpOk || kind == Kind::One && has_refusal;
-        self.are_grants && is_code && !has(Kind::Number) && self.counts[&kind] > 1
+        let is_code = match kind {
+            Kind::HttpOk => true,
+            Kind::One => has_refusal,
+            _ => false,
+        };
+        let may_be_status = self.are_grants && is_code && !has(Kind::Number);
+        may_be_status && self.counts[&kind] > 1
     }
 }
 

@@ -51,5 +51,5 @@ fn fallen_grant(history: &History, lines: &[Line]) -> Option<u32> {
     }
     // Times of expiry grow too, but every later token is below them.
     let is_other_sequence = fallen.len() > 1 && !has_risen;
-    fallen.first().copied().filter(|_| !is_other_sequence)
+    if is_other_sequence { None } else { fallen.first().copied() }
 }

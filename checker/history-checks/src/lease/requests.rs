@@ -167,8 +167,9 @@ struct Builder<'a> {
     lengths: Vec<u64>,
     /// The last request that may have granted the lease, until its owner gives it up.
     claim: Option<usize>,
-    /// Whether a request so far may have granted the lease, and one of unknown outcome acquired it.
+    /// Whether a request so far may have granted the lease.
     has_begun: bool,
+    /// Whether an `acquire` of unknown outcome may have got it.
     has_lost_grant: bool,
 }
 
@@ -179,8 +180,17 @@ impl<'a> Builder<'a> {
         let unnamed_numbers = unnamed.map(|line| (line.place, line.unnamed_number)).collect();
         let lease = Lease { name, unnamed_numbers, ..Lease::default() };
         let owners = Owners::new(locks.history, lines)?;
-        let (numbers, ttls, lengths, claim, has_begun, has_lost_grant) = Default::default();
-        Ok(Self { locks, lease, owners, numbers, ttls, lengths, claim, has_begun, has_lost_grant })
+        Ok(Self {
+            locks,
+            lease,
+            owners,
+            numbers: FxHashMap::default(),
+            ttls: Vec::new(),
+            lengths: Vec::new(),
+            claim: None,
+            has_begun: false,
+            has_lost_grant: false,
+        })
     }
 
     fn add(&mut self, line: &Line, effect: Effect) {
@@ -190,6 +200,7 @@ impl<'a> Builder<'a> {
         let place = line.place;
         let owner = self.number(name);
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
+
         if let Some(reason) = self.doubt_owner(line, &request, name) {
             if effect == Effect::Renewed {
                 self.lease.orphan.get_or_insert((place, reason));
@@ -200,48 +211,63 @@ impl<'a> Builder<'a> {
                 request.effect = Effect::Abandoned;
             }
         }
+
         self.has_begun |= effect.grants() || effect == Effect::MaybeAcquired;
         self.has_lost_grant |= effect == Effect::MaybeAcquired;
         let length = self.length(line, &request);
-        self.claim
-            .take_if(|at| effect.gives_up() && self.lease.requests[*at].owner == request.owner);
-        if effect.grants() || effect == Effect::MaybeAcquired && self.claim.is_none() {
+        if effect.gives_up() && self.is_claimant(request.owner) {
+            self.claim = None;
+        }
+        let may_be_first_claim = effect == Effect::MaybeAcquired && self.claim.is_none();
+        if effect.grants() || may_be_first_claim {
             self.claim = Some(self.lengths.len());
         }
         self.lengths.push(length);
         self.lease.requests.push(request);
     }
 
+    /// Whether this owner made the request in [`Self::claim`].
+    fn is_claimant(&self, owner: u32) -> bool {
+        self.claim.is_some_and(|at| self.lease.requests[at].owner == owner)
+    }
+
     /// Says why a renewal or a release may act for another owner: as a thread that renews in the
     /// background, or as a client that looked its lease up after an unknown outcome. The first
     /// renewal of a history that begins with one acts for its own.
     fn doubt_owner(&self, line: &Line, request: &Request, name: Owner) -> Option<&'static str> {
-        let is_claimant =
-            self.claim.is_some_and(|at| self.lease.requests[at].owner == request.owner);
+        let refers_to_grant = line.refers_back() && self.has_begun;
+        if !refers_to_grant || self.is_claimant(request.owner) {
+            return None;
+        }
         match name {
-            _ if !line.refers_back() || !self.has_begun || is_claimant => None,
-            Owner::Process(process) => {
-                (!self.locks.has_asked(process, request.place)).then_some(NEVER_ASKED)
+            Owner::Process(process) if !self.locks.has_asked(process, request.place) => {
+                Some(NEVER_ASKED)
             }
-            Owner::Named(_) => {
-                (self.has_lost_grant && self.owners.has_unseen_token(line)).then_some(UNSEEN_TOKEN)
+            Owner::Named(_) if self.has_lost_grant && self.owners.has_unseen_token(line) => {
+                Some(UNSEEN_TOKEN)
             }
+            _ => None,
         }
     }
 
     /// Returns the last holder, if a request would end its lease early by acting for it.
     fn claimant(&self, request: &Request) -> Option<u32> {
-        let at = self.claim.filter(|_| request.effect == Effect::Released)?;
+        if request.effect != Effect::Released {
+            return None;
+        }
+        let at = self.claim?;
         let claim = &self.lease.requests[at];
         let time = |event| self.locks.history.time(event as usize);
-        (time(request.invoked) - time(claim.invoked) < self.lengths[at]).then_some(claim.owner)
+        let ends_early = time(request.invoked) - time(claim.invoked) < self.lengths[at];
+        ends_early.then_some(claim.owner)
     }
 
     /// A renewal without a time to live has the last one of its owner.
     fn length(&mut self, line: &Line, request: &Request) -> u64 {
         let ttl = &mut self.ttls[request.owner as usize];
-        if request.effect.may_grant() {
-            *ttl = line.ttl.or_else(|| ttl.filter(|_| line.action == Action::Renew));
+        let keeps_ttl = line.action == Action::Renew && line.ttl.is_none();
+        if request.effect.may_grant() && !keeps_ttl {
+            *ttl = line.ttl;
         }
         let length = self.locks.lengths.of(*ttl);
         let grants = request.effect.grants();
@@ -268,6 +294,7 @@ impl<'a> Builder<'a> {
                 request.expiry = times[request.invoked as usize].saturating_add(length);
             }
         }
+
         let mut earliest = vec![u64::MAX; self.lease.owners.len()];
         for request in requests.iter_mut().rev().filter(|request| request.effect.may_grant()) {
             let earliest = &mut earliest[request.owner as usize];
@@ -303,7 +330,8 @@ impl Shortest {
         if request.completed == NEVER {
             self.of_unknown = length.min(self.of_unknown);
         } else if length <= self.of_open {
-            (self.of_open, self.until) = (length, request.completed.max(self.until));
+            self.of_open = length;
+            self.until = request.completed.max(self.until);
         }
         self.of_unknown.min(self.of_open)
     }

@@ -100,13 +100,20 @@ impl<'a> Server<'a> {
         let call = &self.calls[at as usize];
         let hint = self.hints[at as usize];
         let is_current = self.is_current(&call.request);
-        match call.request.effect {
-            Effect::Renewed if is_current => Some(0),
-            Effect::Acquired | Effect::Renewed => self.needs(call, deadline).map(|_| hint + 2),
-            _ if is_current || call.request.completed == deadline => Some(1),
-            // Without an effect it can wait, unless it has to precede a grant to its owner.
-            _ => (hint == 1).then_some(u32::MAX),
+        let effect = call.request.effect;
+        if effect == Effect::Renewed && is_current {
+            return Some(0);
         }
+        if effect.grants() {
+            return self.needs(call, deadline).map(|_| hint + 2);
+        }
+        if is_current || call.request.completed == deadline {
+            return Some(1);
+        }
+
+        // Without an effect it can wait, unless it has to precede a grant to its owner.
+        let overlaps_grant = hint == 1;
+        if overlaps_grant { Some(u32::MAX) } else { None }
     }
 
     /// Returns the spare requests that a grant needs, or nothing if it is impossible.
@@ -116,12 +123,22 @@ impl<'a> Server<'a> {
             let next = self.spares.get(spare).and_then(|pool| pool.invoked.get(pool.used));
             next.is_some_and(|invoked| *invoked < deadline)
         };
-        let acquire = match effect {
-            Effect::Renewed if self.is_current(&call.request) => None,
-            Effect::Renewed => Some(Some((Effect::MaybeAcquired, owner, token)).filter(is_ready)?),
-            _ if self.is_next_token(call) => None,
-            _ => return None,
-        };
+
+        // A renewal of another lease than the current one needs an `acquire` of unknown outcome.
+        let mut acquire = None;
+        if effect == Effect::Renewed {
+            if !self.is_current(&call.request) {
+                let spare = (Effect::MaybeAcquired, owner, token);
+                if !is_ready(&spare) {
+                    return None;
+                }
+                acquire = Some(spare);
+            }
+        } else if !self.is_next_token(call) {
+            return None;
+        }
+
+        // Another owner that may still rely on the lease must have released it.
         let rival = self.state.holder.filter(|it| *it != owner && self.state.expires > deadline);
         let Some(rival) = rival else { return Some([acquire, None]) };
         let releases =
@@ -131,10 +148,12 @@ impl<'a> Server<'a> {
 
     /// Whether no other token has to come first. The holder may get its own again.
     fn is_next_token(&self, call: &Call) -> bool {
+        if call.rank == 0 {
+            return true;
+        }
+        let is_allowed = call.rank > self.state.last_rank || self.is_current(&call.request);
         let least = || self.by_rank.iter().next().map(|at| self.calls[at as usize].rank);
-        call.rank == 0
-            || (call.rank > self.state.last_rank || self.is_current(&call.request))
-                && least().is_none_or(|least| call.rank <= least)
+        is_allowed && least().is_none_or(|least| call.rank <= least)
     }
 
     fn state_after(&self, call: &Call) -> State {
@@ -149,9 +168,9 @@ impl<'a> Server<'a> {
                 expires: call.expires.max(own),
                 last_rank: call.rank.max(state.last_rank),
             },
-            _ if !is_current => state,
-            Effect::Abandoned => State { expires: 0, ..state },
-            _ => State { last_rank: state.last_rank, ..State::default() },
+            Effect::Abandoned if is_current => State { expires: 0, ..state },
+            _ if is_current => State { last_rank: state.last_rank, ..State::default() },
+            _ => state,
         }
     }
 
@@ -180,10 +199,15 @@ impl Machine for Server<'_> {
         open.filter_map(step).filter(|step| Some(*step) > after).min()
     }
 
-    fn apply(&mut self, Step { call: at, .. }: Step) -> Undo {
+    fn apply(&mut self, step: Step) -> Undo {
+        let at = step.call;
         let call = &self.calls[at as usize];
-        let deadline = self.deadline().filter(|_| call.request.effect.grants());
-        let spares = deadline.and_then(|deadline| self.needs(call, deadline)).unwrap_or_default();
+        let spares = match self.deadline() {
+            Some(deadline) if call.request.effect.grants() => {
+                self.needs(call, deadline).unwrap_or_default()
+            }
+            _ => [None, None],
+        };
         let undo = Undo { state: self.state, spares };
         self.state = self.state_after(call);
         spares.into_iter().flatten().for_each(|spare| self.toggle(spare, true));
@@ -194,7 +218,8 @@ impl Machine for Server<'_> {
         undo
     }
 
-    fn undo(&mut self, Step { call: at, .. }: Step, undo: Undo) {
+    fn undo(&mut self, step: Step, undo: Undo) {
+        let at = step.call;
         self.state = undo.state;
         undo.spares.into_iter().flatten().for_each(|spare| self.toggle(spare, false));
         for list in [&mut self.by_invocation, &mut self.by_completion, &mut self.by_rank] {
@@ -210,6 +235,7 @@ impl Machine for Server<'_> {
     }
 }
 
+/// Groups the requests of unknown outcome into pools of interchangeable ones.
 fn spares(calls: &[Call]) -> FxHashMap<Spare, Pool> {
     let mut spares: FxHashMap<Spare, Pool> = FxHashMap::default();
     for request in calls.iter().map(|call| &call.request).filter(|it| it.completed == NEVER) {
@@ -256,6 +282,7 @@ fn hints(calls: &[Call]) -> Vec<u32> {
     hints
 }
 
+/// For each call, 1 if a grant to its owner was still open at its invocation, and else 0.
 fn overlaps_earlier_grant(calls: &[Call]) -> Vec<u32> {
     let mut completed: FxHashMap<u32, u32> = FxHashMap::default();
     let overlaps = |Call { request, .. }: &Call| {

@@ -34,6 +34,7 @@ impl Ranking {
         };
         let operations: Vec<Operation> = tokens.map(with_token).collect();
         let received = ranked(history.values(), &(0..).zip(&operations).collect::<Vec<_>>())?;
+
         let mut different: Vec<Rank<'_>> = received.iter().map(|token| token.rank).collect();
         different.sort();
         different.dedup();
@@ -50,7 +51,7 @@ impl Ranking {
 pub(super) fn granted(history: &History, lease: &Lease) -> Vec<usize> {
     let is_fenced = |at: &usize| {
         let Request { place, effect, token, .. } = lease.requests[*at];
-        let is_unnamed = lease.unnamed_numbers.binary_search_by_key(&place, |it| it.0).is_ok();
+        let is_unnamed = lease.unnamed_numbers.binary_search_by_key(&place, |(at, _)| *at).is_ok();
         effect == Effect::Acquired && is_counted(history.values(), token) && !is_unnamed
     };
     (0..lease.requests.len()).filter(is_fenced).collect()
@@ -63,7 +64,8 @@ pub(super) fn doubt_unnamed(history: &History, lease: &Lease) -> Option<String> 
         not_grown.into_iter().find(|(before, after)| ranks[*before] > ranks[*after])?;
     let message = "a number in this response is smaller than one before: put it in a map as \
                    `token` if it is the fencing token, or else leave it out";
-    Some(at(history, lease.unnamed_numbers[after].0, message))
+    let (place, _) = lease.unnamed_numbers[after];
+    Some(at(history, place, message))
 }
 
 /// Doubts a lease whose tokens fall, if they are fractions or strings that differ only in a final
@@ -74,17 +76,22 @@ pub(super) fn doubt_numbered(history: &History, lease: &Lease) -> Option<String>
         let is_owner = lease.owners[it.owner as usize] == Owner::Named(it.token);
         it.effect == Effect::Acquired && it.token != ValueId::NIL && !is_owner
     });
-    grants.clone().find(|it| !is_counted(values, it.token))?;
+    if grants.clone().all(|it| is_counted(values, it.token)) {
+        return None;
+    }
+
+    // The greatest token so far as prefix and number, and the completion of its grant.
     let mut greatest: Option<((&str, u128), u32)> = None;
     let mut fallen = None;
     for grant in grants {
-        let token = match values.as_text(grant.token) {
+        let token: (&str, u128) = match values.as_text(grant.token) {
             Some(text) if text.parse::<f64>().is_err() => split_number(text)?,
             // Positive floats have the order of their bits.
             _ => ("", values.words(grant.token).parse::<f64>().ok()?.to_bits().into()),
         };
+        let (prefix, _) = token;
         match greatest {
-            Some((before, _)) if before.0 != token.0 => return None,
+            Some(((other_prefix, _), _)) if other_prefix != prefix => return None,
             Some((before, end)) if before > token && end < grant.invoked => {
                 fallen.get_or_insert(grant.place);
             }
@@ -124,10 +131,15 @@ pub(super) fn doubt_writes(history: &History, locks: &[Vec<Line>]) -> Option<Str
     let lines = locks.iter().flatten().filter(|line| line.is_ok());
     let is_unnamed = |line: &&Line| line.action == Action::Write && line.token == ValueId::NIL;
     let writes: Vec<_> = lines.clone().filter(is_unnamed).collect();
-    writes.first()?;
+    if writes.is_empty() {
+        return None;
+    }
     let grants = lines.filter(|line| line.action != Action::Write);
     let tokens: FxHashSet<_> = grants.flat_map(|line| [line.token, line.response]).collect();
     let others: Vec<_> = writes.iter().filter(|line| !tokens.contains(&of_write(line))).collect();
     let are_data = !tokens.is_empty() && 2 * others.len() > writes.len();
-    are_data.then(|| at(history, others[0].place, NO_TOKEN))
+    if !are_data {
+        return None;
+    }
+    Some(at(history, others[0].place, NO_TOKEN))
 }

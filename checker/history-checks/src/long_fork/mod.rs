@@ -56,8 +56,12 @@ struct Forks<'a> {
     ahead: HashMap<(u32, u32), u32, FxBuildHasher>,
     findings: Findings,
     reads: usize,
-    /// The number of reads that returned none, some and all of their keys.
-    seen: [usize; 3],
+    /// The number of reads that returned none of their keys.
+    early_reads: usize,
+    /// The number that returned some.
+    partial_reads: usize,
+    /// The number that returned all.
+    late_reads: usize,
 }
 
 /// A step of a transaction.
@@ -76,7 +80,9 @@ impl<'a> Forks<'a> {
             ahead: HashMap::default(),
             findings: Findings::default(),
             reads: 0,
-            seen: [0; 3],
+            early_reads: 0,
+            partial_reads: 0,
+            late_reads: 0,
         }
     }
 
@@ -87,7 +93,8 @@ impl<'a> Forks<'a> {
         let plain_write =
             history.function("write") == Some(operation.function) && operation.key != ValueId::NIL;
         let plain = plain_write.then_some(Step::Write(operation.key));
-        let steps = values.list(operation.value).filter(|_| !plain_write).unwrap_or_default();
+        let steps: &[ValueId] =
+            if plain_write { &[] } else { values.list(operation.value).unwrap_or_default() };
         let step = |id: &ValueId| match versions::step(values, *id)? {
             (Kind::Read, key, value) => Some(Step::Read(key, value)),
             (_, key, _) => Some(Step::Write(key)),
@@ -138,13 +145,20 @@ impl<'a> Forks<'a> {
         if seen.len() < 2 {
             return;
         }
+
         self.reads += 1;
         let there = seen.iter().filter(|word| **word % 2 == 1).count();
-        let part = if there == 0 { 0 } else { 1 + usize::from(there == seen.len()) };
-        self.seen[part] += 1;
-        if part == 1 && !self.known.contains(seen.as_slice()) {
-            self.compare(place, &seen);
-            self.known.insert(seen.into());
+        if there == 0 {
+            self.early_reads += 1;
+        } else if there == seen.len() {
+            self.late_reads += 1;
+        } else {
+            // Only a read that fell between two writes orders them.
+            self.partial_reads += 1;
+            if !self.known.contains(seen.as_slice()) {
+                self.compare(place, &seen);
+                self.known.insert(seen.into());
+            }
         }
     }
 
@@ -162,17 +176,17 @@ impl<'a> Forks<'a> {
         for there in keys(1) {
             for lacking in keys(0) {
                 self.ahead.entry((there, lacking)).or_insert(place);
-                let other = self.ahead.get(&(lacking, there)).copied();
-                if let Some(other) =
-                    other.filter(|other| *other != place && reported != Some(*other))
-                {
-                    reported = Some(other);
-                    let fork = Fork { there, lacking, place, other };
-                    let history = self.history;
-                    let keys = &self.keys;
-                    let writers = &self.writers;
-                    self.findings.add("forks", || fork.describe(history, keys, writers));
+                let Some(&other) = self.ahead.get(&(lacking, there)) else { continue };
+                if other == place || reported == Some(other) {
+                    continue;
                 }
+
+                reported = Some(other);
+                let fork = Fork { there, lacking, place, other };
+                let history = self.history;
+                let keys = &self.keys;
+                let writers = &self.writers;
+                self.findings.add("forks", || fork.describe(history, keys, writers));
             }
         }
     }
@@ -203,7 +217,7 @@ impl<'a> Forks<'a> {
     fn report(self) -> Report {
         let again: Vec<_> =
             (0..self.writers.len() as u32).filter(|key| self.is_written_again(*key)).collect();
-        let [early, part, late] = self.seen;
+        let partial = self.partial_reads;
         let mut doubts = Vec::from_iter(versions::unreadable_step(self.history));
         if let Some(first) = again.first() {
             let words = self.keys.words(*first as usize);
@@ -213,22 +227,23 @@ impl<'a> Forks<'a> {
         }
         if self.reads < 2 {
             doubts.push("fewer than two transactions read several keys".into());
-        } else if part == 0 {
+        } else if partial == 0 {
             doubts.push(
                 "no read fell between two writes: each returned all of its keys or none".into(),
             );
         }
+
         let figures = [
             ("reads", self.reads),
-            ("early_reads", early),
-            ("partial_reads", part),
-            ("late_reads", late),
+            ("early_reads", self.early_reads),
+            ("partial_reads", partial),
+            ("late_reads", self.late_reads),
             ("forks", self.findings.count("forks")),
             ("keys_written_again", again.len()),
         ];
         let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
         let scope = format!(
-            "{} of several keys, {part} of them between two writes",
+            "{} of several keys, {partial} of them between two writes",
             counted(self.reads, "read")
         );
         self.findings.report(NAME, scope, &doubts, BTreeMap::from(figures))
@@ -254,8 +269,9 @@ impl Fork {
     ) -> Violation {
         let a = history.view(self.place as usize);
         let b = history.view(self.other as usize);
-        let [x, y] = [self.there, self.lacking]
-            .map(|key| name(&history.values().words(keys.id(key as usize))));
+        let key_name = |key: u32| name(&history.values().words(keys.id(key as usize)));
+        let x = key_name(self.there);
+        let y = key_name(self.lacking);
         let writer = |key: u32| writers.get(key as usize).copied().flatten();
         let written = [self.there, self.lacking].into_iter().filter_map(writer);
         let mut shown: Vec<_> = written.map(|(place, _)| history.view(place as usize)).collect();

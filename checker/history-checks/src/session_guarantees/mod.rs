@@ -171,6 +171,7 @@ impl Sessions<'_> {
         if newest.is_none_or(|known| now.version.from >= known.version.from) {
             *newest = Some(now);
         }
+
         let is_timed = self.versions.order(access.key) == Order::RealTime;
         // With the order of real time a process's next write is newer by assumption.
         if access.kind == Kind::Read || !is_timed {
@@ -184,7 +185,10 @@ impl Sessions<'_> {
     }
 
     fn compare(&mut self, guarantee: Guarantee, now: Newest, known: Option<Newest>) {
-        let Some(known) = known.filter(|_| self.guarantees.contains(&guarantee)) else { return };
+        let Some(known) = known else { return };
+        if !self.guarantees.contains(&guarantee) {
+            return;
+        }
         self.checked[guarantee as usize] += 1;
         // A write must create a newer version; a read may return the same one again.
         let undone = match guarantee {
@@ -209,10 +213,16 @@ impl Sessions<'_> {
 
     /// Notes the order that a guarantee needs of two writes, unless real time gives it.
     fn constrain(&mut self, guarantee: Guarantee, key: u32, now: Newest, last: Option<Newest>) {
-        let Some(last) = last.filter(|_| self.guarantees.contains(&guarantee)) else { return };
-        let values = [last, now].map(|of| (self.versions.identity(of.access as usize), of.version));
-        if values[0].0 != values[1].0 && !last.version.is_older_than(now.version) {
+        let Some(last) = last else { return };
+        if !self.guarantees.contains(&guarantee) {
+            return;
+        }
+
+        let last_value = self.versions.identity(last.access as usize);
+        let new_value = self.versions.identity(now.access as usize);
+        if last_value != new_value && !last.version.is_older_than(now.version) {
             let accesses = [last.access, now.access];
+            let values = [(last_value, last.version), (new_value, now.version)];
             self.constraints.push(Constraint { guarantee, key, accesses, values });
         }
     }
@@ -246,7 +256,8 @@ impl Sessions<'_> {
         let now = number as usize;
         for earlier in std::mem::replace(expected, vec![number]).into_iter().map(|at| at as usize) {
             let is_read = versions.accesses()[earlier].kind == Kind::Read;
-            let guarantee = Guarantee::OF_READS[usize::from(!is_read)];
+            let guarantee =
+                if is_read { Guarantee::MonotonicReads } else { Guarantee::ReadYourWrites };
             if self.guarantees.contains(&guarantee)
                 && let Some(element) = versions.missing_element(earlier, now)
             {
@@ -288,6 +299,7 @@ impl Sessions<'_> {
         if all == 0 {
             doubts.push("no process accessed a key twice, so nothing was compared".into());
         }
+
         let figure = |guarantee: &Guarantee| {
             let checked = count(guarantee);
             let broken = self.findings.count(guarantee.broken());
@@ -323,6 +335,7 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
             }
         }
     }
+
     let now = versions.view(versions.accesses()[last.accesses[1] as usize].place);
     let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
     let key = versions.key_words(last.key);
@@ -351,7 +364,8 @@ fn broken<'a>(
     why: String,
     mut shown: Vec<View<'a>>,
 ) -> Violation {
-    let [access, earlier] = [now, known].map(|number| versions.accesses()[number]);
+    let access = versions.accesses()[now];
+    let earlier = versions.accesses()[known];
     let now = versions.view(access.place);
     let before = versions.view(earlier.place);
     let key = versions.key_words(access.key);

@@ -95,7 +95,8 @@ impl<'a> Set<'a> {
     pub(super) fn unexpected(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let read = self.read_view(element.first_seen).expect("an unexpected element was seen");
-        let add = (element.add != NONE).then(|| self.history.view(element.add as usize));
+        let add =
+            if element.add == NONE { None } else { Some(self.history.view(element.add as usize)) };
         let step = match add {
             None => format!("{words} was never added."),
             Some(add) if element.begun == NEVER => format!(

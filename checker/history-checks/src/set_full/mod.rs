@@ -124,6 +124,7 @@ struct Element {
     mark: u32,
 }
 
+/// An element that no operation has mentioned yet.
 const UNKNOWN: Element = Element {
     begun: NEVER,
     acknowledged: NEVER,
@@ -176,6 +177,7 @@ impl<'a> Set<'a> {
             doubt: None,
             why_late: "",
         };
+
         let add = history.function("add");
         let read = history.function("read");
         for (place, operation) in object.iter() {
@@ -185,6 +187,7 @@ impl<'a> Set<'a> {
                 set.take_read(place, operation);
             }
         }
+
         set.sweep_reads();
         set.take_last_reads(object, reads);
         if set.linearizable {
@@ -193,18 +196,23 @@ impl<'a> Set<'a> {
         set
     }
 
+    /// Checks the reads that must return everything, if there are any.
     fn take_last_reads(&mut self, object: &Object<'a>, reads: &Reads) {
-        let last = reads.quiet.as_ref().and_then(|quiet| {
-            if reads.eventual {
-                Some(quiet.last_reads(self.history, object))
-            } else {
-                quiet.marked_reads(self.history, object)
-            }
-        });
+        let Some(quiet) = &reads.quiet else { return };
+        let last = if reads.eventual {
+            Some(quiet.last_reads(self.history, object))
+        } else {
+            quiet.marked_reads(self.history, object)
+        };
         let Some(last) = last else { return };
+
         self.why_late = last.why_late();
-        self.doubt = last.doubt.filter(|_| reads.eventual);
-        last.reads.iter().for_each(|read| self.find_missing(read));
+        if reads.eventual {
+            self.doubt = last.doubt;
+        }
+        for read in &last.reads {
+            self.find_missing(read);
+        }
     }
 
     fn element(&mut self, id: ValueId) -> usize {
@@ -272,7 +280,9 @@ impl<'a> Set<'a> {
         waiting.sort_unstable();
         let mut due: Vec<usize> = Vec::new();
         for (number, (_, read)) in (0..).zip(&self.reads) {
-            while let Some((_, element)) = waiting.pop_if(|(known, _)| known.0 < read.invoked) {
+            while let Some((_, element)) =
+                waiting.pop_if(|(Reverse(known), _)| *known < read.invoked)
+            {
                 due.push(element);
             }
             if due.is_empty() {
@@ -321,7 +331,10 @@ impl<'a> Set<'a> {
                 continue;
             }
             element.mark = number;
-            let ends = |read: u32| self.reads[read as usize].1.completed;
+            let ends = |read: u32| {
+                let (_, other) = self.reads[read as usize];
+                other.completed
+            };
             if element.first_seen == NONE || operation.completed < ends(element.first_seen) {
                 element.first_seen = number;
             }
@@ -368,8 +381,13 @@ impl<'a> Set<'a> {
     /// say nothing about the time of the loss if other nodes keep the element.
     fn last_seen(&self, element: &Element) -> View<'a> {
         let add = self.history.view(element.add as usize);
-        let read = self.read_view(element.last_seen).filter(|_| !self.eventual);
-        read.filter(|read| read.completed() > add.completed()).unwrap_or(add)
+        if self.eventual {
+            return add;
+        }
+        match self.read_view(element.last_seen) {
+            Some(read) if read.completed() > add.completed() => read,
+            _ => add,
+        }
     }
 
     fn fate(&self, element: &Element) -> Fate {
@@ -378,22 +396,29 @@ impl<'a> Set<'a> {
         if first.is_some_and(|read| read.completed < element.begun) {
             return Fate::Unexpected;
         }
-        let known = self.known(element);
-        let absent = self.read_at(element.last_absent).map(|read| read.invoked);
-        let is_lost = |absent: u32| {
-            if self.eventual {
-                element.missing != NONE
+
+        // A read that lacks the element counts only if it began after the element was known.
+        if let Some(absent) = self.read_at(element.last_absent)
+            && absent.invoked > self.known(element)
+        {
+            let is_missing_at_end = element.missing != NONE;
+            let never_returned = last.is_none_or(|last| last.completed < absent.invoked);
+            let is_lost = if self.eventual {
+                is_missing_at_end
+            } else if self.linearizable {
+                never_returned
             } else {
-                last.is_none_or(|last| last.completed < absent)
-                    || (element.missing != NONE && !self.linearizable)
-            }
-        };
-        match (absent.filter(|absent| *absent > known), last) {
-            (Some(absent), _) if is_lost(absent) => Fate::Lost,
-            (Some(_), _) => Fate::Stale,
-            (None, Some(_)) => Fate::Stable,
-            (None, None) if element.acknowledged == NEVER => Fate::Unacknowledged,
-            (None, None) => Fate::NeverRead,
+                never_returned || is_missing_at_end
+            };
+            return if is_lost { Fate::Lost } else { Fate::Stale };
+        }
+
+        if last.is_some() {
+            Fate::Stable
+        } else if element.acknowledged == NEVER {
+            Fate::Unacknowledged
+        } else {
+            Fate::NeverRead
         }
     }
 
@@ -426,6 +451,7 @@ impl<'a> Set<'a> {
                 Fate::Stable | Fate::Lost | Fate::NeverRead | Fate::Unacknowledged => {}
             }
         }
+
         // They were found from the last read to the first, and the first is closest to the cause.
         let mut duplicates = self.duplicates.clone();
         duplicates.sort_by_key(|(read, _)| *read);

@@ -22,7 +22,8 @@ impl Analysis<'_> {
             let end = self.operation(place).completed;
             let before = of_log.partition_point(|(it, _)| self.operation(*it).invoked < end);
             let highest = of_log[..before].last().copied();
-            if let Some(skipped) = self.first_between(log, highest.map(|it| it.1), offset) {
+            let highest_offset = highest.map(|(_, offset)| offset);
+            if let Some(skipped) = self.first_between(log, highest_offset, offset) {
                 let commit = highest.map(|(place, _)| place);
                 findings.add(KIND, || self.too_high(place, offset, skipped, commit));
             }

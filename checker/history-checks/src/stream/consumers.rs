@@ -54,6 +54,7 @@ impl<'a> Analysis<'a> {
             }
             self.follow(batch, start, &skippable, &mut spans, findings);
         }
+
         spans.sort_by_key(|(first, _, _)| *first);
         let mut passes = vec![None; Slot::before(self.logs.entries.ranks()).0];
         let mut filled = 0;
@@ -80,8 +81,11 @@ impl<'a> Analysis<'a> {
 
     /// Returns a poll, and the operation that shows where it had to begin.
     pub(super) fn with_cause(&self, batch: &Batch) -> Vec<u32> {
-        let cause = (batch.position != Position::Anywhere).then_some(batch.cause);
-        cause.into_iter().chain([batch.place]).collect()
+        if batch.position == Position::Anywhere {
+            vec![batch.place]
+        } else {
+            vec![batch.cause, batch.place]
+        }
     }
 
     /// Returns the first slot that a response had to cover, if that is known.
@@ -126,9 +130,11 @@ impl<'a> Analysis<'a> {
             } else if skippable[start.rank() as usize] < skippable[rank as usize] {
                 findings.add("poll skip", || self.skipped(batch, previous, start.rank(), rank));
             }
-            match spans.last_mut().filter(|_| previous.is_some() && !goes_back) {
-                Some((_, last, _)) => *last = Slot::at(rank),
-                None => spans.push((start.min(Slot::at(rank)), Slot::at(rank), batch)),
+
+            let continues_span = previous.is_some() && !goes_back;
+            match spans.last_mut() {
+                Some((_, last, _)) if continues_span => *last = Slot::at(rank),
+                _ => spans.push((start.min(Slot::at(rank)), Slot::at(rank), batch)),
             }
             previous = Some(rank);
             next = Some(Slot::before(rank + 1));
@@ -148,8 +154,11 @@ impl<'a> Analysis<'a> {
     /// An entry that no consumer polled is lost and not skipped, but only the end of a history
     /// shows it.
     fn shows_skip(&self, entry: u32) -> bool {
+        if self.options.compacted {
+            return false;
+        }
         let is_pending = !self.is_complete && self.exists(entry);
-        !self.options.compacted && (self.logs.entries[entry].is_polled() || is_pending)
+        self.logs.entries[entry].is_polled() || is_pending
     }
 
     /// Describes where the consumer was: behind `previous` of the same response, or at its start.

@@ -56,17 +56,18 @@ impl Analysis<'_> {
             let named = field.get(call.place as usize);
             let (current, is_subscribed) =
                 joined.entry(call.operation.process).or_insert((Some(ValueId::NIL), false));
-            match call.role {
-                _ if call.operation.outcome == Outcome::Fail => {}
-                _ if named != ValueId::NIL => *current = Some(named),
-                Role::Assign => *current = None,
-                Role::Subscribe => *current = current.or(Some(named)),
-                _ => {}
-            }
-            if matches!(call.role, Role::Assign | Role::Subscribe)
-                && call.operation.outcome != Outcome::Fail
-            {
-                *is_subscribed = call.role == Role::Subscribe && call.is_ok();
+            if call.operation.outcome != Outcome::Fail {
+                if named != ValueId::NIL {
+                    *current = Some(named);
+                } else if call.role == Role::Assign {
+                    *current = None;
+                } else if call.role == Role::Subscribe {
+                    // Without a name, it stays in its group or joins the unnamed one.
+                    current.get_or_insert(ValueId::NIL);
+                }
+                if matches!(call.role, Role::Assign | Role::Subscribe) {
+                    *is_subscribed = call.role == Role::Subscribe && call.is_ok();
+                }
             }
             let is_transaction = call.role == Role::Transaction;
             current.map(|group| Membership { group, is_transaction, is_subscribed: *is_subscribed })

@@ -45,14 +45,16 @@ impl Analysis<'_> {
         self.logs.sends.iter().for_each(|send| sends[send.place as usize] = true);
         let batches = self.logs.batches.iter().filter(|batch| !batch.polled.is_empty());
         batches.clone().for_each(|it| relays[it.place as usize] = sends[it.place as usize]);
+
         let mut reads = Vec::new();
         for batch in batches {
-            let read = |entry: &u32| {
-                let writer = self.send(self.senders.sender(*entry)?).place;
-                let matters = relays[writer as usize] || relays[batch.place as usize];
-                matters.then_some(Read { writer, reader: batch.place, entry: *entry })
-            };
-            reads.extend(self.logs.polled(batch).iter().filter_map(read));
+            for &entry in self.logs.polled(batch) {
+                let Some(send) = self.senders.sender(entry) else { continue };
+                let writer = self.send(send).place;
+                if relays[writer as usize] || relays[batch.place as usize] {
+                    reads.push(Read { writer, reader: batch.place, entry });
+                }
+            }
         }
         reads.sort_unstable_by_key(|read| (read.writer, read.reader, read.entry));
         reads.dedup_by_key(|read| (read.writer, read.reader));
@@ -66,6 +68,7 @@ impl Analysis<'_> {
         let count = self.history.operations().len();
         let mut waiting = vec![0_u32; count];
         reads.iter().for_each(|read| waiting[read.reader as usize] += 1);
+
         // Of the operations on which each depends, the one that began last, and the way from it.
         let mut origins: Vec<_> = (0..count as u32).collect();
         let mut ways: Vec<Option<&Read>> = vec![None; count];
@@ -81,10 +84,13 @@ impl Analysis<'_> {
                         findings.add(CYCLE, || self.cycle(way_to(read, &ways)));
                     }
                 } else if origin > origins[reader] {
-                    (origins[reader], ways[reader]) = (origin, Some(read));
+                    origins[reader] = origin;
+                    ways[reader] = Some(read);
                 }
                 waiting[reader] -= 1;
-                ready.extend((waiting[reader] == 0).then_some(read.reader));
+                if waiting[reader] == 0 {
+                    ready.push(read.reader);
+                }
             }
         }
         waiting
@@ -142,6 +148,7 @@ impl Analysis<'_> {
             steps.push(self.step(first.writer, "began only after that poll had ended"));
             edges.push((last.reader, first.writer, "rt".into()));
         }
+
         let mut shown: Vec<_> = edges.iter().map(|(from, _, _)| *from).collect();
         shown.sort_unstable();
         shown.dedup();

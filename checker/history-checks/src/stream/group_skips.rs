@@ -38,6 +38,7 @@ impl Group {
 }
 
 impl Analysis<'_> {
+    /// Reports the entries that a group skipped between two that it processed.
     pub(super) fn check_group_skips(
         &self,
         members: &[Option<Membership>],
@@ -47,9 +48,14 @@ impl Analysis<'_> {
         for group in self.groups(members).values() {
             let processed = || group.processed.iter().map(|(entry, place)| (*entry, *place));
             let neighbours = processed().zip(processed().skip(1));
-            for (low, high) in neighbours.filter(|(a, b)| entries[a.0].log == entries[b.0].log) {
-                let ranks = entries[low.0].rank + 1..entries[high.0].rank;
-                let is_skipped = |entry: &u32| self.is_skipped(group, *entry, high.1);
+            for (low, high) in neighbours {
+                let (low_entry, _) = low;
+                let (high_entry, high_place) = high;
+                if entries[low_entry].log != entries[high_entry].log {
+                    continue;
+                }
+                let ranks = entries[low_entry].rank + 1..entries[high_entry].rank;
+                let is_skipped = |entry: &u32| self.is_skipped(group, *entry, high_place);
                 for entry in entries.within(ranks).filter(is_skipped) {
                     findings.add(KIND, || self.never_consumed(entry, [low, high]));
                 }
@@ -81,6 +87,7 @@ impl Analysis<'_> {
                 }
             })
         };
+
         for batch in &self.logs.batches {
             let Some(member) = member(batch.place) else { continue };
             let group = groups.entry(member.group).or_default();
@@ -90,6 +97,7 @@ impl Analysis<'_> {
                 group.processed.extend(polled.iter().map(|entry| (*entry, batch.place)));
             }
         }
+
         for call in Call::all(self.history, Hints::Ignored).filter(has_unknown_poll) {
             let Some(member) = member(call.place) else { continue };
             let polls = &mut groups.entry(member.group).or_default().unknown_polls;

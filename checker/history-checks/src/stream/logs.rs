@@ -163,6 +163,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Moves a consumer for an assignment, a subscription or a restart.
     fn assign(&mut self, call: Call<'a>) {
         let values = self.history.values();
         let consumer = self.consumers.entry(call.operation.process).or_default();
@@ -172,17 +173,16 @@ impl<'a> Reader<'a> {
         let was_subscribed =
             std::mem::replace(&mut consumer.is_subscribed, call.role == Role::Subscribe);
         let seeks = !consumer.is_subscribed && self.seeks.is_set(call.place as usize);
+
         // Jepsen's clients keep their position in the logs that they are assigned again.
-        if self.has_steps
-            && call.role != Role::Subscribe
-            && call.is_ok()
-            && !seeks
-            && !was_subscribed
-        {
+        let is_reassignment = call.role != Role::Subscribe && !was_subscribed && !seeks;
+        let keeps_positions = self.has_steps && call.is_ok();
+        if is_reassignment && keeps_positions {
             let keys = values.list(call.argument).unwrap_or_default().iter();
             let kept: Vec<_> = keys.filter_map(|key| self.keys.get(values, *key)).collect();
             return consumer.reassign(&kept, &mut self.batches);
         }
+
         // A seek with a key of its own leaves the other logs alone.
         if !seeks || call.operation.key == ValueId::NIL {
             consumer.reset(&mut self.batches);
@@ -246,10 +246,10 @@ impl<'a> Reader<'a> {
             let log = self.keys.number(values, of_log[0]);
             is_read &= self.batch(call, log, of_log[1]);
         }
-        match (is_read, call.is_ok()) {
-            (false, _) => self.reset(call),
-            (true, true) => self.consumer(call).end_poll(call.place),
-            (true, false) => {}
+        if !is_read {
+            self.reset(call);
+        } else if call.is_ok() {
+            self.consumer(call).end_poll(call.place);
         }
     }
 
@@ -269,7 +269,9 @@ impl<'a> Reader<'a> {
         let begin = self.polled.len();
         self.add_polled(call.place, log, list.unwrap_or_default());
         let is_read = list.is_some_and(|list| list.len() == self.polled.len() - begin);
-        if begin < self.polled.len() || (is_read && call.is_ok()) {
+        let has_entries = begin < self.polled.len();
+        let is_complete = is_read && call.is_ok();
+        if has_entries || is_complete {
             let consumer = self.consumers.entry(call.operation.process).or_default();
             if call.operation.outcome == Outcome::Fail {
                 consumer.save(log);
@@ -295,8 +297,12 @@ impl<'a> Reader<'a> {
             let entry = self.entries.number(Identity { log, offset: id, value, repeats }, offset);
             let [first, last] = self.entries.all[entry as usize].polls.get_or_insert([place; 2]);
             let end = |place: u32| self.ends[place as usize];
-            *first = if end(place) < end(*first) { place } else { *first };
-            *last = if end(place) > end(*last) { place } else { *last };
+            if end(place) < end(*first) {
+                *first = place;
+            }
+            if end(place) > end(*last) {
+                *last = place;
+            }
             self.polled.push(entry);
         }
     }
@@ -317,25 +323,35 @@ impl<'a> Reader<'a> {
             return;
         }
         let history = self.history;
-        let attempt = |(send, offset): &(Send, ValueId)| {
-            let outcome = history.operations()[send.place as usize].outcome;
-            let offset = Offset::of(history.values(), *offset).filter(|_| outcome == Outcome::Ok);
-            (outcome != Outcome::Fail).then_some(Attempt {
-                log: send.log,
-                value: send.value,
-                offset,
-            })
+        let attempt = |send: &Send, offset: ValueId| {
+            let offset = match history.operations()[send.place as usize].outcome {
+                Outcome::Fail => return None,
+                Outcome::Ok => Offset::of(history.values(), offset),
+                Outcome::Info | Outcome::Open => None,
+            };
+            Some(Attempt { log: send.log, value: send.value, offset })
         };
+
         let mut sends: Vec<_> = self.sends.drain(..).zip(self.offsets.drain(..)).collect();
         let mut originals = Originals::new(&self.entries.all);
-        let others = sends.iter().filter(|(send, _)| !send.is_duplicate);
-        others.filter_map(attempt).for_each(|other| originals.add(other));
-        sends.retain(|send| match attempt(send).filter(|_| send.0.is_duplicate) {
-            Some(duplicate) if originals.explain(duplicate) => false,
-            kept => {
-                kept.into_iter().for_each(|duplicate| originals.add(duplicate));
-                true
+        for (send, offset) in &sends {
+            if !send.is_duplicate
+                && let Some(original) = attempt(send, *offset)
+            {
+                originals.add(original);
             }
+        }
+
+        sends.retain(|(send, offset)| {
+            if !send.is_duplicate {
+                return true;
+            }
+            let Some(duplicate) = attempt(send, *offset) else { return true };
+            let is_explained = originals.explain(duplicate);
+            if !is_explained {
+                originals.add(duplicate);
+            }
+            !is_explained
         });
         (self.sends, self.offsets) = sends.into_iter().unzip();
     }
@@ -357,7 +373,8 @@ impl<'a> Reader<'a> {
                 let first = Identity { log: send.log, offset: id, value: send.value, repeats: 0 };
                 let mut entry = self.entries.number(first, offset);
                 let is_taken = self.entries.all[entry as usize].send.is_some();
-                if is_taken && self.has_revisions && !offset.is_id() {
+                let may_repeat = self.has_revisions && !offset.is_id();
+                if is_taken && may_repeat {
                     let repeats = *counts.entry(first).and_modify(|count| *count += 1).or_insert(1);
                     entry = self.entries.number(Identity { repeats, ..first }, offset);
                 }
@@ -374,6 +391,7 @@ impl<'a> Reader<'a> {
         self.forget_negative_offsets();
         self.remove_duplicates();
         self.add_sent();
+
         let Self { keys, values, mut sends, batches, mut polled, ends, doubts, .. } = self;
         let (entries, renumbered) = self.entries.sort(keys.names.len() as u32);
         let sent = sends.iter_mut().filter_map(|send| send.entry.as_mut());

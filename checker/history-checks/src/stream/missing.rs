@@ -30,8 +30,11 @@ impl Analysis<'_> {
         for entry in (0..entries.all.len() as u32).filter(is_missing) {
             let log = entries[entry].log as usize;
             let rank = entries[entry].rank;
+            let may_be_compacted = self.options.compacted && Some(rank) <= last_polled[log];
+            if may_be_compacted {
+                continue;
+            }
             match coverage.pass(Slot::at(rank)) {
-                _ if self.options.compacted && Some(rank) <= last_polled[log] => {}
                 Some(batch) => findings.add("lost write", || self.lost(entry, batch)),
                 None => {
                     unseen[log].count += 1;

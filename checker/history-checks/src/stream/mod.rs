@@ -80,9 +80,11 @@ fn report(history: &History, options: StreamOptions, is_complete: bool, hints: H
         let senders = Senders::of(history, &logs, rules);
         Analysis { history, logs: &logs, senders, options, is_complete }
     };
+
     let certain = analyze(false);
     let report = certain.report(None);
-    if report.verdict == Verdict::Invalid || !is_complete || !certain.senders.needs_guesses() {
+    let may_pass = is_complete && report.verdict != Verdict::Invalid;
+    if !may_pass || !certain.senders.needs_guesses() {
         return report;
     }
     let guessed = analyze(true).report(None);
@@ -98,7 +100,9 @@ fn report(history: &History, options: StreamOptions, is_complete: bool, hints: H
 /// although its watches have become polls.
 fn has_revisions(history: &History, is_complete: bool) -> bool {
     let has = |f| history.function(f).is_some();
-    has("watch") || !(is_complete || has("poll") || has("txn"))
+    let has_polls = has("poll") || has("txn");
+    let may_still_watch = !is_complete && !has_polls;
+    has("watch") || may_still_watch
 }
 
 /// The kinds of violations, with the names of their figures.
@@ -141,6 +145,7 @@ impl Analysis<'_> {
         }
         self.check_flow(&mut findings);
         self.check_commits(&mut findings);
+
         // Without such a violation, a poll that ends early may only be from a replica that lags.
         let has_lost = findings.count("lost write") + findings.count("inconsistent offset") > 0;
         let counts_loss = has_lost && !self.options.compacted;
@@ -164,10 +169,13 @@ impl Analysis<'_> {
         }
         let attempted = sends.len();
         let logs = counted(keys.names.len(), "log");
-        let loss = (lost > findings.count("lost write")).then(|| format!(", {lost} of them lost"));
+        let loss = if lost > findings.count("lost write") {
+            format!(", {lost} of them lost")
+        } else {
+            String::new()
+        };
         let scope = format!(
-            "{acknowledged} acknowledged of {attempted} sent{}, {polled} polled from {logs}",
-            loss.unwrap_or_default()
+            "{acknowledged} acknowledged of {attempted} sent{loss}, {polled} polled from {logs}"
         );
         let counts = [
             ("attempted", attempted),
@@ -176,7 +184,7 @@ impl Analysis<'_> {
             ("unseen", unseen),
         ];
         let found = KINDS.map(|(kind, name)| (name, findings.count(kind)));
-        let lost = (lost > 0).then_some(("lost_acknowledged", lost));
+        let lost = if lost > 0 { Some(("lost_acknowledged", lost)) } else { None };
         let figures = counts.into_iter().chain(found).chain(lost);
         let figures = figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
         findings.report(NAME, scope, &doubts, figures)

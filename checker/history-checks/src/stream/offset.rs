@@ -33,7 +33,10 @@ impl Offset {
 
     /// Returns the id of a small number, which needs no table.
     pub(super) fn small_id(self) -> Option<ValueId> {
-        ValueId::integer(self.number).filter(|_| self.is_natural && !self.is_id)
+        if self.is_negative() || self.is_id {
+            return None;
+        }
+        ValueId::integer(self.number)
     }
 
     /// Whether this is an ID of Redis, which belongs to one entry only.
@@ -67,7 +70,7 @@ impl Offset {
 
     fn float(number: f64) -> Option<Self> {
         let is_whole = number.fract() == 0.0 && number.abs() <= EXACT_FLOAT_MAX;
-        Self::number(number as i128).filter(|_| is_whole)
+        if is_whole { Self::number(number as i128) } else { None }
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -83,10 +86,12 @@ impl Offset {
 
 impl fmt::Display for Offset {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.is_id, self.is_natural) {
-            (true, _) => write!(f, "{}-{}", self.number, self.sequence),
-            (false, true) => write!(f, "{}", self.number),
-            (false, false) => write!(f, "{}", self.number as i64),
+        if self.is_id {
+            write!(f, "{}-{}", self.number, self.sequence)
+        } else if self.is_natural {
+            write!(f, "{}", self.number)
+        } else {
+            write!(f, "{}", self.number as i64)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Checks where entries came from: each has a send of its own, which began before anybody saw it,
+//! Checks where entries came from: each has a send of its own, which began before a client saw it,
 //! and each offset has one entry or one revision.
 
 use checker_base::history::Outcome;
@@ -53,11 +53,13 @@ impl Analysis<'_> {
     fn partial_revisions(&self) -> Vec<Option<u32>> {
         let entries = &self.logs.entries;
         let mut partial = vec![None; entries.ranks() as usize];
-        let mut sizes = vec![0; if self.logs.has_revisions { partial.len() } else { 0 }];
-        for (rank, size) in (0..).zip(&mut sizes) {
-            *size = entries.at(rank).filter(|entry| self.exists(*entry)).count();
+        if !self.logs.has_revisions {
+            return partial;
         }
-        for batch in self.logs.batches.iter().filter(|_| self.logs.has_revisions) {
+
+        let size = |rank: u32| entries.at(rank).filter(|entry| self.exists(*entry)).count();
+        let sizes: Vec<usize> = (0..entries.ranks()).map(size).collect();
+        for batch in &self.logs.batches {
             for events in self.logs.polled(batch).chunk_by(|a, b| self.logs.share_revision(*a, *b))
             {
                 let rank = entries[events[0]].rank as usize;
@@ -73,10 +75,14 @@ impl Analysis<'_> {
     fn consecutive(&self, events: &[u32]) -> Option<([u32; 2], Vec<u32>)> {
         let sent = |entry: &u32| Some((*entry, self.send(self.senders.sender(*entry)?).place));
         let sent = events.iter().filter_map(sent);
-        let first = sent.clone().min_by_key(|(_, place)| self.operation(*place).completed)?;
-        let last = sent.max_by_key(|(_, place)| self.operation(*place).invoked)?;
-        let follows = self.operation(first.1).completed < self.operation(last.1).invoked;
-        follows.then(|| ([first.0, last.0], vec![first.1, last.1]))
+        let (first, first_send) =
+            sent.clone().min_by_key(|(_, place)| self.operation(*place).completed)?;
+        let (last, last_send) = sent.max_by_key(|(_, place)| self.operation(*place).invoked)?;
+        let overlap = self.operation(first_send).completed >= self.operation(last_send).invoked;
+        if overlap {
+            return None;
+        }
+        Some(([first, last], vec![first_send, last_send]))
     }
 
     /// `reason` is a poll that got only a part of a revision, or two sends that did not overlap.
@@ -127,10 +133,15 @@ impl Analysis<'_> {
         let first = same.iter().copied().find(|entry| self.exists(*entry)).unwrap_or(entry);
         let is_null = self.logs.values.is_null(self.logs.entries[entry].value as usize);
         // A change feed has null where something was deleted or expired.
-        let is_unrecorded = sends.is_empty() && (is_null || !index.has_producers(self, entry));
+        let may_lack_send = || is_null || !index.has_producers(self, entry);
+        let is_unrecorded = sends.is_empty() && may_lack_send();
         let repeat = same.iter().copied().find(|it| self.logs.entries[*it].is_repeat && !is_null);
-        if is_unrecorded || (repeat == Some(entry) && began_before(first)) {
-            repeat.into_iter().for_each(|it| findings.add("nonmonotonic poll", || self.again(it)));
+        let is_polled_again = repeat == Some(entry) && began_before(first);
+
+        if is_unrecorded || is_polled_again {
+            if let Some(repeat) = repeat {
+                findings.add("nonmonotonic poll", || self.again(repeat));
+            }
         } else if !began_before(first) {
             self.add_unsent_value(first, places().find(has_failed), possible().next(), findings);
         } else if let Some(sender) = self.late_sender(entry, same, possible()) {
@@ -153,7 +164,10 @@ impl Analysis<'_> {
         let seen = same.iter().filter(|it| self.exists(**it) && self.known(**it) <= known).count();
         let begun = sent.filter(|place| self.operation(*place).invoked < known).count();
         let is_enough = begun >= seen || self.options.at_least_once;
-        self.senders.sender(entry).filter(|_| is_enough).map(|send| self.send(send).place)
+        if !is_enough {
+            return None;
+        }
+        self.senders.sender(entry).map(|send| self.send(send).place)
     }
 
     /// Adds an entry that a client saw before any producer can have sent it.
@@ -251,10 +265,12 @@ impl ByValue {
     fn has_producers(&self, analysis: &Analysis<'_>, entry: u32) -> bool {
         let log = analysis.logs.entries[entry].log;
         let own = equal_range(&self.sends, |send| analysis.send(send).log, log);
-        !own.is_empty() || (analysis.logs.has_steps && !self.sends.is_empty())
+        let has_all_sends = analysis.logs.has_steps && !self.sends.is_empty();
+        !own.is_empty() || has_all_sends
     }
 }
 
+/// Returns the items of a sorted list whose key is `wanted`.
 fn equal_range<K: Ord + Copy>(sorted: &[u32], key: impl Fn(u32) -> K, wanted: K) -> &[u32] {
     let rest = &sorted[sorted.partition_point(|item| key(*item) < wanted)..];
     &rest[..rest.partition_point(|item| key(*item) == wanted)]

@@ -145,15 +145,21 @@ impl Consumer {
         self.last_poll.filter(|(_, number)| *number > cursor.poll).map(|(place, _)| place)
     }
 
+    /// Returns an empty batch for the last poll that left the log out, if the position is known.
     fn omitted(&self, log: u32, cursor: &Cursor) -> Option<Batch> {
-        let place = self.last_omission(cursor).filter(|_| cursor.position != Position::Anywhere)?;
+        if cursor.position == Position::Anywhere {
+            return None;
+        }
+        let place = self.last_omission(cursor)?;
         Some(Batch { place, log, position: cursor.position, cause: cursor.cause, polled: 0..0 })
     }
 
     /// The first entries of a consumer show where it was when it got nothing.
     fn revealed(&self, batch: &Batch, cursor: &Cursor) -> Option<Batch> {
-        let first =
-            batch.polled.clone().next().filter(|_| cursor.position == Position::Anywhere)?;
+        if cursor.position != Position::Anywhere {
+            return None;
+        }
+        let first = batch.polled.clone().next()?;
         let place = self.last_omission(cursor).or(cursor.empty)?;
         let position = Position::Before(first);
         Some(Batch { place, log: batch.log, position, cause: batch.place, polled: 0..0 })

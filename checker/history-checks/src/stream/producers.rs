@@ -20,7 +20,8 @@ impl Analysis<'_> {
     /// log, a send also stands behind all that was acknowledged or polled before it began.
     pub(super) fn check_order_of_sends(&self, findings: &mut Findings) {
         let entries = &self.logs.entries;
-        let first_visible = self.options.linearizable.then(|| self.first_visible());
+        let first_visible =
+            if self.options.linearizable { Some(self.first_visible()) } else { None };
         let mut last: FxHashMap<(u32, Producer), (u32, u32)> = FxHashMap::default();
         let pipelines = self.history.field("pipeline");
         for (number, send) in (0..).zip(&self.logs.sends) {
@@ -29,13 +30,27 @@ impl Analysis<'_> {
             if send.is_duplicate || self.view(send.place).is_initial() {
                 continue;
             }
+
+            // Find an earlier send of the same producer that got a greater offset.
             let own = (send.place, entry);
-            let producers = self.producers(send.place, pipelines.get(send.place as usize));
-            let before = producers.filter_map(|producer| last.insert((send.log, producer), own));
-            let before = before.max_by_key(|(_, before)| entries[*before].rank);
-            let before = before.filter(|(_, before)| entries[*before].rank > entries[entry].rank);
-            let overtaken = || self.overtaken(send.place, entry, first_visible.as_ref()?);
-            if let Some(before) = before.or_else(overtaken) {
+            let mut greatest: Option<(u32, u32)> = None;
+            for producer in self.producers(send.place, pipelines.get(send.place as usize)) {
+                let Some((place, previous)) = last.insert((send.log, producer), own) else {
+                    continue;
+                };
+                let rank = entries[previous].rank;
+                let is_greatest = greatest.is_none_or(|(_, other)| rank >= entries[other].rank);
+                if rank > entries[entry].rank && is_greatest {
+                    greatest = Some((place, previous));
+                }
+            }
+
+            if greatest.is_none()
+                && let Some(first_visible) = &first_visible
+            {
+                greatest = self.overtaken(send.place, entry, first_visible);
+            }
+            if let Some(before) = greatest {
                 findings.add("nonmonotonic send", || self.nonmonotonic_send(before, own));
             }
         }
@@ -58,21 +73,31 @@ impl Analysis<'_> {
         let entries = &self.logs.entries;
         let own = self.operation(place);
         let next = entries[entry].rank + 1;
-        let has_next = entries.ranks_of(entries[entry].log).contains(&next);
-        let greater = *first_visible.get(next as usize).filter(|_| has_next)?;
+        if !entries.ranks_of(entries[entry].log).contains(&next) {
+            return None;
+        }
+
+        let greater = *first_visible.get(next as usize)?;
         let (event, witness) = self.visible(greater);
         // The order of one producer is checked above.
         let is_own = self.operation(witness).process == own.process
             && entries[greater].first_poll() != Some(witness);
-        (event < own.invoked && !is_own).then_some((witness, greater))
+        if is_own || event >= own.invoked {
+            return None;
+        }
+        Some((witness, greater))
     }
 
     /// Each argument is an operation and its entry.
     fn nonmonotonic_send(&self, before: (u32, u32), after: (u32, u32)) -> Violation {
         let entries = &self.logs.entries;
-        let [greater, less] = [before.1, after.1].map(|entry| entries[entry].offset);
+        let (before_place, before_entry) = before;
+        let (after_place, after_entry) = after;
+        let greater = entries[before_entry].offset;
+        let less = entries[after_entry].offset;
         let fingerprint = fingerprint!("nonmonotonic send: offset {N} after {N}");
         let summary = format!("nonmonotonic send: offset {less} after {greater}");
+
         let mut steps = Vec::new();
         let mut shown = Vec::new();
         for (place, entry) in [before, after] {
@@ -88,17 +113,14 @@ impl Analysis<'_> {
             }
             shown.push(place);
         }
-        let [first, second] = [before.0, after.0].map(|place| self.operation(place));
-        if before.0 != after.0 && first.outcome == Outcome::Ok && second.invoked < first.completed {
+
+        let first = self.operation(before_place);
+        let second = self.operation(after_place);
+        let overlap = before_place != after_place && second.invoked < first.completed;
+        if overlap && first.outcome == Outcome::Ok {
             steps.push("One producer had both in flight, in this order.".into());
         }
-        self.violation(
-            entries[after.1].log,
-            self.last(&shown),
-            fingerprint,
-            &summary,
-            steps,
-            &shown,
-        )
+        let log = entries[after_entry].log;
+        self.violation(log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 }

@@ -87,12 +87,18 @@ impl Matcher<'_> {
     fn place_by_offset(&mut self, outcome: Outcome) {
         for (number, send) in (0..).zip(&self.logs.sends) {
             let Some(entry) = send.entry else { continue };
-            let has_outcome = self.operation(number).outcome == outcome;
-            if has_outcome && (outcome == Outcome::Ok || self.has_committed(number)) {
-                self.found.entries[number as usize] = Some(entry);
-                if *self.found.senders[entry as usize].get_or_insert(number) != number {
-                    self.found.collisions.push(number);
-                }
+            if self.operation(number).outcome != outcome {
+                continue;
+            }
+            let took_effect = outcome == Outcome::Ok || self.has_committed(number);
+            if !took_effect {
+                continue;
+            }
+
+            self.found.entries[number as usize] = Some(entry);
+            let first_sender = *self.found.senders[entry as usize].get_or_insert(number);
+            if first_sender != number {
+                self.found.collisions.push(number);
             }
         }
     }
@@ -108,10 +114,12 @@ impl Matcher<'_> {
         }
         let of_entry = |entry: &u32| (entries[*entry].log, entries[*entry].value);
         free.sort_by_cached_key(|entry| (of_entry(entry), self.seen(*entry)));
+
         let of_send = |send: &u32| (sends[*send as usize].log, sends[*send as usize].value);
         let is_possible = |send: &u32| self.operation(*send).outcome != Outcome::Fail;
         let mut possible: Vec<_> = (0..sends.len() as u32).filter(is_possible).collect();
         possible.sort_by_cached_key(of_send);
+
         let mut rest = possible.as_slice();
         for same in free.chunk_by(|a, b| of_entry(a) == of_entry(b)) {
             let value = of_entry(&same[0]);
@@ -135,22 +143,30 @@ impl Matcher<'_> {
                 self.add(&mut pool, send);
                 begun += 1;
             }
+
             let (own, choices) = pool.take(entry);
             let may_retry = self.rules.at_least_once && !self.logs.entries[entry].is_repeat;
-            let retried = pool.retried.or_else(|| sends[..begun].first().copied());
-            let Some(send) = own.or_else(|| retried.filter(|_| may_retry)) else {
+            let retried = if may_retry {
+                pool.retried.or_else(|| sends[..begun].first().copied())
+            } else {
+                None
+            };
+            let Some(send) = own.or(retried) else {
                 orphan.get_or_insert(entry);
                 continue;
             };
+
             // Of the copies of a retried send, any may be the one that its order applies to.
             is_ambiguous |= may_retry || choices > 1;
-            if self.rules.guesses || !is_ambiguous || begun == 1 {
+            let may_match = self.rules.guesses || !is_ambiguous;
+            if may_match || begun == 1 {
                 self.attribute(entry, send);
             }
-            if own.is_some() && (self.rules.guesses || !is_ambiguous) {
+            if own.is_some() && may_match {
                 self.found.entries[send as usize] = Some(entry);
             }
         }
+
         self.found.orphans.extend(orphan);
         if is_ambiguous && !self.rules.guesses {
             sends.iter().for_each(|send| self.found.is_ambiguous[*send as usize] = true);
@@ -173,6 +189,7 @@ impl Matcher<'_> {
         }
     }
 
+    /// Records that a send added an entry, which shows that its operation committed.
     fn attribute(&mut self, entry: u32, send: u32) {
         self.found.senders[entry as usize] = Some(send);
         if self.operation(send).outcome != Outcome::Ok {

@@ -132,8 +132,12 @@ impl<'a> Call<'a> {
             _ => false,
         };
         let may_have_steps = matches!(self.role, Role::Send | Role::Poll | Role::Transaction);
-        let steps = self.values.list(id).filter(|steps| may_have_steps && !steps.is_empty())?;
-        steps.iter().all(is_step).then_some(steps)
+        if !may_have_steps {
+            return None;
+        }
+        let steps = self.values.list(id)?;
+        let are_steps = !steps.is_empty() && steps.iter().all(is_step);
+        are_steps.then_some(steps)
     }
 
     /// Whether the operation succeeded with the result null.
@@ -141,6 +145,7 @@ impl<'a> Call<'a> {
         self.is_ok() && self.response == ValueId::NIL
     }
 
+    /// Returns the only step of an operation that has a key instead of a list of steps.
     fn keyed(self) -> Option<Step> {
         let key = self.operation.key;
         match self.role {
@@ -162,7 +167,7 @@ impl<'a> Call<'a> {
     }
 
     fn step(self, begun: ValueId, ended: Option<ValueId>) -> Step {
-        let ended = ended.or_else(|| self.is_ok().then_some(begun));
+        let ended = if ended.is_none() && self.is_ok() { Some(begun) } else { ended };
         let ended = ended.and_then(|ended| self.values.list(ended)).unwrap_or_default();
         match (self.values.list(begun).unwrap_or_default(), ended) {
             ([_, key, value], [_, _, result]) => match self.values.pair(*result) {
@@ -183,7 +188,8 @@ impl<'a> Call<'a> {
         let named = self.values.pair(result).map_or(result, |(_, sent)| sent);
         let value = if value == ValueId::NIL && self.is_ok() { named } else { value };
         let placed = self.values.pair(result).filter(|(_, sent)| self.values.same(*sent, value));
-        Step::Send { key, value, receipt: Receipt::of(self.values, placed.unwrap_or_default().0) }
+        let (offset, _) = placed.unwrap_or_default();
+        Step::Send { key, value, receipt: Receipt::of(self.values, offset) }
     }
 
     /// Adds to the only send of an operation what its fields say.
@@ -202,6 +208,7 @@ impl<'a> Call<'a> {
     }
 }
 
+/// Returns the first of these fields that an operation has, or nil.
 fn first_of<'a>(fields: impl IntoIterator<Item = &'a Field>, place: u32) -> ValueId {
     let mut values = fields.into_iter().map(|field| field.get(place as usize));
     values.find(|value| *value != ValueId::NIL).unwrap_or_default()

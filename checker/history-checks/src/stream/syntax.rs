@@ -34,13 +34,12 @@ fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
     let problem = unreadable(history)
         .or_else(|| unclear::several_logs(history))
         .or_else(|| unclear::values_in_parts(history))
-        .or_else(|| {
-            first_hint(history).filter(|_| super::depends_on_hints(history, options.stream()))
-        });
+        .or_else(|| decisive_hint(history, options));
     let Some((place, reason)) = problem else { return Ok(()) };
     Err(format!("line {}: {reason}", history.view(place as usize).line()))
 }
 
+/// Finds the first operation that cannot be read.
 fn unreadable(history: &History) -> Option<Problem> {
     let values = history.values();
     Call::all(history, Hints::Ignored).find_map(|call| {
@@ -48,6 +47,13 @@ fn unreadable(history: &History) -> Option<Problem> {
             .or_else(|| call.steps().find_map(|step| unreadable_step(values, call, step)))?;
         Some((call.place, reason))
     })
+}
+
+/// Returns the first value that may be an offset, if the verdict depends on whether it is one.
+fn decisive_hint(history: &History, options: &CheckOptions) -> Option<Problem> {
+    let hint = first_hint(history)?;
+    let is_decisive = super::depends_on_hints(history, options.stream());
+    is_decisive.then_some(hint)
 }
 
 /// Finds the first value that may or may not be an offset.
@@ -73,15 +79,20 @@ fn first_hint(history: &History) -> Option<Problem> {
 }
 
 fn unreadable_transaction(values: &Values, call: Call<'_>) -> Option<String> {
+    if call.role != Role::Transaction || call.has_steps() {
+        return None;
+    }
     let value = call.operation.value;
     let is_empty = value == ValueId::NIL || values.list(value).is_some_and(<[_]>::is_empty);
-    (call.role == Role::Transaction && !is_empty && !call.has_steps()).then(|| {
-        let value = describe_value(&values.json(value));
-        format!(
-            "{value} is not a transaction on a stream; its steps are [\"send\", key, value] and \
-             [\"poll\"]"
-        )
-    })
+    if is_empty {
+        return None;
+    }
+
+    let value = describe_value(&values.json(value));
+    Some(format!(
+        "{value} is not a transaction on a stream; its steps are [\"send\", key, value] and \
+         [\"poll\"]"
+    ))
 }
 
 fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String> {
@@ -113,19 +124,25 @@ fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String
 
 /// The output of a send has its offset, with or without the value. Any other output of a change
 /// only says whether it succeeded.
-fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
+fn complete(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
+    let Recorded { argument, response } = recorded;
     if f == "send"
         && let Some(completion) = of_send(values, argument, response)
     {
         return completion;
     }
-    match response {
-        _ if matches!(f, "poll" | "committed") || values.list(response).is_some() => {
-            Completion::Ok(response)
-        }
-        ValueId::FALSE if argument != ValueId::FALSE => Completion::Info,
-        _ if values.same(argument, response) => Completion::Ok(response),
-        _ => Completion::Ok(ValueId::NIL),
+
+    let is_result = matches!(f, "poll" | "committed") || values.list(response).is_some();
+    if is_result {
+        return Completion::Ok(response);
+    }
+    if response == ValueId::FALSE && argument != ValueId::FALSE {
+        return Completion::Info;
+    }
+    if values.same(argument, response) {
+        Completion::Ok(response)
+    } else {
+        Completion::Ok(ValueId::NIL)
     }
 }
 
@@ -141,8 +158,10 @@ fn of_send(values: &mut Values, argument: ValueId, response: ValueId) -> Option<
     }
     let offset = if says_more {
         response
+    } else if Offset::of(values, receipt.offset).is_some() {
+        receipt.offset
     } else {
-        Offset::of(values, receipt.offset).map(|_| receipt.offset)?
+        return None;
     };
     Some(Completion::Ok(values.push_list(&[offset, argument])))
 }

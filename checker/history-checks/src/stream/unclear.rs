@@ -31,7 +31,8 @@ pub(super) fn several_logs(history: &History) -> Option<Problem> {
             }
             let other = *first.entry((name, call.operation.key)).or_insert(log);
             if values.words(other) != values.words(log) {
-                let [log, other] = [log, other].map(|id| describe_value(&values.json(id)));
+                let log = describe_value(&values.json(log));
+                let other = describe_value(&values.json(other));
                 let reason = format!(
                     "this operation has the {name} {log}, and an earlier one with the same key has \
                      {other}; each key is one log, so put the {name} in the key of every send and \

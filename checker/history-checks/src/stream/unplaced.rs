@@ -32,6 +32,7 @@ impl Analysis<'_> {
         if unplaced.is_empty() {
             return unseen;
         }
+
         let open = self.open_slots(coverage);
         let ends = self.shortest_ends(coverage);
         for bounded in unplaced {
@@ -41,6 +42,7 @@ impl Analysis<'_> {
             if self.options.compacted && Some(first) < last_polled[log as usize].map(Slot::at) {
                 continue;
             }
+
             let is_passed = |end: &Slot| first <= *end && open[first.0] == open[end.0];
             let passes = |end: Slot| (first.0..end.0).filter_map(|slot| coverage.pass(Slot(slot)));
             let behind = self.slot(bounded.after).map(|Slot(last)| Slot(last + 1));
@@ -103,13 +105,18 @@ impl Analysis<'_> {
     /// Lists the ends of linearizable logs by log and time, without those that a later poll
     /// undercuts.
     fn shortest_ends<'b>(&self, coverage: &Coverage<'b>) -> Vec<End<'b>> {
+        if !self.options.linearizable {
+            return Vec::new();
+        }
+
         let is_in_log = |(start, poll): &End<'_>| {
             *start <= Slot::before(self.logs.entries.ranks_of(poll.log).end)
         };
-        let ends = coverage.ends.iter().copied().filter(|_| self.options.linearizable);
-        let mut ends: Vec<_> = ends.filter(is_in_log).collect();
+        let mut ends: Vec<_> = coverage.ends.iter().copied().filter(is_in_log).collect();
         ends.sort_by_key(|(_, poll)| std::cmp::Reverse((poll.log, poll.place)));
-        ends.dedup_by(|earlier, later| earlier.1.log == later.1.log && earlier.0 >= later.0);
+        ends.dedup_by(|(earlier_end, earlier), (later_end, later)| {
+            earlier.log == later.log && *earlier_end >= *later_end
+        });
         ends.reverse();
         ends
     }
@@ -120,8 +127,12 @@ impl Analysis<'_> {
         let place = self.send(send).place;
         let acknowledged = (log, self.operation(place).completed);
         let began = |poll: &Batch| (poll.log, self.operation(poll.place).invoked);
-        let end = ends.get(ends.partition_point(|(_, poll)| began(poll) < acknowledged))?;
-        (end.1.log == log && !self.view(place).is_initial()).then_some(*end)
+        let (end, poll) =
+            *ends.get(ends.partition_point(|(_, poll)| began(poll) < acknowledged))?;
+        if poll.log != log || self.view(place).is_initial() {
+            return None;
+        }
+        Some((end, poll))
     }
 
     /// `stale` is the poll that found the end, unless the producer's next send is the limit.
@@ -136,9 +147,12 @@ impl Analysis<'_> {
         let mut steps = vec![self.step(send.place, &format!("sent {value}"))];
         let mut shown = vec![send.place];
         shown.extend(self.commit_evidence(send.place, &mut steps));
-        let after = bounded.after.filter(|_| stale.is_none());
+
+        let after = if stale.is_some() { None } else { bounded.after };
         for (other, when) in [(bounded.before, "before"), (after, "after")] {
-            if let Some((other, entry)) = other.and_then(|it| Some((it, self.senders.entry(it)?))) {
+            if let Some(other) = other
+                && let Some(entry) = self.senders.entry(other)
+            {
                 steps.push(format!("It sent {} {when} that.", self.entry(entry)));
                 shown.extend([self.send(other).place, self.witness(entry)]);
             }
@@ -148,6 +162,7 @@ impl Analysis<'_> {
         let mut passes: Vec<_> = stale.into_iter().chain(passes).collect();
         passes.dedup_by_key(|batch| batch.place);
         shown.extend(passes.iter().take(LISTED_MAX).flat_map(|batch| self.with_cause(batch)));
+
         let fingerprint = match stale {
             Some(_) => fingerprint!("stale poll: the log ends without {value}"),
             None => fingerprint!("lost write: {value} at an unknown offset"),

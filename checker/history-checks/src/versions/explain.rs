@@ -13,27 +13,29 @@ impl<'a> Versions<'a> {
         match self.orders[key as usize] {
             Order::Growth => (format!("The values of {} only grow.", self.key_words(key)), vec![]),
             Order::RealTime => self.why_earlier(older, newer),
-            Order::List | Order::Mixed => {
-                let place = |access: usize| match self.version(access).map_or(0, |v| v.from) {
-                    0 => "is from before the first element".to_string(),
-                    place if place > self.longest[key as usize].len() as u64 => {
-                        "comes after everything that was read, or is lost".to_string()
-                    }
-                    place => format!("reaches to place {place}"),
-                };
-                let first = self.shown(older);
-                let later = self.shown(newer);
-                // A read shows by itself which elements come first.
-                let are_appends =
-                    [older, newer].iter().all(|at| self.accesses[*at].kind != Kind::Read);
-                let at = place(older);
-                let then = place(newer);
-                (
-                    format!("In the longest list that was read, {first} {at}, and {later} {then}."),
-                    Vec::from_iter(self.longest_read(key).filter(|_| are_appends)),
-                )
-            }
+            Order::List | Order::Mixed => self.why_earlier_in_list(key, older, newer),
         }
+    }
+
+    /// Explains the order of two accesses by their places in the longest list that was read.
+    fn why_earlier_in_list(&self, key: u32, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
+        let place = |access: usize| match self.version(access).map_or(0, |v| v.from) {
+            0 => "is from before the first element".to_string(),
+            place if place > self.longest[key as usize].len() as u64 => {
+                "comes after everything that was read, or is lost".to_string()
+            }
+            place => format!("reaches to place {place}"),
+        };
+        let first = self.shown(older);
+        let later = self.shown(newer);
+        let at = place(older);
+        let then = place(newer);
+        let step = format!("In the longest list that was read, {first} {at}, and {later} {then}.");
+
+        // A read shows by itself which elements come first.
+        let are_appends = [older, newer].iter().all(|at| self.accesses[*at].kind != Kind::Read);
+        let shown = if are_appends { Vec::from_iter(self.longest_read(key)) } else { Vec::new() };
+        (step, shown)
     }
 
     /// The operation whose read of a list gives the order of its elements.
@@ -48,7 +50,7 @@ impl<'a> Versions<'a> {
     /// The operation that wrote the value of an access of a register.
     pub(crate) fn writer(&self, access: usize) -> Option<View<'a>> {
         let writer = self.written[self.slots[access] as usize].writer;
-        (writer != NONE).then(|| self.view(writer))
+        if writer == NONE { None } else { Some(self.view(writer)) }
     }
 
     /// The value of an access in words.
@@ -56,6 +58,7 @@ impl<'a> Versions<'a> {
         describe_value(&self.history.values().json(self.accesses[access].value))
     }
 
+    /// Explains the order of two accesses by the real time of the writes of their values.
     fn why_earlier(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
         let a = self.shown(older);
         let b = self.shown(newer);

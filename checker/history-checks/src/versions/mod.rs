@@ -194,7 +194,7 @@ impl<'a> Versions<'a> {
     /// The key in words; nothing in a history without keys.
     pub(super) fn key_name(&self, key: u32) -> Option<String> {
         let id = self.keys.id(key as usize);
-        (id != ValueId::NIL).then(|| self.history.values().words(id))
+        if id == ValueId::NIL { None } else { Some(self.history.values().words(id)) }
     }
 
     fn take(&mut self, place: u32, operation: &'a Operation) {

@@ -3,7 +3,7 @@
 //!
 //! The check only informs unless a limit is given. A limit of time holds for all operations or for
 //! one kind of operation, never for one node: an isolated node cannot serve. A slow host
-//! ([`checker_timeline::host`]) stretches it. Another limit is the share of operations that must
+//! ([`checker_timeline::host`]) stretches it. Another limit is the fraction of operations that must
 //! succeed, which a slow host lowers too.
 
 use std::collections::BTreeMap;
@@ -37,6 +37,7 @@ const FAILURES_SHOWN: usize = 5;
 pub fn check(history: &History, options: &Options) -> Report {
     let gaps = Gaps::of(history, options);
     let recoveries = recoveries(history);
+
     let mut limits = Limits { host: Host::of(history, options.slow_host), ..Limits::default() };
     if gaps.all.last_success.is_none() {
         limits.doubts.push("no operation succeeded".into());
@@ -51,6 +52,7 @@ pub fn check(history: &History, options: &Options) -> Report {
     if let Some(least) = options.success_share_min {
         limits.check_successes(history, share, least);
     }
+
     let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
     let mut figures = gaps.figures();
@@ -74,7 +76,7 @@ fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String 
     scope
 }
 
-/// Returns the share of operations that succeeded. All of none did.
+/// Returns the fraction of operations that succeeded, or 1 if there are none.
 fn successes(history: &History) -> f64 {
     let operations = attempts(history).count();
     let succeeded = attempts(history).filter(|it| it.outcome() == Outcome::Ok).count();
@@ -123,13 +125,21 @@ impl Limits {
         // In floating point, 1 - 0.9 is less than 0.1.
         let allowed = ((1.0 - least) * expected + 1e-9) as usize;
         let mut unexcused = failed().filter(|operation| !self.host.explains(history, operation));
-        if unexcused.nth(allowed).is_none()
-            && let Some(excuse) = self.host.ever_slow()
-        {
+        let is_within_limit = unexcused.nth(allowed).is_none();
+        if is_within_limit && let Some(excuse) = self.host.ever_slow() {
             self.doubts.push(excuse.doubt("too few operations of the run succeeded"));
             self.excuse = Some(excuse);
             return;
         }
+
+        let describe_first = |first| {
+            format!(
+                "The first that did not was {} by {}, {}.",
+                describe_operation(first),
+                describe_process(first),
+                describe_interval(first)
+            )
+        };
         self.findings.add("too few successes", || Violation {
             fingerprint: fingerprint!(
                 "{N} of {} succeeded, which is {N}; the limit is {N}",
@@ -144,17 +154,7 @@ impl Limits {
             ),
             time: None,
             key: None,
-            explanation: failed()
-                .take(1)
-                .map(|first| {
-                    format!(
-                        "The first that did not was {} by {}, {}.",
-                        describe_operation(first),
-                        describe_process(first),
-                        describe_interval(first)
-                    )
-                })
-                .collect(),
+            explanation: failed().take(1).map(describe_first).collect(),
             operations: evidence(failed().take(FAILURES_SHOWN).collect()),
             cycle: vec![],
         });
@@ -180,8 +180,10 @@ impl Limits {
 
 /// `name` is the kind of operation that did not succeed, or `operation` for all.
 fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violation {
-    let [before, attempt, after] = [gap.before, Some(gap.attempt), gap.after]
-        .map(|place| place.map(|place| history.view(place as usize)));
+    let before = gap.before.map(|place| history.view(place as usize));
+    let attempt = history.view(gap.attempt as usize);
+    let after = gap.after.map(|place| history.view(place as usize));
+
     let mut steps = Vec::new();
     if let Some(last) = before {
         steps.push(format!(
@@ -191,14 +193,12 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
             describe_interval(last)
         ));
     }
-    if let Some(attempt) = attempt {
-        steps.push(format!(
-            "After that {} invoked {}, {}.",
-            describe_process(attempt),
-            describe_operation(attempt),
-            describe_interval(attempt)
-        ));
-    }
+    steps.push(format!(
+        "After that {} invoked {}, {}.",
+        describe_process(attempt),
+        describe_operation(attempt),
+        describe_interval(attempt)
+    ));
     steps.push(match after {
         Some(next) => {
             format!(
@@ -211,6 +211,7 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         None if gap.to < end_time(history) => format!("No {name} succeeded until it gave up."),
         None => format!("No {name} succeeded until the history ended."),
     });
+
     let length = duration(gap.length());
     let from = seconds(gap.from);
     let to = seconds(gap.to);
@@ -223,7 +224,7 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         time: Some(gap.from.saturating_add(gap.length())),
         key: None,
         explanation: steps,
-        operations: evidence([before, attempt, after].into_iter().flatten().collect()),
+        operations: evidence([before, Some(attempt), after].into_iter().flatten().collect()),
         cycle: vec![],
     }
 }
@@ -280,8 +281,8 @@ impl<'a> Gaps<'a> {
         let limits = &options.gap_max_by_operation;
         let of_kind = || {
             let limit = limits.get(kind).or_else(|| limits.get(operation.f())).copied();
-            let pause = Access::of(kind).may_write().then(|| self.writes_held.clone());
-            GapTracker::new(limit).without(pause.unwrap_or_default())
+            let pause = if Access::of(kind).may_write() { self.writes_held.clone() } else { 0..0 };
+            GapTracker::new(limit).without(pause)
         };
         let by_node =
             operation.node().map(|node| tracker(&mut self.by_node, node, GapTracker::default));
@@ -329,7 +330,8 @@ fn tracker<'a, 'b>(
         all.push((name, new()));
         all.len() - 1
     });
-    &mut all[place].1
+    let (_, tracker) = &mut all[place];
+    tracker
 }
 
 /// Returns the time of the last event.
@@ -348,23 +350,28 @@ struct Recovery {
     asked: bool,
 }
 
+/// Measures the recovery after each fault that ended.
 fn recoveries(history: &History) -> Vec<Recovery> {
     let faults = until_healed(history);
     let operations = history.operations();
     if faults.is_empty() {
         return Vec::new();
     }
+
     // For each position: the first success among the operations from there on.
     let mut first = vec![NEVER; operations.len() + 1];
     for (place, operation) in operations.iter().enumerate().rev() {
         let end = if operation.outcome == Outcome::Ok { operation.completed } else { NEVER };
         first[place] = end.min(first[place + 1]);
     }
+
     let recovery = |fault: FaultReport| {
         let ended = fault.ended?;
         let place = operations.partition_point(|o| history.time(o.invoked as usize) < ended);
-        let success = (first[place] != NEVER).then(|| history.time(first[place] as usize));
-        let after = success.map(|time| time - ended);
+        let after = match first[place] {
+            NEVER => None,
+            success => Some(history.time(success as usize) - ended),
+        };
         Some(Recovery { fault, ended, after, asked: place < operations.len() })
     };
     faults.into_iter().filter_map(recovery).collect()

@@ -25,7 +25,7 @@ pub const NAME: &str = "durable-copies";
 /// upper bytes of their binary forms.
 pub const MARKED: Range<i64> = 66_743_000_000_000..66_743_100_000_000;
 
-/// The check is unknown if more than this share of the writes may be on too few disks.
+/// The check is unknown if more than this fraction of the writes may be on too few disks.
 const UNPROVED_MAX: f64 = 0.1;
 
 /// On how many disks an acknowledged write was at that moment.
@@ -62,9 +62,12 @@ impl CopiesOverTime {
         if disks.seen.is_empty() {
             return Self::default();
         }
-        let (disks, mut writes) = (disks.nodes.len(), disks.writes(history));
-        writes.retain(|write| write.unseen < disks);
-        Self { disks, writes }
+
+        let disk_count = disks.nodes.len();
+        let mut writes = disks.writes(history);
+        // A write that no disk ever shows says nothing about its copies.
+        writes.retain(|write| write.unseen < disk_count);
+        Self { disks: disk_count, writes }
     }
 }
 
@@ -88,6 +91,7 @@ struct Disks<'a> {
 pub fn check(history: &History, expected: u64) -> Report {
     let disks = Disks::of(history);
     let writes = disks.writes(history);
+
     let mut findings = Findings::default();
     let mut by_copies = BTreeMap::new();
     let mut hidden = 0;
@@ -109,6 +113,7 @@ pub fn check(history: &History, expected: u64) -> Report {
             unproved += 1;
         }
     }
+
     let mut doubts = Vec::new();
     if expected > 0 && writes.is_empty() {
         doubts.push("no acknowledged write has a value that can be recognised on disk".to_string());
@@ -118,6 +123,7 @@ pub fn check(history: &History, expected: u64) -> Report {
              or shorten what they write"
         ));
     }
+
     let figures = BTreeMap::from([
         ("copies_expected".to_string(), json!(expected)),
         ("writes".to_string(), json!(writes.len())),
@@ -160,6 +166,7 @@ impl<'a> Disks<'a> {
         nodes.retain(|node| !non_voters.contains(*node));
         nodes.sort_unstable();
         nodes.dedup();
+
         let mut disks = Self { nodes, seen: HashMap::new() };
         for event in history.nemesis() {
             let is_durable = match event.f.as_str() {
@@ -184,11 +191,13 @@ impl<'a> Disks<'a> {
 
     /// Counts the copies of every acknowledged write.
     fn writes(&self, history: &History) -> Vec<WriteCopies> {
-        let copies = |(operation, view): (usize, View<'_>)| {
-            let (durable, unseen) = self.copies(view, written(view)?);
-            Some(WriteCopies { operation, durable, unseen })
-        };
-        history.views().enumerate().filter_map(copies).collect()
+        let mut writes = Vec::new();
+        for (operation, view) in history.views().enumerate() {
+            let Some(number) = written(view) else { continue };
+            let (durable, unseen) = self.copies(view, number);
+            writes.push(WriteCopies { operation, durable, unseen });
+        }
+        writes
     }
 
     /// Counts the disks on which a write was durable when it was acknowledged, and those that never
@@ -206,6 +215,7 @@ impl<'a> Disks<'a> {
         (in_time, self.nodes.len() - seen)
     }
 
+    /// Explains, disk by disk, that a write was acknowledged with too few durable copies.
     fn too_few(&self, write: View<'_>, copies: usize, expected: u64) -> Violation {
         let acknowledged = write.completed_time().unwrap_or(u64::MAX);
         let sightings = written(write).and_then(|number| self.seen.get(&number));
@@ -245,11 +255,11 @@ impl<'a> Disks<'a> {
 fn describe_copies(by_copies: &BTreeMap<usize, usize>, writes: usize, nodes: usize) -> String {
     let writes = counted(writes, "acknowledged write");
     let each = by_copies.iter().map(|(copies, writes)| format!("{writes} on {copies}"));
-    match each.collect::<Vec<_>>().join(", ") {
-        each if each.is_empty() => format!("{writes}, found on none of {}", counted(nodes, "disk")),
-        each => {
-            format!("{writes}; durable on that many of {nodes} disks when acknowledged: {each}")
-        }
+    let each = each.collect::<Vec<_>>().join(", ");
+    if each.is_empty() {
+        format!("{writes}, found on none of {}", counted(nodes, "disk"))
+    } else {
+        format!("{writes}; durable on that many of {nodes} disks when acknowledged: {each}")
     }
 }
 

@@ -99,7 +99,8 @@ fn not_understood(history: &History) -> Option<String> {
 
 /// Returns the times in which a fault can have truncated or corrupted a response on its way.
 fn damaging_spans(history: &History) -> Vec<(u64, u64)> {
-    let [done, ends] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
+    let done = by_fault(history, Stage::Done);
+    let ends = by_fault(history, Stage::End);
     let faults = by_fault(history, Stage::Plan).into_iter().map(|(id, plan)| {
         let lasts =
             plan.f == FaultKind::Restart.start() || plan.value["packets"]["undetected"] == true;

@@ -60,6 +60,7 @@ fn damaged_files(history: &History) -> BTreeMap<String, String> {
     history.nemesis().iter().filter_map(of_fault).collect()
 }
 
+/// Reports whether the faults had an effect and were healed, and the rules fired often enough.
 fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let faults = faults(history);
     let may_miss = may_miss(history, rules);
@@ -72,10 +73,12 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let mut doubts: Vec<_> = vacuous.iter().map(without_effect).collect();
     // A schedule is there to have an effect, but a test may assert that its fault has none.
     let waived = waived(history);
-    if missed.len() == faults.len() && missed.iter().any(|fault| !waived.contains(&*fault.id)) {
+    let all_missed = missed.len() == faults.len();
+    if all_missed && missed.iter().any(|fault| !waived.contains(&*fault.id)) {
         doubts.push("no fault had an effect".into());
     }
     doubts.extend(unclean(history));
+
     let injections = Injections::of(history, &faults);
     let mut affected = Vec::new();
     for rule in rules.iter().filter(|rule| !injections.left_out.contains(&rule.rule)) {
@@ -93,6 +96,7 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
         doubts.extend(operator::remarks(history));
         return not_confirmed(history, doubts);
     }
+
     let mut detail = match faults.len() {
         0 => "no faults were planned".to_string(),
         count => {
@@ -104,10 +108,10 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
         let missed: Vec<_> = missed.iter().map(without_effect).collect();
         detail += &format!("; without effect: {}", listed(missed, ", "));
     }
-    for more in
-        [affected, remarks(history), warnings(history)].into_iter().filter(|more| !more.is_empty())
-    {
-        detail += &format!("; {}", listed(more, "; "));
+    for more in [affected, remarks(history), warnings(history)] {
+        if !more.is_empty() {
+            detail += &format!("; {}", listed(more, "; "));
+        }
     }
     Report::new(NAME, Verdict::Valid, detail)
 }
@@ -119,8 +123,10 @@ fn not_confirmed(history: &History, doubts: Vec<String>) -> Report {
     let lines = history.nemesis().iter().map(FaultLine::of);
     let hook = lines.filter(|it| it.rejected() != Some(true)).find_map(|it| it.failed_hook());
     let Some(hook) = hook else { return Report::new(NAME, Verdict::Unknown, detail) };
-    let [what, node, error] =
-        [hook.what(), hook.node(), hook.error()].map(Option::unwrap_or_default);
+
+    let what = hook.what().unwrap_or_default();
+    let node = hook.node().unwrap_or_default();
+    let error = hook.error().unwrap_or_default();
     let detail = format!("{what} failed for {node} ({error}); {detail}");
     let mut report = Report::new(NAME, Verdict::Unknown, detail);
     report.attachments.failed_hook = Some(what.into());
@@ -225,28 +231,22 @@ impl Injections {
             let Some(rule) = FaultLine::of(event).rule().map(|rule| rule as usize) else {
                 continue;
             };
-            match () {
-                () if Note::EventsSkipped.is(event) => {
-                    let events = FaultLine::of(event).events().unwrap_or_default();
-                    *injections.skipped.entry(rule).or_default() += events;
-                }
-                () if FaultLine::of(event).suspended() == Some(true) => {
-                    *injections.suspended.entry(rule).or_default() += 1;
-                }
-                () if Note::Withheld.is(event) => {
-                    *injections.withheld.entry(rule).or_default() += 1
-                }
-                () if event.fault.as_ref().is_some_and(|id| effective.contains(id)) => {
-                    let occurrence = FaultLine::of(event).occurrence().unwrap_or_default();
-                    injections.affected.entry(rule).or_default().insert(occurrence);
-                }
-                () => {}
+            if Note::EventsSkipped.is(event) {
+                let events = FaultLine::of(event).events().unwrap_or_default();
+                *injections.skipped.entry(rule).or_default() += events;
+            } else if FaultLine::of(event).suspended() == Some(true) {
+                *injections.suspended.entry(rule).or_default() += 1;
+            } else if Note::Withheld.is(event) {
+                *injections.withheld.entry(rule).or_default() += 1;
+            } else if event.fault.as_ref().is_some_and(|id| effective.contains(id)) {
+                let occurrence = FaultLine::of(event).occurrence().unwrap_or_default();
+                injections.affected.entry(rule).or_default().insert(occurrence);
             }
         }
         injections
     }
 
-    /// How often a rule fired, also in words: `every 5s: kill struck 3 of 6 times`.
+    /// Returns how often a rule fired, also in words: "`every 5s: kill` fired 3 of 6 times".
     fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
         let count = self.affected.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
         let mut words = match rule.times {
@@ -323,6 +323,7 @@ fn swarm(history: &History) -> impl Iterator<Item = FaultLine<&Value>> {
     Note::Swarm.lines(history).take(1).map(FaultLine::of)
 }
 
+/// Counts the packets that a fault let through on all links, from the line that ends it.
 fn leaked(end: &Event) -> u64 {
     let links = FaultLine::of(end).links().as_object().into_iter().flat_map(|links| links.values());
     links.filter_map(|link| link["leaked"].as_u64()).sum()

@@ -32,53 +32,52 @@ fn check_by(
         .filter(|view| view.outcome() == Outcome::Ok && view.invoked_time() >= phase.time)
         .collect();
     let read_back = |key: &str, node: Option<&str>| {
-        reads.iter().any(|view| (node.is_none() || view.node() == node) && reveals(*view, key))
+        let is_on_node = |view: &View<'_>| node.is_none() || view.node() == node;
+        reads.iter().any(|view| is_on_node(view) && reveals(*view, key))
     };
+
     // Eventually consistent objects are read on every node.
     let nodes: Vec<_> =
         phase.value["nodes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let missing = keys.iter().flat_map(|key| {
-        if nodes.is_empty() {
-            Vec::from_iter((!read_back(key, None)).then(|| key.clone()))
-        } else {
-            let unread = nodes.iter().filter(|node| !read_back(key, Some(node)));
-            unread.map(|node| format!("{key} on {node}")).collect()
+    let mut missing = Vec::new();
+    for key in keys {
+        if nodes.is_empty() && !read_back(key, None) {
+            missing.push(key.clone());
         }
-    });
-    let missing: Vec<_> = missing.collect();
-    if missing.is_empty() {
-        Report::new(
-            NAME,
-            Verdict::Valid,
-            match keys.len() {
-                1 => "the key was read after the heal".into(),
-                count => format!("all {count} keys were read after the heal"),
-            },
-        )
-    } else {
-        let detail = format!("not read after the heal: {}", missing.join(", "));
-        Report::new(NAME, Verdict::Unknown, detail)
+        for &node in &nodes {
+            if !read_back(key, Some(node)) {
+                missing.push(format!("{key} on {node}"));
+            }
+        }
     }
+    if !missing.is_empty() {
+        let detail = format!("not read after the heal: {}", missing.join(", "));
+        return Report::new(NAME, Verdict::Unknown, detail);
+    }
+
+    let detail = match keys.len() {
+        1 => "the key was read after the heal".to_string(),
+        count => format!("all {count} keys were read after the heal"),
+    };
+    Report::new(NAME, Verdict::Valid, detail)
 }
 
 /// Whether an operation reveals the state of an object. For a queue that is a dequeue that found it
 /// empty, for a stream a poll that found its end, for a lock that it was acquired.
 fn reveals(view: View<'_>, key: &str) -> bool {
+    if view.f() == "txn" {
+        let reads_key =
+            |step: &Value| matches!(step[0].as_str(), Some("r" | "read")) && step[1] == *key;
+        return view.value().as_array().is_some_and(|steps| steps.iter().any(reads_key));
+    }
+    if view.key().is_none_or(|name| name != key) {
+        return false;
+    }
     match view.f() {
-        "txn" => view.value().as_array().is_some_and(|steps| {
-            steps
-                .iter()
-                .any(|step| matches!(step[0].as_str(), Some("r" | "read")) && step[1] == *key)
-        }),
-        f => {
-            view.key().is_some_and(|name| name == key)
-                && match f {
-                    "read" | "contains" | "acquire" | "generate" | "echo" => true,
-                    "dequeue" | "receive" => view.value() == Value::Null,
-                    "poll" => view.value().as_array().is_some_and(Vec::is_empty),
-                    _ => false,
-                }
-        }
+        "read" | "contains" | "acquire" | "generate" | "echo" => true,
+        "dequeue" | "receive" => view.value() == Value::Null,
+        "poll" => view.value().as_array().is_some_and(Vec::is_empty),
+        _ => false,
     }
 }
 

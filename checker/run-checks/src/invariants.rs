@@ -66,7 +66,7 @@ pub struct Totals {
     pub errors: u64,
     /// The last such failure.
     pub error: Option<String>,
-    /// Why the request last failed.
+    /// Why the last request without a usable response failed.
     pub unanswered: Option<String>,
 }
 
@@ -90,6 +90,7 @@ pub fn check(history: &History) -> Option<Report> {
     })
 }
 
+/// Reports the first counterexample of each invariant that no disk loss excuses.
 fn report(
     history: &History,
     found: Vec<Counterexample>,
@@ -105,26 +106,36 @@ fn report(
             violations.push(counterexample.violation());
         }
     }
-    let (verdict, first) = match totals.values().map(|it| it.evaluations as usize).min() {
-        _ if !names.is_empty() => (Verdict::Invalid, format!("violated: {}", names.join(", "))),
-        None | Some(0) => (Verdict::Unknown, "not all were evaluated".into()),
-        Some(least) => {
-            let all = counted(totals.len(), "invariant");
-            let least = counted(least, "sample");
-            let nodes: BTreeSet<_> = totals.values().flat_map(|it| &it.nodes).collect();
-            let nodes = counted(nodes.len(), "node");
-            (Verdict::Valid, format!("{all} held on {nodes}, each in at least {least}"))
-        }
+
+    let (verdict, first) = if names.is_empty() {
+        verdict_without_violations(totals)
+    } else {
+        (Verdict::Invalid, format!("violated: {}", names.join(", ")))
     };
     let gaps = totals.iter().filter_map(|(key, it)| Some(format!("{} {}", name(key), it.gap()?)));
     let excused = excused.iter().map(|it| {
         format!("{} was not checked{} after it lost its data", name(&it.name), it.for_peer())
     });
     let detail = Vec::from_iter([first].into_iter().chain(gaps).chain(excused)).join("; ");
+
     let evaluations: BTreeMap<_, _> =
         totals.iter().map(|(key, it)| (key, it.evaluations)).collect();
     let figures = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
     Report { violations, figures, ..Report::new(NAME, verdict, detail) }
+}
+
+/// Returns the verdict and its reason. A pass needs at least one evaluation of every invariant.
+fn verdict_without_violations(totals: &BTreeMap<String, Totals>) -> (Verdict, String) {
+    let least = totals.values().map(|it| it.evaluations as usize).min().unwrap_or(0);
+    if least == 0 {
+        return (Verdict::Unknown, "not all were evaluated".into());
+    }
+
+    let all = counted(totals.len(), "invariant");
+    let least = counted(least, "sample");
+    let nodes: BTreeSet<_> = totals.values().flat_map(|it| &it.nodes).collect();
+    let nodes = counted(nodes.len(), "node");
+    (Verdict::Valid, format!("{all} held on {nodes}, each in at least {least}"))
 }
 
 impl Totals {
@@ -134,11 +145,16 @@ impl Totals {
             let samples = counted(self.errors as usize, "sample");
             return Some(format!("could not be evaluated for {samples}: {}", printable(error)));
         }
-        let cause = match &self.unanswered {
-            _ if self.evaluations > 0 => return None,
-            _ if self.excluded > 0 => "`when` excluded the samples".into(),
-            Some(error) => format!("the last failed request: {}", printable(error)),
-            None => "no samples could be compared".into(),
+        if self.evaluations > 0 {
+            return None;
+        }
+
+        let cause = if self.excluded > 0 {
+            "`when` excluded the samples".to_string()
+        } else if let Some(error) = &self.unanswered {
+            format!("the last failed request: {}", printable(error))
+        } else {
+            "no samples could be compared".to_string()
         };
         Some(format!("was never evaluated ({cause})"))
     }

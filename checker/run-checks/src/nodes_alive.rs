@@ -44,6 +44,8 @@ pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Con
         let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
         return Report { logged_crashes, ..report };
     }
+
+    // A node that runs but does not serve may only be slow.
     if let Some(start) = late_starts.first() {
         return late_start(start, host);
     }
@@ -51,13 +53,17 @@ pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Con
         NotReady::all(history).partition(|node| excuses.refuses_damaged_files(&node.symptom()));
     if let Some(first) = not_ready.first() {
         let all = Vec::from_iter(not_ready.iter().map(NotReady::describe));
-        return never_ready(all.join("; "), first.wait(), host);
+        return never_ready(all.join("; "), first, host);
     }
+
     let mut detail = all_alive(exits.excused, &damaged);
-    detail.extend(supervised_exits(history, &excuses).map(|exits| format!("; {exits}")));
+    if let Some(allowed) = supervised_exits(history, &excuses) {
+        detail += &format!("; {allowed}");
+    }
     Report::new(NAME, Verdict::Valid, detail)
 }
 
+/// Collects the unexpected exits, each with what is to blame for it.
 fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
     let died = Note::NodeDied.lines(history).map(Symptom::of);
     // The system file expects these exits, but it cannot mean a segmentation fault.
@@ -78,10 +84,15 @@ fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<S
     for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
         *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
     }
-    let words =
-        |((node, status), count)| format!("{} of {node} ({status})", counted(count, "exit"));
-    let all = Vec::from_iter(counts.into_iter().map(words)).join(", ");
-    (!all.is_empty()).then(|| format!("`restart` allowed {all}"))
+    if counts.is_empty() {
+        return None;
+    }
+
+    let mut words = Vec::new();
+    for ((node, status), count) in counts {
+        words.push(format!("{} of {node} ({status})", counted(count, "exit")));
+    }
+    Some(format!("`restart` allowed {}", words.join(", ")))
 }
 
 /// Returns the starts that failed, and those that were only late.
@@ -107,7 +118,8 @@ fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Sympt
 
 /// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it, or
 /// the next version may have changed it.
-fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
+fn may_fail(start: &FailedStart<'_>) -> bool {
+    let FailedStart { end, line, symptom } = start;
     let has_other_data = end.f == FaultKind::Upgrade.stop()
         || line.aside().is_some()
         || line.refused_damaged_data().is_some();
@@ -131,13 +143,16 @@ fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
 }
 
 /// The report on nodes that the harness awaited in vain, and that may only be slow.
-fn never_ready(late: String, (from, to): (u64, u64), host: &Host) -> Report {
-    match host.excuse_outage(from, to, (to - from) / 2) {
+fn never_ready(late: String, first: &NotReady<'_>, host: &Host) -> Report {
+    let (from, to) = first.wait();
+    let half_of_wait = (to - from) / 2;
+    match host.excuse_outage(from, to, half_of_wait) {
         None => Report::new(NAME, Verdict::Unknown, late),
         Some(excuse) => excuse.report(NAME, &late),
     }
 }
 
+/// Describes a pass, with the exits and refused starts that a fault explains.
 fn all_alive(explained: usize, damaged: &[NotReady<'_>]) -> String {
     let mut detail = "no node terminated unexpectedly".to_string();
     if explained > 0 {
@@ -170,16 +185,23 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     signature.extend(message.map(String::from));
     let detail = evidence.crash_detail().map(|detail| format!("{BEFORE_DETAIL}{detail}"));
     let detail = detail.unwrap_or_default();
+
     // The status has the exit code already, but only the number of a signal.
     let repeats_status = end.is_some_and(|end| end.signal().is_none());
-    let summary = match signature[usize::from(repeats_status)..].join(", ") {
-        headline if headline.is_empty() => format!("{node} {what} ({status}){detail}"),
-        headline => format!("{node} {what} ({status}): {headline}{detail}"),
+    let headline = signature[usize::from(repeats_status)..].join(", ");
+    let summary = if headline.is_empty() {
+        format!("{node} {what} ({status}){detail}")
+    } else {
+        format!("{node} {what} ({status}): {headline}{detail}")
     };
-    let fingerprint = match signature.join(", ") {
-        signature if signature.is_empty() => fingerprint!("{node} {what}"),
-        signature => fingerprint!("{node} {what}").with_signature(&(signature + &detail)),
+
+    let signature = signature.join(", ");
+    let fingerprint = if signature.is_empty() {
+        fingerprint!("{node} {what}")
+    } else {
+        fingerprint!("{node} {what}").with_signature(&(signature + &detail))
     };
+
     let (title, log) = match evidence.crash() {
         Some(crash) => ("Its log, from the error on:", crash.log()),
         None => ("Its log ends with:", evidence.log()),

@@ -192,9 +192,12 @@ fn stalls<'a>(
     stalls.shared_sort_by_key(|stall| (Reverse(stall.length()), stall.from));
     let mut reported: Vec<(u64, u64)> = Vec::new();
     stalls.retain(|stall| {
+        if stall.length() <= within {
+            return true;
+        }
         let is_new = !reported.iter().any(|(from, to)| stall.from < *to && *from < stall.to);
-        let is_kept = stall.length() <= within || is_new && asked.all(periods, stall);
-        if is_kept && stall.length() > within {
+        let is_kept = is_new && asked.all(periods, stall);
+        if is_kept {
             reported.push((stall.from, stall.to));
         }
         is_kept

@@ -186,7 +186,8 @@ impl<'a> Wait<'a> {
     }
 
     fn evaluate(&self, history: &History, within: Duration, host: &Host) -> Report {
-        if self.asked.is_none() || self.served.is_some() && self.length() <= within {
+        let is_served_in_time = self.served.is_some() && self.length() <= within;
+        if self.asked.is_none() || is_served_in_time {
             return Report::new(NAME, Verdict::Valid, "");
         }
         self.excused(history, within, host).unwrap_or_else(|| self.violation(history, within))

@@ -30,12 +30,15 @@ pub fn check_files(history: &History, missing: Vec<String>) -> Report {
     if history.phase("end").is_none() {
         return unfinished("the harness did not finish it");
     }
+
+    let noted = Note::Problem.lines(history).filter_map(|event| FaultLine::of(event).what());
+    let mut problems: Vec<_> = noted.map(str::to_string).collect();
     // Clients finish their operations, so the recorder lost the completion.
     let open = history.views().filter(|operation| operation.outcome() == Outcome::Open).count();
-    let lost = (open > 0).then(|| format!("{} without completion", counted(open, "operation")));
-    let noted = Note::Problem.lines(history);
-    let noted = noted.filter_map(|event| FaultLine::of(event).what()).map(str::to_string);
-    let mut problems: Vec<_> = noted.chain(lost).chain(missing).collect();
+    if open > 0 {
+        problems.push(format!("{} without completion", counted(open, "operation")));
+    }
+    problems.extend(missing);
     if history.phase("drive").is_none() && problems.is_empty() {
         problems.push("no leader was elected, so no client began".to_string());
     }

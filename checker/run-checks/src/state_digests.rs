@@ -66,10 +66,13 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     let mut findings = Findings::default();
     let (mut digests, mut doubts) = collect(history, traces);
     let touched = kept_behind(history, &digests);
-    digests.retain(|digest| digest.applied.is_some() || had_time && !touched.contains(digest.node));
+    let must_be_current = |node: &str| had_time && !touched.contains(node);
+    digests.retain(|digest| digest.applied.is_some() || must_be_current(digest.node));
     // A node that is not ready lags. `nodes-alive` keeps the run from passing.
     let lagging: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
     digests.retain(|digest| digest.applied.is_some() || !lagging.contains(digest.node));
+
+    // Compare the samples from during the run, and then the last digests.
     let samples = samples(history);
     let differences = Differences::among(&Vec::from_iter(&samples));
     for [first, other] in differences.confirmed.values() {
@@ -82,6 +85,8 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
             findings.add("unequal", || unequal(first, other));
         }
     }
+
+    // A pass needs at least one comparison between two nodes.
     let nodes: BTreeSet<_> = digests.iter().map(|digest| digest.node).collect();
     let compared = compared(&groups);
     let alone: Vec<_> = nodes.difference(&compared).copied().collect();
@@ -90,6 +95,8 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     } else if compared.is_empty() {
         doubts.push(nothing_compared(&nodes));
     }
+
+    // Say what was compared, and what was left out.
     let mut scope = format!(
         "{} of {}, {} compared",
         counted(digests.len(), "digest"),
@@ -121,6 +128,7 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     if !lagging.is_empty() {
         scope += &format!("; not ready: {}", Vec::from_iter(lagging).join(", "));
     }
+
     let figures = BTreeMap::from([
         ("digests".to_string(), json!(digests.len())),
         ("nodes".to_string(), json!(nodes)),
@@ -203,8 +211,12 @@ fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
         // The nodes may replicate through it, so any of them may be behind.
         let last: Vec<_> = digests.iter().filter(|digest| digest.applied.is_none()).collect();
         let differ = last.iter().any(|digest| digest.digest != last[0].digest);
-        return last.iter().filter(|_| differ).map(|digest| digest.node.to_string()).collect();
+        if !differ {
+            return BTreeSet::new();
+        }
+        return last.iter().map(|digest| digest.node.to_string()).collect();
     }
+
     let is_touched = |digest: &&Digest<'_>| {
         !majority.iter().any(|node| node == digest.node)
             && !active.is_untouched_non_voter(digest.node, &majority)

@@ -21,24 +21,30 @@ impl Writes<'_> {
             Some(object) => !object.specification.is_reader(f),
             None => Access::of(f).is_write(),
         });
-        let is_write =
-            |operation: &&Operation| match steps(self.history.values(), operation.value).next() {
-                Some(_) if self.object.is_none() => steps(self.history.values(), operation.value)
-                    .any(|(f, _)| Access::of(f).is_write()),
-                _ => changes[operation.function as usize],
-            };
+        let is_write = |operation: &&Operation| {
+            let mut steps = steps(self.history.values(), operation.value).peekable();
+            let is_transaction = steps.peek().is_some() && self.object.is_none();
+            if is_transaction {
+                steps.any(|(f, _)| Access::of(f).is_write())
+            } else {
+                changes[operation.function as usize]
+            }
+        };
         let recorded =
             self.history.views().filter(|view| !view.is_initial()).map(|view| view.operation());
         let writes = recorded.clone().filter(is_write);
         if writes.clone().any(|write| write.outcome == Outcome::Ok) {
             return None;
         }
+
+        // A write of unknown outcome took effect if a read shows a change.
         let may_have_written = writes.clone().any(|write| write.outcome != Outcome::Fail);
         let mut reads = recorded.filter(|operation| operation.outcome == Outcome::Ok).peekable();
         let first = reads.peek().copied();
         let is_seen =
             may_have_written && reads.any(|read| self.shows_a_change(read, first.unwrap_or(read)));
-        Some(writes.count()).filter(|count| *count > 0 && !is_seen)
+        let count = writes.count();
+        if count == 0 || is_seen { None } else { Some(count) }
     }
 
     /// Whether a read returned something that its object did not begin with.
@@ -49,8 +55,8 @@ impl Writes<'_> {
                 self.history.operations().partition_point(|other| other.invoked < read.invoked);
             let view = self.history.view(place);
             let recorded = self.history.recorded()[place];
-            let [argument, result] =
-                [recorded.argument, recorded.response].map(|id| values.json(id));
+            let argument = values.json(recorded.argument);
+            let result = values.json(recorded.response);
             let call =
                 Call { f: view.f(), argument: &argument, result: Some(&result), is_refused: false };
             return specification
@@ -60,11 +66,15 @@ impl Writes<'_> {
         if self.model == Model::Bank && self.initial.is_empty() {
             return !values.same(read.value, first.value);
         }
+
         let is_initial = |value: &Value| {
             self.initial.all.iter().chain(self.initial.keys.values()).any(|state| state == value)
         };
         let is_new = |result| {
-            !self.is_empty(result) && (self.initial.is_empty() || !is_initial(&values.json(result)))
+            if self.is_empty(result) {
+                return false;
+            }
+            self.initial.is_empty() || !is_initial(&values.json(result))
         };
         let mut results = steps(values, read.value).map(|(_, result)| result).peekable();
         if results.peek().is_some() { results.any(is_new) } else { is_new(read.value) }
@@ -91,6 +101,8 @@ fn steps(values: &Values, value: ValueId) -> impl Iterator<Item = (&str, ValueId
         let f = values
             .as_text(*f)
             .filter(|f| Access::of(f).is_write() || matches!(*f, "r" | "read" | "poll"))?;
-        Some((f, rest.get(usize::from(f != "poll")).copied().unwrap_or_default()))
+        // Every step but a poll has a key before its value.
+        let value = if f == "poll" { rest.first() } else { rest.get(1) };
+        Some((f, value.copied().unwrap_or_default()))
     })
 }

@@ -26,7 +26,11 @@ pub(super) fn distinct_errors<'a>(
     groups.shared_sort_by_key(|(count, _)| Reverse(*count));
     let others = groups.len().saturating_sub(count_max);
     let listed = groups.iter().take(count_max).map(|(count, error)| format!("{count} × {error}"));
-    listed.chain((others > 0).then(|| counted(others, "other error"))).collect()
+    let mut lines: Vec<_> = listed.collect();
+    if others > 0 {
+        lines.push(counted(others, "other error"));
+    }
+    lines
 }
 
 /// Returns the error of an execution, or else the last line of its output.

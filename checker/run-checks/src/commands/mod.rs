@@ -112,13 +112,16 @@ impl<'a> Suite<'a> {
         let heal = history.phase("heal").map(|line| line.time);
         let executions = Execution::all(history)?;
         let worked = |it: &&Execution| it.end == End::Ok || it.has_ok_output || !it.held.is_empty();
+        let (_, outline) = read(history, Outline::F)?.pop().unwrap_or_default();
+        let assertions = read(history, Assertion::F)?;
+        let (_, serving) = read(history, Serving::F)?.pop().unwrap_or_default();
         Ok(Self {
             history,
-            outline: read(history, Outline::F)?.pop().unwrap_or_default().1,
+            outline,
             working: executions.iter().filter(worked).map(|it| it.command.clone()).collect(),
             executions,
-            assertions: read(history, Assertion::F)?,
-            serving: read(history, Serving::F)?.pop().unwrap_or_default().1,
+            assertions,
+            serving,
             controls: read(history, CONTROL)?.into_iter().map(|(_, control)| control).collect(),
             no_control: read(history, NO_CONTROL)?,
             recorded_reasons: read(history, DOUBT)?,
@@ -240,7 +243,8 @@ impl<'a> Suite<'a> {
     /// Whether `ok_output` stands in for the control, with a warning: none could run, or the run
     /// has no faults and so claims nothing about them.
     fn trusts_output(&self) -> bool {
-        self.outline.has_ok_output && (!self.no_control.is_empty() || self.first_fault.is_none())
+        let may_lack_control = !self.no_control.is_empty() || self.first_fault.is_none();
+        self.outline.has_ok_output && may_lack_control
     }
 
     fn work(&self) -> Option<Work<'_>> {
@@ -350,7 +354,8 @@ fn unreached(reached: &BTreeMap<&str, bool>, counts: impl Fn(&str) -> bool) -> O
     let mut open = reached.iter().filter(|(message, is_reached)| !**is_reached && counts(message));
     let names: Vec<_> = open.by_ref().take(NAMED_MAX).map(|(message, _)| quoted(message)).collect();
     match open.count() {
-        0 => (!names.is_empty()).then(|| names.join(", ")),
+        0 if names.is_empty() => None,
+        0 => Some(names.join(", ")),
         more => Some(format!("{} and {more} more", names.join(", "))),
     }
 }

@@ -54,7 +54,7 @@ impl Suite<'_> {
     /// Names the permanent outage, if an execution began after the heal.
     fn outage_during(&self, execution: &Execution) -> Option<String> {
         let (heal, why) = self.outage.as_ref()?;
-        (execution.began >= *heal).then(|| why.clone())
+        if execution.began < *heal { None } else { Some(why.clone()) }
     }
 
     /// Names what the harness refused to the node of an execution, or to a node that died.

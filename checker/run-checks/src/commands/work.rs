@@ -64,7 +64,8 @@ impl Work<'_> {
     fn may_have_succeeded(&self, control: &Execution) -> bool {
         // A singleton has no time limit, so its control might still have exited with 0.
         let was_stopped_early = self.outline.is_singleton && control.end == End::TimedOut;
-        self.outline.is_success(control) || (was_stopped_early && !self.outline.has_ok_output)
+        let might_succeed = was_stopped_early && !self.outline.has_ok_output;
+        self.outline.is_success(control) || might_succeed
     }
 
     /// Whether an execution did something that the controls did not. `succeeded` has their
@@ -137,10 +138,13 @@ impl Work<'_> {
         let all = Vec::from_iter(self.repeated().filter(|it| it.command == command));
         // A suite has only one `ok_output`, which need not apply to each of its commands.
         let must_match = all.iter().any(|it| it.has_ok_output);
-        let is_success =
-            |it: &Execution| self.outline.is_success(it) || (!must_match && it.end == End::Ok);
+        let is_success = |it: &Execution| {
+            let exit_suffices = !must_match && it.end == End::Ok;
+            self.outline.is_success(it) || exit_suffices
+        };
         let successes = all.iter().filter(|it| self.is_after_heal(it) && is_success(it));
         let served = BTreeSet::from_iter(successes.map(|it| &it.target));
+
         let mut attempts = all.iter().rev().filter(|it| !self.was_killed_for_final(it));
         if served.is_empty() {
             let last = describe(attempts.next()?);

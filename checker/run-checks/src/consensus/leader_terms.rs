@@ -66,8 +66,11 @@ impl<'a> Claim<'a> {
 fn violation(earlier: Claim<'_>, later: Claim<'_>) -> Violation {
     let time = later.line.time;
     let node = name(later.node);
-    let restart = (earlier.node != later.node)
-        .then(|| format!("{node} started after that, so its voters had forgotten that term."));
+    let restart = if earlier.node == later.node {
+        None
+    } else {
+        Some(format!("{node} started after that, so its voters had forgotten that term."))
+    };
     Violation {
         fingerprint: fingerprint!("the term decreased"),
         summary: format!(

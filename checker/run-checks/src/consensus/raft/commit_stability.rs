@@ -95,7 +95,10 @@ impl<'a> Commits<'a> {
                 }
                 self.missing = self.missing.filter(|(missing, _)| *missing > at.index);
                 let (index, earlier) = before?;
-                (index >= at.index).then(|| regressed(index, earlier, at.index, place))
+                if at.index > index {
+                    return None;
+                }
+                Some(regressed(index, earlier, at.index, place))
             }
             _ => None,
         }
@@ -103,7 +106,7 @@ impl<'a> Commits<'a> {
 
     /// Counts commits that are still missing like all others: another start must explain them anew.
     fn remember_missing(&mut self) {
-        let index = |commit: &(u64, Place<'_>)| commit.0;
+        let index = |(index, _): &(u64, Place<'_>)| *index;
         self.highest = self.highest.into_iter().chain(self.missing.take()).max_by_key(index);
     }
 

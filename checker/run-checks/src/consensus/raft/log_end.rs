@@ -38,11 +38,11 @@ impl LogEnd {
     /// more up to date, and then higher indexes (5.4.1), so these pairs can be compared. The term
     /// is unknown after a truncation to entries that the trace does not show.
     pub(super) fn last(&self) -> Option<(u64, u64)> {
-        match self.terms.last() {
-            _ if self.last_index == 0 => Some((0, 0)),
-            Some((term, _)) => Some((*term, self.last_index)),
-            None => None,
+        if self.last_index == 0 {
+            return Some((0, 0));
         }
+        let (term, _) = self.terms.last()?;
+        Some((*term, self.last_index))
     }
 
     fn truncate(&mut self, from: u64) {

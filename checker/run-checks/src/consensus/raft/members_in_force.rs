@@ -109,7 +109,8 @@ impl<'a> Changes<'a> {
     /// The change that another trace shows for an entry.
     fn of(&self, at: Position, place: Place<'a>) -> Option<Configuration<'a>> {
         let (configuration, first) = self.by_entry.get(&(at.index, at.hash))?;
-        (!std::ptr::eq(first.trace, place.trace)).then(|| configuration.clone())
+        let is_same_trace = std::ptr::eq(first.trace, place.trace);
+        if is_same_trace { None } else { Some(configuration.clone()) }
     }
 }
 
@@ -177,7 +178,9 @@ fn not_active(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Viola
     let [voters, outgoing, learners] = members.each_ref().map(list);
     let mut description = voters;
     for (what, ids) in [("from", outgoing), ("with learners", learners)] {
-        description += &(if ids.is_empty() { String::new() } else { format!(" {what} {ids}") });
+        if !ids.is_empty() {
+            description += &format!(" {what} {ids}");
+        }
     }
     violation(
         fingerprint!("{} does not use the members {description}, though it {why}", place.who()),

@@ -47,28 +47,30 @@ pub fn check(traces: &[Trace]) -> Report {
                 Event::BecameFollower { .. } | Event::BecameCandidate => leader = None,
                 Event::Committed { at } | Event::Installed { at, .. } => {
                     committed = at.index;
-                    let found = leader.as_mut().and_then(|leader| match duty.is_over() {
-                        true => leader.commits_without_vote(place, committed),
-                        false if voters.are_joint() => leader.commits_jointly(place, committed),
-                        false => None,
-                    });
-                    if found.is_some() {
-                        leader = None; // Its later commits tell nothing new.
+                    let Some(current) = &mut leader else { continue };
+                    let found = if duty.is_over() {
+                        current.commits_without_vote(place, committed)
+                    } else if voters.are_joint() {
+                        current.commits_jointly(place, committed)
+                    } else {
+                        None
+                    };
+                    if let Some(found) = found {
+                        violations.push(found);
+                        leader = None; // Its later commits show nothing new.
                     }
-                    violations.extend(found);
                 }
                 Event::Appended { at } => {
-                    if let Some(leader) = &mut leader {
-                        leader.log_ends = at.index;
-                    }
-                    let (Some(new), Some(leader)) = (place.configures(), &mut leader) else {
-                        continue;
-                    };
+                    let Some(leader) = &mut leader else { continue };
+                    leader.log_ends = at.index;
+                    let Some(new) = place.configures() else { continue };
+
                     checked += 1;
                     let mut after = voters;
                     after.follow(new);
-                    let wrong = leader.wrong(committed, voters, after);
-                    violations.extend(wrong.map(|wrong| broken(leader.elected, place, &wrong)));
+                    if let Some(wrong) = leader.wrong(committed, voters, after) {
+                        violations.push(broken(leader.elected, place, &wrong));
+                    }
                     leader.changed_at = at.index;
                     leader.joint = None;
                 }
@@ -97,10 +99,14 @@ struct Leader<'a> {
 
 impl<'a> Leader<'a> {
     fn new(elected: Place<'a>, last_index: u64) -> Self {
-        let changed_at = 0;
-        let joint = None;
-        let lost_vote = None;
-        Self { elected, last_index, log_ends: last_index, changed_at, joint, lost_vote }
+        Self {
+            elected,
+            last_index,
+            log_ends: last_index,
+            changed_at: 0,
+            joint: None,
+            lost_vote: None,
+        }
     }
 
     /// Records a commit during a joint configuration. Returns a violation if that is committed and
@@ -110,14 +116,20 @@ impl<'a> Leader<'a> {
             return None;
         }
         let (joint, log_ended) = *self.joint.get_or_insert((commit, self.log_ends));
-        (index > log_ended + UNFINISHED_MAX).then(|| unfinished(joint, commit))
+        if index <= log_ended + UNFINISHED_MAX {
+            return None;
+        }
+        Some(unfinished(joint, commit))
     }
 
     /// Records a commit of a leader that is no longer a voter. Returns a violation if the entry was
     /// appended after the loss of the vote was committed.
     fn commits_without_vote(&mut self, commit: Place<'a>, index: u64) -> Option<Violation> {
         let (lost, log_ended) = *self.lost_vote.get_or_insert((commit, self.log_ends));
-        (index > log_ended).then(|| still_leads(lost, commit))
+        if index <= log_ended {
+            return None;
+        }
+        Some(still_leads(lost, commit))
     }
 
     /// Says what is wrong with a change at this moment, if something is.
@@ -138,13 +150,20 @@ impl<'a> Leader<'a> {
 impl Voters<'_> {
     /// Whether one step of a change may lead from these voters to others.
     fn may_become(self, after: Self) -> bool {
-        let [old, old_outgoing] = [self.voters, self.outgoing].map(BTreeSet::from_iter);
-        let [new, outgoing] = [after.voters, after.outgoing].map(BTreeSet::from_iter);
-        match (old_outgoing.is_empty(), outgoing.is_empty()) {
-            (true, true) => old.symmetric_difference(&new).count() <= 1,
-            (true, false) => outgoing == old,
-            (false, true) => new == old,
-            (false, false) => (new, outgoing) == (old, old_outgoing),
+        let old = BTreeSet::from_iter(self.voters);
+        let old_outgoing = BTreeSet::from_iter(self.outgoing);
+        let new = BTreeSet::from_iter(after.voters);
+        let outgoing = BTreeSet::from_iter(after.outgoing);
+
+        let was_joint = !old_outgoing.is_empty();
+        let is_joint = !outgoing.is_empty();
+        match (was_joint, is_joint) {
+            // Without a joint configuration, only one voter may join or leave.
+            (false, false) => old.symmetric_difference(&new).count() <= 1,
+            // A joint configuration begins with the old voters, and ends with the new ones.
+            (false, true) => outgoing == old,
+            (true, false) => new == old,
+            (true, true) => new == old && outgoing == old_outgoing,
         }
     }
 }

@@ -36,6 +36,7 @@ struct Votes<'a> {
 }
 
 impl<'a> Votes<'a> {
+    /// Follows one line of the node's traces, and returns the violation that it shows.
     fn follow(&mut self, place: Place<'a>) -> Option<Violation> {
         let term = place.line().term;
         self.repair.follow(&place.line().event);
@@ -45,7 +46,10 @@ impl<'a> Votes<'a> {
             }
             Event::VoteGranted { candidate } => {
                 let (earlier, given) = *self.given.entry(term).or_insert((candidate, place));
-                (earlier != candidate).then(|| twice(earlier, given, candidate, place))
+                if earlier == candidate {
+                    return None;
+                }
+                Some(twice(earlier, given, candidate, place))
             }
             // What the disk says now keeps the node from a second vote.
             Event::Restarted { vote, repairing: Some(_), .. } => {
@@ -53,14 +57,17 @@ impl<'a> Votes<'a> {
                 None
             }
             // The vote was on disk before the trace reported it.
-            Event::Restarted { vote, .. } => match (self.given.get(&term), vote) {
-                (Some((earlier, given)), vote) => (vote.as_deref() != Some(*earlier))
-                    .then(|| forgotten(earlier, *given, vote.as_deref(), place)),
-                (None, vote) => {
-                    self.given.extend(vote.as_deref().map(|vote| (term, (vote, place))));
-                    None
+            Event::Restarted { vote, .. } => {
+                let vote = vote.as_deref();
+                let Some(&(earlier, given)) = self.given.get(&term) else {
+                    self.given.extend(vote.map(|vote| (term, (vote, place))));
+                    return None;
+                };
+                if vote == Some(earlier) {
+                    return None;
                 }
-            },
+                Some(forgotten(earlier, given, vote, place))
+            }
             _ => None,
         }
     }

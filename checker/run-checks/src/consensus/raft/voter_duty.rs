@@ -50,11 +50,11 @@ impl VoterDuty {
             Event::Restarted { last_index, .. } => self.last_index = *last_index,
             Event::Configured { voters, outgoing, .. } => {
                 let votes = voters.contains(&trace.node) || outgoing.contains(&trace.node);
-                self.duty = match self.duty {
-                    _ if votes => Duty::Bound,
-                    Duty::Bound => Duty::UntilCommitted(self.last_index),
-                    other => other,
-                };
+                if votes {
+                    self.duty = Duty::Bound;
+                } else if matches!(self.duty, Duty::Bound) {
+                    self.duty = Duty::UntilCommitted(self.last_index);
+                }
             }
             // Candidates ask only nodes that vote by their configuration.
             Event::VoteGranted { .. } => self.duty = Duty::Bound,

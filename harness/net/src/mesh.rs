@@ -51,7 +51,7 @@ impl<T: Clone> Mesh<T> {
         let (from, to) = link;
         let link = &mut self.links[from * self.ends.len() + to];
         if link.is_idle() {
-            link.pass_unchecked(1);
+            link.pass_uninspected(1);
             return Ok(Arrival::WHOLE);
         }
         let passage = link.offer(item, now, || content.clone())?;
@@ -79,8 +79,10 @@ impl<T: Clone> Mesh<T> {
 
     /// Returns when the next delayed item is due.
     pub fn next_due(&self) -> Option<Duration> {
-        let links = self.links.iter().filter(|_| self.is_disturbed);
-        links.filter_map(Link::next_due).min()
+        if !self.is_disturbed {
+            return None;
+        }
+        self.links.iter().filter_map(Link::next_due).min()
     }
 
     pub fn begin(&mut self, fault: &str, rules: &[(LinkName, Rule)], now: Duration) {

@@ -120,6 +120,7 @@ impl Fault {
         self.concern == Concern::default() && self.stops(now)
     }
 
+    /// Whether the fault is a cut that is down now.
     fn stops(&self, now: Duration) -> bool {
         match &self.rule {
             Rule::Cut { flapping, .. } => flapping.is_none_or(|flapping| {
@@ -129,6 +130,7 @@ impl Fault {
         }
     }
 
+    /// Whether the item has the port and the class that the fault is for.
     fn selects(&self, item: Item) -> bool {
         let has_port = match self.rule {
             Rule::Impair(Impairment { port: Some(port), .. }) => {
@@ -165,8 +167,8 @@ impl Fault {
         *self.tally.by_class.entry(item.class).or_default() += 1;
     }
 
-    /// Decides about an item that has waited. Returns `None` if the fault has already checked the
-    /// item and does not block it now.
+    /// Decides about an item that has waited. Returns `None` if the fault has already decided on
+    /// the item and does not block it now.
     pub(super) fn decide_late(
         &mut self,
         item: Item,
@@ -178,7 +180,7 @@ impl Fault {
         }
         // An item that was not the nth when it arrived is not the nth later.
         let includes = self.concern.nth.is_none() && self.selects(item);
-        (includes && self.stops(now)).then(|| self.cut(now))
+        if includes && self.stops(now) { Some(self.cut(now)) } else { None }
     }
 
     /// Decides what a partition does to an item.
@@ -236,6 +238,7 @@ impl Fault {
     }
 }
 
+/// Decides what an impairment does to an item: loss, delay, duplication, corruption and rate limit.
 fn impair(
     impairment: &Impairment,
     streams: &mut RandomStreams,
@@ -257,13 +260,16 @@ fn impair(
     {
         late += reorder.by;
     }
-    let duplicate = *duplicate > 0.0 && streams.duplicate.chance(*duplicate) && !item.single;
-    let copy = duplicate.then_some(impairment.copies_behind);
+    let draws_copy = *duplicate > 0.0 && streams.duplicate.chance(*duplicate);
+    let copy = if draws_copy && !item.single { Some(impairment.copies_behind) } else { None };
     let flipped = *corrupt > 0.0 && streams.corrupt.chance(*corrupt);
-    let bits = if impairment.undetected { item.data } else { item.bytes } as u64 * 8;
-    let flipped_bit = (flipped && bits > 0).then(|| streams.bit.below(bits) as usize);
+    let corruptible_bytes = if impairment.undetected { item.data } else { item.bytes };
+    let bits = corruptible_bytes as u64 * 8;
+    let flipped_bit =
+        if flipped && bits > 0 { Some(streams.bit.below(bits) as usize) } else { None };
 
-    if lost || mtu.is_some_and(|mtu| item.bytes > mtu) {
+    let is_too_large = mtu.is_some_and(|mtu| item.bytes > mtu);
+    if lost || is_too_large {
         return Decision::Lose;
     }
     let mut change = Change { late, copy, flipped_bit, busy_until: None };
@@ -282,6 +288,7 @@ fn impair(
     Decision::Change(change)
 }
 
+/// Returns the ECN bits of an item after a fault. An item without ECN cannot report congestion.
 fn remark(mark: EcnMark, ecn: u8) -> u8 {
     match (mark, ecn) {
         (EcnMark::Bleach, _) => 0,

@@ -32,7 +32,10 @@ impl<V: Copy> CorrelatedRandom<V> {
     fn draw(&mut self, fresh: impl FnOnce(&mut Random) -> V) -> V {
         let again = self.random.chance(self.correlation);
         let fresh = fresh(&mut self.random);
-        let value = self.last.filter(|_| again).unwrap_or(fresh);
+        let value = match self.last {
+            Some(last) if again => last,
+            _ => fresh,
+        };
         self.last = Some(value);
         value
     }

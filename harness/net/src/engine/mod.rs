@@ -79,7 +79,7 @@ pub(crate) struct Passage {
 struct Waiting<T> {
     passage: Passage,
     item: Item,
-    /// Faults with this number or a higher one have not checked the item yet.
+    /// Faults with this number or a higher one have not decided on the item yet.
     decided_until: u64,
     /// The numbers of the cuts that hold it.
     held_by: Vec<u64>,
@@ -171,8 +171,8 @@ impl<T> Link<T> {
         fault.map(|fault| fault.tally.counters).unwrap_or_default()
     }
 
-    /// Whether items may pass without being checked. That needs no active fault and no delayed item
-    /// that must go first.
+    /// Whether items may pass uninspected. That needs no active fault, and no delayed item that
+    /// must go first.
     pub(crate) fn is_idle(&self) -> bool {
         self.faults.is_empty() && self.late.is_empty()
     }
@@ -190,9 +190,9 @@ impl<T> Link<T> {
         }
     }
 
-    /// Counts items that were passed on without being checked. This is correct on an idle link
-    /// only. Any active fault counts them as leaked.
-    pub(crate) fn pass_unchecked(&mut self, count: u64) {
+    /// Counts items that were passed on uninspected. This is correct on an idle link only. Any
+    /// active fault counts them as leaked.
+    pub(crate) fn pass_uninspected(&mut self, count: u64) {
         if count == 0 {
             return;
         }
@@ -236,7 +236,7 @@ impl<T> Link<T> {
             arrival,
             late_by: Vec::new(),
         };
-        let Outcome { late, held_by, copies } = self.carry_out(decisions, item, &mut passage);
+        let Outcome { late, held_by, copies } = self.apply_decisions(decisions, item, &mut passage);
         if is_lost {
             return Err(Gone::Lost);
         }
@@ -263,7 +263,7 @@ impl<T> Link<T> {
     }
 
     /// Applies the decisions of all faults to an item, and counts their effects.
-    fn carry_out(
+    fn apply_decisions(
         &mut self,
         decisions: Vec<Decision>,
         item: Item,

@@ -73,11 +73,15 @@ impl Journal {
         }
         let arrived = state.arrived.get_mut(link).expect("it was just inserted");
         *arrived.entry(*kind).or_default() += 1;
-        if let Some(term) = term.filter(|_| kind.is_of_leader())
-            && state.leaders.insert((term, link.0.clone()))
+        if kind.is_of_leader()
+            && let Some(term) = *term
         {
-            let line = Line::nemesis("wire-leader", json!({ "term": term }));
-            self.recorder.record(Line { node: Some(link.0.clone()), ..line });
+            let (sender, _) = link;
+            let is_new = state.leaders.insert((term, sender.clone()));
+            if is_new {
+                let line = Line::nemesis("wire-leader", json!({ "term": term }));
+                self.recorder.record(Line { node: Some(sender.clone()), ..line });
+            }
         }
         state.write(now, link, message, sent, fate);
     }
@@ -123,7 +127,10 @@ impl State {
     ) {
         let (from, to) = link;
         self.lines += 1;
-        let Some(file) = self.file.as_mut().filter(|_| self.lines <= LINES_MAX) else { return };
+        if self.lines > LINES_MAX {
+            return;
+        }
+        let Some(file) = &mut self.file else { return };
         let line = MessageLine {
             time: now.as_nanos() as u64,
             sent: sent.map(|sent| sent.as_nanos() as u64),

@@ -157,11 +157,11 @@ fn rule(messages: &Messages) -> Rule {
     let distribution = Distribution::Uniform;
     let reorder = Reorder { share: *reorder, by: messages.behind() };
     Rule::Impair(Impairment {
-        loss: (*drop > 0.0).then_some(Loss::Share(*drop)),
+        loss: if *drop > 0.0 { Some(Loss::Share(*drop)) } else { None },
         delay: is_late.then_some(Delay { base: *delay, jitter: *jitter, distribution }),
         duplicate: *duplicate,
         copies_behind: messages.behind(),
-        reorder: (reorder.share > 0.0).then_some(reorder),
+        reorder: if reorder.share > 0.0 { Some(reorder) } else { None },
         ..Impairment::default()
     })
 }

@@ -143,13 +143,13 @@ impl Port {
             destination: to,
             ecn: EcnCodepoint::from_bits(ecn),
             contents: bytes,
-            segment_size: (bytes.len() > stride).then_some(stride),
+            segment_size: if bytes.len() > stride { Some(stride) } else { None },
             src_ip: None,
         };
         self.state.try_send((&self.socket).into(), &transmit).is_ok()
     }
 
-    /// Makes the kernel answer datagrams to this port as if the port were closed. The socket is
+    /// Makes the kernel reject datagrams to this port as if the port were closed. The socket is
     /// connected to itself, so datagrams from other sources have no receiver. The port stays bound
     /// and can still send.
     pub(super) fn refuse(&self) -> io::Result<()> {

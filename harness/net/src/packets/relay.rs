@@ -207,7 +207,7 @@ impl Flow {
         let mut outbox = Outbox::new(&port, to, now, buffer);
         for batch in inbox.batches().filter(|batch| Some(batch.source) == source) {
             if link.is_idle() || self.ignores_faults {
-                outbox.push_unchecked(&mut link, &batch);
+                outbox.push_uninspected(&mut link, &batch);
             } else {
                 self.decide(&mut link, &batch, &mut outbox, now);
             }
@@ -256,15 +256,15 @@ struct Outbox<'a> {
     stride: usize,
     ecn: u8,
     count: usize,
-    /// The passages of the checked datagrams.
+    /// The passages of the datagrams that the faults have decided on.
     passages: Vec<Passage>,
-    unchecked: u64,
+    uninspected: u64,
 }
 
 impl<'a> Outbox<'a> {
     fn new(port: &'a Port, to: SocketAddr, now: Duration, bytes: &'a mut Vec<u8>) -> Self {
         let passages = Vec::new();
-        Self { port, to, now, bytes, stride: 0, ecn: 0, count: 0, passages, unchecked: 0 }
+        Self { port, to, now, bytes, stride: 0, ecn: 0, count: 0, passages, uninspected: 0 }
     }
 
     /// Queues a datagram as the engine decided: duplicated, marked or corrupted.
@@ -281,17 +281,16 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// Forwards a batch without checking it. Datagrams that arrived together leave with one system
-    /// call.
-    fn push_unchecked(&mut self, link: &mut Link<Datagram>, batch: &Batch<'_>) {
+    /// Forwards a batch uninspected. Datagrams that arrived together leave with one system call.
+    fn push_uninspected(&mut self, link: &mut Link<Datagram>, batch: &Batch<'_>) {
         if batch.count() == 1 {
             self.append(link, batch.bytes, batch.ecn);
-            self.unchecked += 1;
+            self.uninspected += 1;
             return;
         }
         self.flush(link);
         if self.port.send(self.to, batch.bytes, batch.stride, batch.ecn) {
-            link.pass_unchecked(batch.count() as u64);
+            link.pass_uninspected(batch.count() as u64);
         }
     }
 
@@ -319,11 +318,11 @@ impl<'a> Outbox<'a> {
             for passage in &self.passages {
                 link.passed_on(passage, self.now);
             }
-            link.pass_unchecked(self.unchecked);
+            link.pass_uninspected(self.uninspected);
         }
         self.bytes.clear();
         self.passages.clear();
         self.count = 0;
-        self.unchecked = 0;
+        self.uninspected = 0;
     }
 }

@@ -13,8 +13,21 @@ use super::{Content, Decoder, End, Entry, Message, Order, Piece, Unreadable};
 
 /// The longest message, and the most bytes that wait for the rest of one.
 const MESSAGE_BYTES_MAX: u64 = 16 << 20;
-/// The type of a message with entries of the leader: `MsgApp`.
+/// The types of messages (`raftpb.MessageType`).
+const PROPOSE: u64 = 2;
 const APPEND: u64 = 3;
+const APPEND_REPLY: u64 = 4;
+const VOTE: u64 = 5;
+const VOTE_REPLY: u64 = 6;
+const SNAPSHOT: u64 = 7;
+const HEARTBEAT: u64 = 8;
+const HEARTBEAT_REPLY: u64 = 9;
+const TRANSFER_LEADER: u64 = 13;
+const TIMEOUT_NOW: u64 = 14;
+const READ_INDEX: u64 = 15;
+const READ_INDEX_REPLY: u64 = 16;
+const PRE_VOTE: u64 = 17;
+const PRE_VOTE_REPLY: u64 = 18;
 
 /// What a request asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,10 +129,15 @@ impl Etcd {
             _ => Ok(None),
         };
         let is_long = self.posted.len() as u64 > MESSAGE_BYTES_MAX;
-        if matches!(message, Ok(None)) && self.posts() && !is_end && !is_long {
+        let is_incomplete = matches!(message, Ok(None)) && self.posts();
+        let may_grow = !is_end && !is_long;
+        if is_incomplete && may_grow {
             return;
         }
-        if let (true, Some(asked)) = (self.posts(), self.asked.back_mut()) {
+
+        if self.posts()
+            && let Some(asked) = self.asked.back_mut()
+        {
             *asked = Asked::Other;
         }
         self.posted.clear();
@@ -161,7 +179,7 @@ impl Etcd {
 
     fn response(&mut self, part: Part, pieces: &mut Vec<Piece>) {
         match &part {
-            Part::Answer(status) => {
+            Part::Response(status) => {
                 let asked = self.asked.pop_front();
                 if asked.is_none() {
                     pieces.push(Piece::Unreadable);
@@ -177,7 +195,8 @@ impl Etcd {
                     return self.stream(stream, pieces);
                 }
             }
-            Part::End if self.stream.take().is_some() => {
+            Part::End if self.stream.is_some() => {
+                self.stream = None;
                 let rest = self.responses.data_bytes(&std::mem::take(&mut self.rest));
                 let end = self.responses.bytes(&part);
                 return pieces.push(Piece::End([rest, end].concat()));
@@ -357,21 +376,21 @@ impl RaftMessage {
 
     fn message_kind(&self) -> Option<MessageKind> {
         Some(match self.kind {
-            2 => MessageKind::PROPOSE,
+            PROPOSE => MessageKind::PROPOSE,
             APPEND if !self.entries.is_empty() => MessageKind::APPEND_ENTRIES,
             // A heartbeat without a sender keeps the connection alive.
-            8 if self.from == 0 && self.term == 0 => return None,
-            APPEND | 8 => MessageKind::HEARTBEAT,
-            4 | 9 => MessageKind::APPEND_REPLY,
-            5 => MessageKind::REQUEST_VOTE,
-            6 => MessageKind::REQUEST_VOTE_REPLY,
-            7 => MessageKind::INSTALL_SNAPSHOT,
-            13 => MessageKind::TRANSFER_LEADER,
-            14 => MessageKind::TIMEOUT_NOW,
-            15 => MessageKind::READ_INDEX,
-            16 => MessageKind::READ_INDEX_REPLY,
-            17 => MessageKind::PRE_VOTE,
-            18 => MessageKind::PRE_VOTE_REPLY,
+            HEARTBEAT if self.from == 0 && self.term == 0 => return None,
+            APPEND | HEARTBEAT => MessageKind::HEARTBEAT,
+            APPEND_REPLY | HEARTBEAT_REPLY => MessageKind::APPEND_REPLY,
+            VOTE => MessageKind::REQUEST_VOTE,
+            VOTE_REPLY => MessageKind::REQUEST_VOTE_REPLY,
+            SNAPSHOT => MessageKind::INSTALL_SNAPSHOT,
+            TRANSFER_LEADER => MessageKind::TRANSFER_LEADER,
+            TIMEOUT_NOW => MessageKind::TIMEOUT_NOW,
+            READ_INDEX => MessageKind::READ_INDEX,
+            READ_INDEX_REPLY => MessageKind::READ_INDEX_REPLY,
+            PRE_VOTE => MessageKind::PRE_VOTE,
+            PRE_VOTE_REPLY => MessageKind::PRE_VOTE_REPLY,
             _ => return None,
         })
     }
@@ -382,15 +401,16 @@ impl From<RaftMessage> for Message {
         let kind = message.message_kind();
         let RaftMessage { kind: number, term, index, entries, commit, rejects, .. } = message;
         let (term, content) = match number {
-            17 | 18 => (0, Content::Nothing), // Pre-votes name a term to come.
-            _ if term == 0 => (0, Content::Nothing), // It is forwarded.
-            APPEND | 7 | 8 => (term, Content::Leads { entries, commit }),
-            4 if !rejects => (term, Content::Has(index)),
-            5 => (term, Content::Stands),
-            6 if !rejects => (term, Content::Votes),
+            PRE_VOTE | PRE_VOTE_REPLY => (0, Content::Nothing), // They name a term to come.
+            _ if term == 0 => (0, Content::Nothing),            // It is forwarded.
+            APPEND | SNAPSHOT | HEARTBEAT => (term, Content::Leads { entries, commit }),
+            APPEND_REPLY if !rejects => (term, Content::Has(index)),
+            VOTE => (term, Content::Stands),
+            VOTE_REPLY if !rejects => (term, Content::Votes),
             _ => (term, Content::Nothing),
         };
-        let order = if matches!(number, 4 | 6) { Order::Deferred } else { Order::Immediate };
+        let is_deferred = matches!(number, APPEND_REPLY | VOTE_REPLY);
+        let order = if is_deferred { Order::Deferred } else { Order::Immediate };
         Self { kind, term, content, order, in_turn: false }
     }
 }

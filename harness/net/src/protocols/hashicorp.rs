@@ -66,7 +66,9 @@ impl Decoder for Hashicorp {
             self.is_unreadable = read.is_err()
                 || self.waiting(from).bytes().len() > WAITING_MAX
                 || self.asked.len() > UNANSWERED_MAX;
-            pieces.extend(self.is_unreadable.then_some(Piece::Unreadable));
+            if self.is_unreadable {
+                pieces.push(Piece::Unreadable);
+            }
         }
         if self.is_unreadable {
             pieces.push(Piece::Bytes(self.rest(from)));
@@ -141,11 +143,9 @@ impl Hashicorp {
                 let last = entries.last().map_or(before, |entry| entry.index);
                 let commit = number(&request, "LeaderCommitIndex");
                 // The library handles heartbeats apart from all other requests, even empty ones.
-                let kind = if entries.is_empty() && before == 0 && commit == 0 {
-                    MessageKind::HEARTBEAT
-                } else {
-                    MessageKind::APPEND_ENTRIES
-                };
+                let is_heartbeat = entries.is_empty() && before == 0 && commit == 0;
+                let kind =
+                    if is_heartbeat { MessageKind::HEARTBEAT } else { MessageKind::APPEND_ENTRIES };
                 (kind, Asked::Append { term, last }, Content::Leads { entries, commit })
             }
             REQUEST_VOTE => (MessageKind::REQUEST_VOTE, Asked::Vote { term }, Content::Stands),
@@ -233,8 +233,8 @@ fn entries(request: &ValueRef<'_>) -> Vec<Entry> {
         let index = number(entry, "Index");
         let term = number(entry, "Term");
         let is_configuration = CONFIGURATIONS.contains(&kind);
-        let is_bootstrap = is_configuration && (index, term) == (1, 1);
-        let changes_members = is_configuration && (!is_bootstrap || has_non_voters(data));
+        let is_bootstrap = is_configuration && index == 1 && term == 1;
+        let changes_members = if is_bootstrap { has_non_voters(data) } else { is_configuration };
         Entry { index, term, content: content.finish(), is_bootstrap, changes_members }
     };
     entries.iter().map(entry).collect()

@@ -1,4 +1,4 @@
-//! The requests and answers on one connection of HTTP/1.1.
+//! The requests and responses on one connection of HTTP/1.1.
 
 use super::Unreadable;
 
@@ -13,7 +13,7 @@ pub(super) enum Part {
     /// A request: its method and path.
     Request(String, String),
     /// A response: its status.
-    Answer(u16),
+    Response(u16),
     /// A part of the body.
     Data(Vec<u8>),
     /// The end of the body.
@@ -78,7 +78,7 @@ impl Messages {
     /// Returns the bytes to send for the part that came last.
     pub(super) fn bytes(&self, part: &Part) -> Vec<u8> {
         match part {
-            Part::Request(..) | Part::Answer(_) => self.head.clone(),
+            Part::Request(..) | Part::Response(_) => self.head.clone(),
             Part::Data(data) => self.data_bytes(data),
             Part::End if self.is_chunked => b"0\r\n\r\n".to_vec(),
             Part::End => Vec::new(),
@@ -158,7 +158,7 @@ impl Messages {
         let (length, part) = if self.is_server {
             let mut response = httparse::Response::new(&mut headers);
             let parsed = response.parse(&self.buffer).map_err(|_| Unreadable)?;
-            (parsed, response.code.map(Part::Answer))
+            (parsed, response.code.map(Part::Response))
         } else {
             let mut request = httparse::Request::new(&mut headers);
             let parsed = request.parse(&self.buffer).map_err(|_| Unreadable)?;
@@ -215,12 +215,12 @@ mod tests {
                        HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
                        3\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\nHTTP/1.1 404 Gone\r\n\r\n";
         let expected = [
-            Part::Answer(204),
+            Part::Response(204),
             Part::End,
-            Part::Answer(200),
+            Part::Response(200),
             data("abc0123456789"),
             Part::End,
-            Part::Answer(404),
+            Part::Response(404),
             Part::End,
         ];
         assert_eq!(parts(true, responses), expected);

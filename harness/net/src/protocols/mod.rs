@@ -2,10 +2,10 @@
 //! What is observed on the wire is written like the trace of the reference node, and goes through
 //! the same checks (`raft::check_said` in the checker). Faults can wait for these messages.
 //!
-//! A [`Decoder`] finds the messages in a connection, one for each protocol, and `said` records what
-//! they prove. The [`ProtocolReader`] only listens: `tcp` puts the segments that pass the switch in
-//! order. If faults are to affect single messages, the [`ProtocolRelay`] stands between the nodes,
-//! and forwards their connections message by message.
+//! A [`Decoder`] finds the messages in a connection, one for each protocol, and `wire_trace`
+//! records what they prove. The [`ProtocolReader`] only listens: `tcp` puts the segments that pass
+//! the switch in order. If faults are to affect single messages, the [`ProtocolRelay`] stands
+//! between the nodes, and forwards their connections message by message.
 
 mod etcd;
 mod hashicorp;
@@ -31,6 +31,7 @@ pub(super) use self::tcp::Segment;
 pub use self::transcript::Reading;
 use super::messages::{self, Details};
 
+/// Creates the decoder for a new connection.
 fn decoder(protocol: Protocol) -> Box<dyn Decoder> {
     match protocol {
         Protocol::EtcdRaft => Box::<etcd::Etcd>::default(),
@@ -101,7 +102,7 @@ impl Message {
             }
             Content::Leads { .. } | Content::Stands | Content::Nothing => Vec::new(),
         };
-        let term = (self.term > 0).then_some(self.term);
+        let term = if self.term > 0 { Some(self.term) } else { None };
         let single = self.in_turn || Protocol::EtcdRaft.is_request(kind);
         Some(messages::Message { kind, term, details: Details(details), single })
     }
@@ -130,15 +131,14 @@ enum Order {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Content {
     /// A leader sends entries of its log, reports how far it is committed, or both.
-    Leads {
-        entries: Vec<Entry>,
-        commit: u64,
-    },
+    Leads { entries: Vec<Entry>, commit: u64 },
     /// A candidate asks for votes.
     Stands,
+    /// A node grants its vote.
     Votes,
     /// A follower has the log of the leader up to this index.
     Has(u64),
+    /// Nothing that a rule can be checked by.
     Nothing,
 }
 

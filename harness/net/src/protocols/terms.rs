@@ -117,5 +117,5 @@ impl Highest {
 }
 
 fn regression(from: Reached, to: u64) -> Option<Regression> {
-    (to < from.term).then_some(Regression { from, to })
+    if to < from.term { Some(Regression { from, to }) } else { None }
 }

@@ -172,7 +172,7 @@ const DECIDED: [&str; 5] =
     ["election-quorum", "vote-once", "term-monotone", "commit-quorum", "wire-leaders"];
 
 /// An election in term 2, and two entries that a majority has.
-fn sound() -> Vec<Post> {
+fn correct() -> Vec<Post> {
     vec![
         (1, 2, message(VOTE, 2, 0, 0, None)),
         (2, 1, message(VOTED, 2, 0, 0, None)),
@@ -185,7 +185,7 @@ fn sound() -> Vec<Post> {
 
 #[test]
 fn members_that_keep_the_rules_pass() {
-    let reports = checked(&sound());
+    let reports = checked(&correct());
     let names: Vec<_> = reports.iter().map(|report| report.name.as_str()).collect();
     assert_eq!(names, DECIDED);
     assert!(reports.iter().all(|report| report.verdict == Verdict::Valid), "{reports:#?}");
@@ -207,7 +207,7 @@ fn broken(last: u64) -> Vec<(&'static str, Post)> {
 #[test]
 fn each_broken_rule_is_found() {
     for (check, broken) in broken(2) {
-        let reports = checked(&[sound(), vec![broken]].concat());
+        let reports = checked(&[correct(), vec![broken]].concat());
         assert!(invalid(&reports).contains(&check), "{check}: {reports:#?}");
     }
 }
@@ -215,9 +215,9 @@ fn each_broken_rule_is_found() {
 #[test]
 fn candidate_of_etcd_has_voted_for_itself() {
     let of_voter = (2, 3, message(VOTE, 2, 0, 0, None));
-    assert_eq!(invalid(&checked(&[vec![of_voter], sound()].concat())), ["vote-once"]);
+    assert_eq!(invalid(&checked(&[vec![of_voter], correct()].concat())), ["vote-once"]);
     let of_leader = (1, 3, message(VOTED, 2, 0, 0, None));
-    assert_eq!(invalid(&checked(&[sound(), vec![of_leader]].concat())), ["vote-once"]);
+    assert_eq!(invalid(&checked(&[correct(), vec![of_leader]].concat())), ["vote-once"]);
 }
 
 #[test]

@@ -23,9 +23,11 @@ pub(super) struct Voters {
 impl Voters {
     pub(super) fn take(&mut self, link: &LinkName, message: &Message) {
         let (from, to) = link;
-        for node in [from, to].into_iter().filter(|_| message.term > 0) {
-            let first = self.first_terms.entry(node.clone()).or_insert(message.term);
-            *first = message.term.min(*first);
+        if message.term > 0 {
+            for node in [from, to] {
+                let first = self.first_terms.entry(node.clone()).or_insert(message.term);
+                *first = message.term.min(*first);
+            }
         }
         let is = |kind| message.kind == Some(kind);
         if is(MessageKind::PRE_VOTE) || is(MessageKind::REQUEST_VOTE) {
@@ -54,13 +56,17 @@ impl Voters {
         let is_initial = |first: u64| self.changed_in.is_none_or(|changed| first < changed);
         let members = self.first_terms.iter().filter(|(_, first)| is_initial(**first));
         let members: Box<[String]> = members.map(|(node, _)| node.clone()).collect();
-        members.iter().all(|node| self.is_voter(node, protocol)).then_some(members)
+        let are_all_voters = members.iter().all(|node| self.is_voter(node, protocol));
+        are_all_voters.then_some(members)
     }
 
     /// Whether an initial member is certainly a voter. A snapshot may hide that it was added later.
     /// And hashicorp/raft can bootstrap a cluster with non-voters, whom candidates leave out.
     fn is_voter(&self, node: &str, protocol: Protocol) -> bool {
+        if self.in_elections.contains(node) {
+            return true;
+        }
         let is_left_out = protocol == Protocol::HashicorpRaft && !self.in_elections.is_empty();
-        self.in_elections.contains(node) || !(is_left_out || self.restored.contains(node))
+        !is_left_out && !self.restored.contains(node)
     }
 }

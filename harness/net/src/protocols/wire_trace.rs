@@ -16,7 +16,7 @@ use super::voters::Voters;
 use super::{Content, Entry, Message, Protocol};
 use crate::LinkName;
 
-/// The most lines for each node. What it says afterwards is not taken down.
+/// The most lines for each node. Its later messages are not recorded.
 const LINES_MAX: usize = 1_000_000;
 
 /// The wire traces of all nodes.
@@ -35,7 +35,9 @@ struct Node {
     lines: Vec<Line>,
     /// When it was first seen to have gone back from one term to another.
     regressions: BTreeMap<Regression, Duration>,
+    /// The terms in which it led.
     leads: BTreeSet<u64>,
+    /// Its votes, each as term and candidate.
     votes: BTreeSet<(u64, String)>,
     /// How far it has the log of each leader, by term.
     has: BTreeMap<(u64, String), u64>,
@@ -43,7 +45,7 @@ struct Node {
     entries: BTreeMap<(u64, u64), u64>,
     /// The highest commit index that it sent in each term.
     claimed: BTreeMap<u64, u64>,
-    /// The last entry of each term whose commit is taken down.
+    /// The last entry of each term whose commit is recorded.
     committed: BTreeMap<u64, u64>,
     /// The highest term of a leader that it was, or that sent it something.
     latest_leader: u64,
@@ -55,18 +57,24 @@ impl WireTrace {
         Self { protocol, nodes, voters: Voters::default(), is_truncated: false }
     }
 
-    /// Takes down a message.
+    /// Records what a message proves about its sender.
     pub(super) fn take(&mut self, link: &LinkName, time: Duration, observed: &Message) {
         self.voters.take(link, observed);
         let Message { term, content, .. } = observed;
         let term = *term;
-        let from = link.0.as_str();
-        let to = link.1.as_str();
-        for name in [from, to].into_iter().filter(|_| matches!(content, Content::Leads { .. })) {
-            if let Some(node) = self.nodes.get_mut(name) {
-                node.latest_leader = node.latest_leader.max(term);
+        let (from, to) = link;
+        let from = from.as_str();
+        let to = to.as_str();
+
+        if matches!(content, Content::Leads { .. }) {
+            for name in [from, to] {
+                if let Some(node) = self.nodes.get_mut(name) {
+                    node.latest_leader = node.latest_leader.max(term);
+                }
             }
         }
+
+        // Record each fact only the first time that a message shows it.
         let Some(node) = self.nodes.get_mut(from) else { return };
         if node.lines.len() >= LINES_MAX {
             self.is_truncated = true;
@@ -74,11 +82,13 @@ impl WireTrace {
         }
         let mut note = |event| node.lines.push(line(time, term, event));
         match content {
-            Content::Stands if node.votes.insert((term, from.into())) => {
-                note(Event::VoteGranted { candidate: from.into() });
-            }
-            Content::Votes if node.votes.insert((term, to.into())) => {
-                note(Event::VoteGranted { candidate: to.into() });
+            Content::Stands | Content::Votes => {
+                // A candidate votes for itself.
+                let candidate = if matches!(content, Content::Stands) { from } else { to };
+                let is_new = node.votes.insert((term, candidate.into()));
+                if is_new {
+                    note(Event::VoteGranted { candidate: candidate.into() });
+                }
             }
             Content::Has(index) => {
                 let known = node.has.entry((term, to.into())).or_default();
@@ -88,7 +98,8 @@ impl WireTrace {
                 }
             }
             Content::Leads { entries, commit } => {
-                if node.leads.insert(term) {
+                let is_new = node.leads.insert(term);
+                if is_new {
                     note(Event::BecameLeader { last_index: 0, last_term: 0 });
                 }
                 node.appends(term, time, entries);
@@ -98,14 +109,14 @@ impl WireTrace {
                     node.commits(term, time, *commit);
                 }
             }
-            Content::Stands | Content::Votes | Content::Nothing => {}
+            Content::Nothing => {}
         }
     }
 
-    /// Takes down that a node went back to a lower term.
+    /// Records that a node went back to a lower term.
     pub(super) fn regressed(&mut self, name: &str, time: Duration, regression: Regression) {
-        let node = self.nodes.get_mut(name).filter(|node| node.regressions.len() < LINES_MAX);
-        if let Some(node) = node {
+        let Some(node) = self.nodes.get_mut(name) else { return };
+        if node.regressions.len() < LINES_MAX {
             node.regressions.entry(regression).or_insert(time);
         }
     }
@@ -113,15 +124,24 @@ impl WireTrace {
     /// Whether a node of hashicorp/raft only gave up a candidacy. A heartbeat of the term before is
     /// handled beside the election that it has just begun, and takes it back to that term. It
     /// cannot win then, and no node has relied on its term.
-    pub(super) fn is_withdrawal(&self, name: &str, Regression { from, to }: Regression) -> bool {
+    pub(super) fn is_withdrawal(&self, name: &str, regression: Regression) -> bool {
+        let Regression { from, to } = regression;
         let Some(node) = self.nodes.get(name) else { return false };
+        if self.protocol != Protocol::HashicorpRaft || to != from.term - 1 {
+            return false;
+        }
+
         let mut votes = node.votes.iter().filter(|(term, _)| *term == from.term);
-        self.protocol == Protocol::HashicorpRaft
-            && to == from.term - 1
-            && votes.next().is_some_and(|(_, candidate)| candidate == name)
-            && votes.next().is_none()
-            && !node.leads.contains(&from.term)
-            && !node.has.iter().any(|((term, _), index)| *term == from.term && *index > 0)
+        let voted_for_itself = votes.next().is_some_and(|(_, candidate)| candidate == name);
+        let voted_again = votes.next().is_some();
+        if !voted_for_itself || voted_again {
+            return false;
+        }
+
+        let has_led = node.leads.contains(&from.term);
+        let has_acknowledged =
+            node.has.iter().any(|((term, _), index)| *term == from.term && *index > 0);
+        !has_led && !has_acknowledged
     }
 
     /// Whether a leader sent an entry that changes the members.
@@ -134,7 +154,11 @@ impl WireTrace {
     pub(super) fn write(self, directory: &Path, is_complete: bool) -> io::Result<()> {
         std::fs::create_dir_all(directory)?;
         let voters = self.voters.initial(self.protocol);
-        let voters = voters.filter(|_| is_complete && !self.is_truncated).unwrap_or_default();
+        let has_all_messages = is_complete && !self.is_truncated;
+        let voters = match voters {
+            Some(voters) if has_all_messages => voters,
+            _ => Default::default(),
+        };
         for (name, mut node) in self.nodes {
             if self.protocol == Protocol::HashicorpRaft {
                 node.forget_withdrawn_votes(&name);
@@ -155,28 +179,30 @@ impl WireTrace {
 }
 
 impl Node {
-    /// Takes down the entries that a leader sent.
+    /// Records the entries that a leader sent.
     fn appends(&mut self, term: u64, time: Duration, entries: &[Entry]) {
         for entry in entries.iter().filter(|entry| !entry.is_bootstrap) {
-            let place = (entry.term, entry.index);
-            if self.entries.insert(place, entry.content) != Some(entry.content) {
-                let at = position(place, entry.content);
+            let known = self.entries.insert((entry.term, entry.index), entry.content);
+            if known != Some(entry.content) {
+                let at = position(entry.term, entry.index, entry.content);
                 self.lines.push(line(time, term, Event::Appended { at }));
             }
         }
     }
 
-    /// Takes down the last entry of its own term that a leader has sent and called committed. What
+    /// Records the last entry of its own term that a leader has sent and called committed. What
     /// an earlier leader may have committed proves nothing about this one.
     fn commits(&mut self, term: u64, time: Duration, commit: u64) {
         let claimed = self.claimed.entry(term).or_default();
         *claimed = commit.max(*claimed);
         let committed = self.committed.entry(term).or_default();
-        if let Some((place, content)) = self.entries.range((term, 0)..=(term, *claimed)).next_back()
-            && *committed < place.1
+        let last_committed = self.entries.range((term, 0)..=(term, *claimed)).next_back();
+        if let Some((&(entry_term, index), &content)) = last_committed
+            && *committed < index
         {
-            *committed = place.1;
-            self.lines.push(line(time, term, Event::Committed { at: position(*place, *content) }));
+            *committed = index;
+            let at = position(entry_term, index, content);
+            self.lines.push(line(time, term, Event::Committed { at }));
         }
     }
 
@@ -201,9 +227,8 @@ impl Node {
         let mut lines: Vec<_> = self.lines.into_iter().map(|line| (line.term, line)).collect();
         for (Regression { from, to }, time) in self.regressions {
             let follows = |time, term| line(time, term, Event::BecameFollower { leader: None });
-            lines.extend(
-                [follows(from.since, from.term), follows(time, to)].map(|it| (from.term, it)),
-            );
+            lines.push((from.term, follows(from.since, from.term)));
+            lines.push((from.term, follows(time, to)));
         }
         lines.sort_by_key(|(term, _)| *term);
         let first = lines.partition_point(|(term, _)| changed_in.is_none_or(|it| *term < it));
@@ -220,7 +245,8 @@ fn line(time: Duration, term: u64, event: Event) -> Line {
     Line { time: time.as_nanos() as u64, term, event }
 }
 
-/// The content of an entry stands for the log up to it: that is all that a message shows.
-fn position((entry_term, index): (u64, u64), content: u64) -> Position {
+/// Builds the position of an entry. The trace of the reference node has a hash of the whole log up
+/// to the entry. A message shows only the entry, so the hash of its content is used instead.
+fn position(entry_term: u64, index: u64, content: u64) -> Position {
     Position { index, entry_term, hash: Hash(content) }
 }

@@ -86,12 +86,11 @@ impl Breaker {
         }
         connection.bytes += bytes;
         if connection.is_broken {
-            return match self.how {
-                Break::HalfOpen => Fate::Drop,
-                _ if resets => Fate::Pass,
-                // It has not heard of the reset yet.
-                _ => Fate::ResetSender,
-            };
+            if self.how == Break::HalfOpen {
+                return Fate::Drop;
+            }
+            // A sender that does not reset has not heard of the reset yet.
+            return if resets { Fate::Pass } else { Fate::ResetSender };
         }
         let is_due = match self.how {
             Break::Reset | Break::HalfOpen => !connection.is_new,

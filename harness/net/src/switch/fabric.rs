@@ -1,6 +1,6 @@
 //! Forwards frames between the ports of the switch, and applies the engine's decisions.
 //!
-//! Each port has a thread that receives, checks and sends. One lock covers the decision about a
+//! Each port has a thread that receives, decides and sends. One lock covers the decision about a
 //! packet and its sending, so that no packet passes a link after it was cut.
 
 mod responses;
@@ -179,7 +179,9 @@ impl Fabric {
     pub(super) fn end(&self, link: (usize, usize), fault: &str) -> Option<Tally> {
         let relayed = self.onward(link).and_then(|link| self.end_on(link, fault));
         let mut tally = self.end_on(link, fault)?;
-        relayed.iter().for_each(|relayed| tally.add(relayed));
+        if let Some(relayed) = &relayed {
+            tally.add(relayed);
+        }
         Some(tally)
     }
 
@@ -187,7 +189,7 @@ impl Fabric {
         let mut guard = self.link(link);
         let tally = guard.end(fault, self.now());
         self.send_due(link, &mut guard);
-        self.ports[link.0].wake();
+        self.sender(link).wake();
         tally
     }
 
@@ -207,7 +209,8 @@ impl Fabric {
 
     /// Whether no packet passes a link now.
     pub(super) fn is_blocked(&self, link: (usize, usize)) -> bool {
-        let has_power = self.ports[link.0].has_power() && self.ports[link.1].has_power();
+        let (from, to) = link;
+        let has_power = self.ports[from].has_power() && self.ports[to].has_power();
         !has_power || self.link(link).is_cut(self.now())
     }
 
@@ -348,7 +351,7 @@ impl Fabric {
         if let Fate::ResetSender | Fate::ResetBoth = fate
             && let Some(reset) = packets.refusal()
         {
-            self.ports[link.0].send(&reset);
+            self.sender(link).send(&reset);
         }
         match fate {
             Fate::Pass => self.decide_packets(&mut guard, link, packets, cut, passages),
@@ -368,12 +371,18 @@ impl Fabric {
             return Fate::Pass;
         };
         let mut breakers = self.breakers.lock().expect(NO_PANIC);
-        let fates = breakers.iter_mut().filter_map(|BrokenLinks { links, breaker, .. }| {
+        let (from, to) = link;
+        let mut fate = Fate::Pass;
+        for BrokenLinks { links, breaker, .. } in breakers.iter_mut() {
             let is_affected = links.contains(&link);
-            let concerns = is_affected || links.contains(&(link.1, link.0));
-            concerns.then(|| breaker.decide(segment, is_affected))
-        });
-        fates.fold(Fate::Pass, |fate, next| if fate == Fate::Pass { next } else { fate })
+            if is_affected || links.contains(&(to, from)) {
+                let decided = breaker.decide(segment, is_affected);
+                if fate == Fate::Pass {
+                    fate = decided;
+                }
+            }
+        }
+        fate
     }
 
     /// Returns the link between the ends of a TCP connection, on which its faults apply.
@@ -394,7 +403,7 @@ impl Fabric {
         let port = self.exit(link, packets);
         if guard.is_idle() || self.ignores_faults.load(Ordering::Relaxed) {
             if port.send(packets.bytes()) {
-                guard.pass_unchecked(packets.count() as u64);
+                guard.pass_uninspected(packets.count() as u64);
             }
             return;
         }
@@ -421,7 +430,7 @@ impl Fabric {
             && self.is_refusing(link)
             && let Some(response) = packets.refusal()
         {
-            self.ports[link.0].send(&response);
+            self.sender(link).send(&response);
         }
     }
 
@@ -438,13 +447,21 @@ impl Fabric {
 
     /// Returns the port at which packets of a link leave.
     fn exit(&self, link: (usize, usize), packets: &Packets<'_>) -> &Port {
+        let (from, to) = link;
+        let Some(relayed) = self.relayed else { return &self.ports[to] };
+        let Some(segment) = packets.segment() else { return &self.ports[to] };
+
         // Proxies lack the addresses that nodes have added themselves.
-        let ends = [link.0, link.1].map(|end| self.ports[end].address);
-        let exit = self.relayed.and_then(|relayed| {
-            let segment = packets.segment().filter(|it| [*it.from.ip(), *it.to.ip()] == ends)?;
-            Some(relayed.exit(link, segment))
-        });
-        &self.ports[exit.unwrap_or(link.1)]
+        let has_usual_addresses = *segment.from.ip() == self.ports[from].address
+            && *segment.to.ip() == self.ports[to].address;
+        let exit = if has_usual_addresses { relayed.exit(link, segment) } else { to };
+        &self.ports[exit]
+    }
+
+    /// Returns the port at which a link begins.
+    fn sender(&self, link: (usize, usize)) -> &Port {
+        let (from, _) = link;
+        &self.ports[from]
     }
 
     /// Returns the link on which the relay passes on what it took from this one, if there is one.

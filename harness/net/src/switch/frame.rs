@@ -43,6 +43,15 @@ const ICMPV6: u8 = 58;
 /// How many fragmented datagrams of one sender may be on their way at once.
 const FRAGMENTED_MAX: usize = 64;
 
+/// The lengths of headers without options.
+const IPV4_HEADER_BYTES: usize = 20;
+const IPV6_HEADER_BYTES: usize = 40;
+const TCP_HEADER_BYTES: usize = 20;
+const UDP_HEADER_BYTES: usize = 8;
+/// Parts of the field of IPv4 that describes a fragment.
+const MORE_FRAGMENTS: u16 = 0x2000;
+const FRAGMENT_OFFSET: u16 = 0x1fff;
+
 /// Fields of the offload header, in the byte order of the machine.
 const FLAGS: usize = 0;
 const SEGMENTATION: usize = 1;
@@ -82,8 +91,16 @@ struct IpHeader {
     protocol: u8,
     payload: usize,
     end: usize,
-    /// If the packet is a fragment: the number of its datagram, and whether it is the first.
-    fragment: Option<(u32, bool)>,
+    /// None if the packet is a whole datagram.
+    fragment: Option<Fragment>,
+}
+
+/// A packet that carries a part of a datagram.
+#[derive(Clone, Copy, Debug)]
+struct Fragment {
+    /// The number of the datagram.
+    datagram: u32,
+    is_first: bool,
 }
 
 /// The ports of the latest datagrams that one sender has fragmented, by their numbers.
@@ -91,31 +108,55 @@ struct IpHeader {
 pub(super) struct Fragmented(VecDeque<(u32, [u16; 2])>);
 
 impl IpHeader {
+    /// Reads the IP header of a frame. Returns `None` if there is none, or if it is malformed.
     fn read(bytes: &[u8]) -> Option<Self> {
-        let ip = bytes.get(IP..IP + 20)?;
-        let mut header = match (ether_type(bytes), ip[0] >> 4) {
-            (IPV4, 4) if ip[0] & 0x0f >= 5 => Self {
-                protocol: ip[9],
-                payload: IP + usize::from(ip[0] & 0x0f) * 4,
-                end: IP + usize::from(big_endian(ip, 2)),
-                fragment: (big_endian(ip, 6) & 0x3fff != 0)
-                    .then(|| (big_endian(ip, 4).into(), big_endian(ip, 6) & 0x1fff == 0)),
-            },
-            (IPV6, 6) => {
-                let end = IP + 40 + usize::from(big_endian(ip, 4));
-                Self { protocol: ip[6], payload: IP + 40, end, fragment: None }
-            }
+        let ip = bytes.get(IP..IP + IPV4_HEADER_BYTES)?;
+        let version = ip[0] >> 4;
+        let header = match (ether_type(bytes), version) {
+            (IPV4, 4) => Self::read_v4(ip)?,
+            (IPV6, 6) => Self::read_v6(bytes)?,
             _ => return None,
         };
-        if ether_type(bytes) == IPV6 && matches!(header.protocol, HOP_BY_HOP | FRAGMENT) {
-            let extension = bytes.get(header.payload..header.payload + 8)?;
-            let datagram = u32::from_be_bytes(*extension.last_chunk()?);
-            let is_first = big_endian(extension, 2) >> 3 == 0;
-            header.fragment = (header.protocol == FRAGMENT).then_some((datagram, is_first));
+        let fits_frame = (header.payload..=bytes.len()).contains(&header.end);
+        fits_frame.then_some(header)
+    }
+
+    /// Reads the fixed part of an IPv4 header (RFC 791, section 3.1).
+    fn read_v4(ip: &[u8]) -> Option<Self> {
+        let header_bytes = usize::from(ip[0] & 0x0f) * 4;
+        if header_bytes < IPV4_HEADER_BYTES {
+            return None;
+        }
+        let fragmentation = big_endian(ip, 6);
+        let is_first = fragmentation & FRAGMENT_OFFSET == 0;
+        let is_last = fragmentation & MORE_FRAGMENTS == 0;
+        let fragment = if is_first && is_last {
+            None
+        } else {
+            Some(Fragment { datagram: big_endian(ip, 4).into(), is_first })
+        };
+        let end = IP + usize::from(big_endian(ip, 2));
+        Some(Self { protocol: ip[9], payload: IP + header_bytes, end, fragment })
+    }
+
+    /// Reads the IPv6 header of a frame, and at most one extension header (RFC 8200).
+    fn read_v6(bytes: &[u8]) -> Option<Self> {
+        let ip = &bytes[IP..];
+        let payload = IP + IPV6_HEADER_BYTES;
+        let end = payload + usize::from(big_endian(ip, 4));
+        let mut header = Self { protocol: ip[6], payload, end, fragment: None };
+
+        if matches!(header.protocol, HOP_BY_HOP | FRAGMENT) {
+            let extension = bytes.get(payload..payload + 8)?;
+            if header.protocol == FRAGMENT {
+                let datagram = u32::from_be_bytes(*extension.last_chunk()?);
+                let is_first = big_endian(extension, 2) >> 3 == 0;
+                header.fragment = Some(Fragment { datagram, is_first });
+            }
             header.protocol = extension[0];
             header.payload += 8 + usize::from(extension[1]) * 8;
         }
-        (header.payload..=bytes.len()).contains(&header.end).then_some(header)
+        Some(header)
     }
 }
 
@@ -132,31 +173,43 @@ impl<'a> Packets<'a> {
         // Ethernet pads short frames.
         let bytes = &bytes[..ip.end];
         let transport = ip.payload;
-        let header = match ip.protocol {
-            _ if ip.fragment.is_some() => 0,
-            TCP => Some(usize::from(bytes.get(transport + 12)? >> 4) * 4).filter(|n| *n >= 20)?,
-            UDP => 8,
+        let header = match (ip.protocol, ip.fragment) {
+            (TCP, None) => {
+                let header = usize::from(bytes.get(transport + 12)? >> 4) * 4;
+                if header < TCP_HEADER_BYTES {
+                    return None;
+                }
+                header
+            }
+            (UDP, None) => UDP_HEADER_BYTES,
             _ => 0,
         };
         let data = transport + header;
         let length = ip.end.checked_sub(data)?;
         let is_segmented = bytes[SEGMENTATION] != 0 && header > 0;
         let stride = if is_segmented { number(bytes, SEGMENT_BYTES).into() } else { length };
-        let has_ports = matches!(ip.protocol, TCP | UDP) && ip.fragment.is_none_or(|it| it.1);
-        let ports = bytes.get(transport..transport + 4).filter(|_| has_ports);
-        let ports = ports.map(|ports| [big_endian(ports, 0), big_endian(ports, 2)]);
+        let begins_datagram = ip.fragment.is_none_or(|fragment| fragment.is_first);
+        let has_ports = matches!(ip.protocol, TCP | UDP) && begins_datagram;
+        let ports = match bytes.get(transport..transport + 4) {
+            Some(ports) if has_ports => Some([big_endian(ports, 0), big_endian(ports, 2)]),
+            _ => None,
+        };
         Some(Self { bytes, ip: Some(ip), transport, data, stride: stride.max(1), ports })
     }
 
     /// Gives a fragment the ports of its datagram, which only the first one carries.
-    pub(super) fn inherit_ports(&mut self, Fragmented(known): &mut Fragmented) {
-        let Some((datagram, _)) = self.ip.and_then(|ip| ip.fragment) else { return };
+    pub(super) fn inherit_ports(&mut self, fragmented: &mut Fragmented) {
+        let Fragmented(known) = fragmented;
+        let Some(Fragment { datagram, .. }) = self.ip.and_then(|ip| ip.fragment) else { return };
         match self.ports {
             Some(ports) => {
                 known.truncate(FRAGMENTED_MAX - 1);
                 known.push_front((datagram, ports));
             }
-            None => self.ports = known.iter().find(|it| it.0 == datagram).map(|it| it.1),
+            None => {
+                let first = known.iter().find(|(number, _)| *number == datagram);
+                self.ports = first.map(|(_, ports)| *ports);
+            }
         }
     }
 
@@ -214,15 +267,25 @@ impl<'a> Packets<'a> {
         }
     }
 
+    /// Classifies one of the packets, which carries `data` bytes.
     fn class(&self, packet: usize, data: usize) -> Class {
+        let is_control = match self.protocol() {
+            Some(protocol) => matches!(protocol, ICMP | ICMPV6),
+            None => self.arp().is_some(),
+        };
+        if is_control {
+            return BARE;
+        }
+
         let flags = if self.is_tcp() { self.tcp_flags() } else { 0 };
-        let is_last = packet + 1 == self.count();
-        match self.protocol() {
-            Some(ICMP | ICMPV6) => BARE,
-            None if self.arp().is_some() => BARE,
-            _ if flags & RST != 0 || (flags & FIN != 0 && is_last) => CLOSING,
-            _ if data > 0 || flags & SYN != 0 => DATA,
-            _ => BARE,
+        // The FIN of a frame belongs to its last packet.
+        let closes = flags & FIN != 0 && packet + 1 == self.count();
+        if flags & RST != 0 || closes {
+            CLOSING
+        } else if data > 0 || flags & SYN != 0 {
+            DATA
+        } else {
+            BARE
         }
     }
 
@@ -249,10 +312,11 @@ impl<'a> Packets<'a> {
         let data = self.bytes[self.data..].to_vec();
         let opens = flags & SYN != 0;
         let acknowledges = flags & ACK != 0;
-        (opens || !data.is_empty()).then(|| {
-            let number = self.tcp_number(4);
-            protocols::Segment { from, to, opens, acknowledges, number, data }
-        })
+        if !opens && data.is_empty() {
+            return None;
+        }
+        let number = self.tcp_number(4);
+        Some(protocols::Segment { from, to, opens, acknowledges, number, data })
     }
 
     /// Writes a frame with only these packets to `frame`.
@@ -275,7 +339,8 @@ impl<'a> Packets<'a> {
             frame[IP + 2..IP + 4].copy_from_slice(&length.to_be_bytes());
             checksum::write_ip(&mut frame[IP..self.transport]);
         } else {
-            frame[IP + 4..IP + 6].copy_from_slice(&(length - 40).to_be_bytes());
+            let payload_length = length - IPV6_HEADER_BYTES as u16;
+            frame[IP + 4..IP + 6].copy_from_slice(&payload_length.to_be_bytes());
         }
         if self.is_tcp() {
             self.renumber(&packets, &mut frame[self.transport..]);
@@ -374,7 +439,8 @@ impl<'a> Packets<'a> {
     pub(super) fn onward_reset(&self) -> Vec<u8> {
         let mut reset = [0; 20];
         reset[..12].copy_from_slice(&self.bytes[self.transport..self.transport + 12]);
-        (reset[12], reset[13]) = (5 << 4, RST | ACK);
+        reset[12] = 5 << 4; // The length of the header, in words of four bytes.
+        reset[13] = RST | ACK;
         let mut frame = self.response(TCP, &reset);
         // A response goes back. This one goes on.
         frame[ETHERNET..ETHERNET + 12].copy_from_slice(&self.bytes[ETHERNET..ETHERNET + 12]);
@@ -447,10 +513,11 @@ fn expect_checksum(frame: &mut [u8], transport: usize, is_tcp: bool) {
 /// Flips a bit of the IP packet in a frame, counted from its beginning. The receiver's kernel finds
 /// that the checksum is wrong, and drops the packet.
 pub(super) fn corrupt(frame: &mut [u8], bit: usize) {
-    let is_checked = |it: Packets<'_>| it.is_ipv4() || it.data > it.transport;
-    if !Packets::read(frame).is_some_and(is_checked) {
+    let has_checksum = |it: Packets<'_>| it.is_ipv4() || it.data > it.transport;
+    if !Packets::read(frame).is_some_and(has_checksum) {
         // Virtual cables lack the checksum of Ethernet, but no host accepts this reserved type.
-        return frame[IP - 2..IP].fill(0xff);
+        frame[IP - 2..IP].fill(0xff);
+        return;
     }
     if frame[FLAGS] & NEEDS_CHECKSUM != 0 {
         let start = ETHERNET + usize::from(number(frame, CHECKSUM_START));

@@ -1,7 +1,7 @@
 //! Extends the cuts of the switch to the sockets of published ports.
 //!
-//! Otherwise the host's kernel would accept connections, acknowledge data and answer keep-alives
-//! for a node that is unreachable. A client that relies on the timeouts of TCP would hang.
+//! Otherwise the host's kernel would accept connections, and acknowledge data and keep-alives, for
+//! a node that is unreachable. A client that relies on the timeouts of TCP would hang.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -97,12 +97,14 @@ impl Gates {
         }
     }
 
+    /// Counts what a socket has dropped so far, and changes its options if `drops` has changed.
     fn apply(&self, gate: &mut Gate, socket: BorrowedFd<'_>, drops: Drops) -> io::Result<()> {
         if let Some(link) = gate.applied.and_then(|drops| drops.incoming) {
             let before = std::mem::replace(&mut gate.dropped, loopback::dropped(socket)?);
             self.fabric.count_blocked(link, gate.dropped.saturating_sub(before));
         }
-        if gate.applied.replace(drops) != Some(drops) {
+        if gate.applied != Some(drops) {
+            gate.applied = Some(drops);
             gate.dropped = loopback::dropped(socket)?;
             loopback::drop_incoming(socket, drops.incoming.is_some())?;
             loopback::drop_outgoing(socket, drops.outgoing)?;
@@ -110,12 +112,18 @@ impl Gates {
         Ok(())
     }
 
+    /// Returns what a socket has to drop in the current state of the links.
     fn drops(&self, kind: SocketKind) -> Drops {
-        let links = [self.inward, (self.inward.1, self.inward.0)];
-        let [inward, outward] = links.map(|link| self.fabric.is_blocked(link).then_some(link));
+        let (clients, node) = self.inward;
+        let if_blocked = |link| if self.fabric.is_blocked(link) { Some(link) } else { None };
+        let inward = if_blocked((clients, node));
+        let outward = if_blocked((node, clients));
+
+        // The switch responds with a reset, which has to reach the client.
+        if self.fabric.is_refusing(self.inward) {
+            return Drops::default();
+        }
         match kind {
-            // The switch responds with a reset, which has to reach the client.
-            _ if self.fabric.is_refusing(self.inward) => Drops::default(),
             // A handshake needs both directions.
             SocketKind::Listener => Drops { incoming: inward.or(outward), outgoing: false },
             SocketKind::Connection => Drops { incoming: inward, outgoing: outward.is_some() },

@@ -44,10 +44,13 @@ impl Switch {
     fn open_connections(&self, links: &[LinkName]) -> io::Result<Vec<(&Port, [SocketAddrV4; 2])>> {
         let mut open = Vec::new();
         for sender in BTreeSet::from_iter(links.iter().map(|(from, _)| from)) {
-            let is_usable =
-                |it: &&LinkName| it.0 == *sender && !self.fabric.is_blocked(self.link(it));
-            let peers =
-                Vec::from_iter(links.iter().filter(is_usable).map(|it| self.address(&it.1)));
+            let mut peers = Vec::new();
+            for link in links {
+                let (from, to) = link;
+                if from == sender && !self.fabric.is_blocked(self.link(link)) {
+                    peers.push(self.address(to));
+                }
+            }
             let end = &self.ends[sender];
             let proxy = self.proxies.get(sender);
             let namespaces = [&end.namespace].into_iter().chain(proxy.map(|it| &it.namespace));
@@ -61,7 +64,9 @@ impl Switch {
     }
 }
 
-fn syn_to([to, from]: [SocketAddrV4; 2]) -> Vec<u8> {
+/// Builds a SYN for a socket, which is given by its local and its remote address.
+fn syn_to(ends: [SocketAddrV4; 2]) -> Vec<u8> {
+    let [to, from] = ends;
     let sequence = Sequence(0);
     let acknowledged = Sequence(0);
     let syn =

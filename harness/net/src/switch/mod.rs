@@ -101,6 +101,8 @@ impl Switch {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
         ensure!(cabling::is_private()?, "the switch must not touch the host's network");
         let hub = Namespace::create().context("cannot create a network namespace")?;
+
+        // Plug in the nodes and the clients, and then the proxies.
         let clients = CLIENTS.to_string();
         let mut names: Vec<_> = nodes.iter().chain([&clients]).cloned().collect();
         let mut ends = BTreeMap::new();
@@ -116,14 +118,18 @@ impl Switch {
             ports.push(plug(&hub, port, &namespace, address)?);
             ends.insert(name.clone(), End { port, address, namespace });
         }
-        for node in nodes.iter().filter(|_| relayed.is_some()) {
-            let namespace = Namespace::create().context("cannot create a network namespace")?;
-            let address = ends[node].address;
-            let namespace = Arc::new(namespace);
-            ports.push(plug(&hub, ports.len(), &namespace, address)?);
-            names.push(format!("{node} relay"));
-            proxies.insert(node.clone(), Proxy { address, namespace });
+        if relayed.is_some() {
+            for node in nodes {
+                let namespace = Namespace::create().context("cannot create a network namespace")?;
+                let address = ends[node].address;
+                let namespace = Arc::new(namespace);
+                ports.push(plug(&hub, ports.len(), &namespace, address)?);
+                names.push(format!("{node} relay"));
+                proxies.insert(node.clone(), Proxy { address, namespace });
+            }
         }
+
+        // Each port gets a thread that forwards its frames.
         let relayed = relayed.map(|number| RelayedPort { number, nodes: nodes.len() });
         let fabric = Arc::new(Fabric::new(&names, ports, relayed, seed));
         let mut threads = Vec::new();
@@ -132,6 +138,7 @@ impl Switch {
             let thread = std::thread::Builder::new().name(format!("port {name}"));
             threads.push(thread.spawn(move || fabric.serve(port))?);
         }
+
         let gates = |node: &str| Gates::new(fabric.clone(), (ends[CLIENTS].port, ends[node].port));
         let gates = nodes.iter().map(|node| (node.clone(), Arc::new(gates(node)))).collect();
         Ok(Self { ends, fabric, threads, gates, hub, messages: None, proxies, relay: None })
@@ -196,7 +203,11 @@ impl Switch {
         selector: Arc<dyn Selector>,
     ) -> io::Result<()> {
         let mut servers = BTreeSet::new();
-        for (_, end) in self.ends.iter().filter(|(name, _)| links.iter().any(|it| it.0 == **name)) {
+        for (name, end) in &self.ends {
+            let is_server = links.iter().any(|(from, _)| from == name);
+            if !is_server {
+                continue;
+            }
             let ports = end.namespace.within(sockets::listening_ports)?;
             servers.extend(ports.into_iter().map(|port| (end.port, port)));
         }

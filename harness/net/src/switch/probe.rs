@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 
 use super::{Switch, enter_network_namespace};
 
-/// How long the datagram of the trial may take.
+/// How long the datagram of the probe may take.
 const ARRIVAL_LIMIT: Duration = Duration::from_secs(2);
 const PORT: u16 = 7_000;
 

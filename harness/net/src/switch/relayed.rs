@@ -22,14 +22,17 @@ impl RelayedPort {
     pub(super) fn exit(self, link: (usize, usize), segment: Segment) -> usize {
         let (from, to) = link;
         let ports = [segment.from.port(), segment.to.port()];
-        let is_for_relay = from < self.nodes && ports.contains(&self.number);
-        self.proxy(to).filter(|_| is_for_relay).unwrap_or(to)
+        let is_for_relay = self.is_node(from) && ports.contains(&self.number);
+        if is_for_relay { self.proxy(to).unwrap_or(to) } else { to }
     }
 
     /// Returns the link on which the relay passes on what it took from this one.
     pub(super) fn onward(self, link: (usize, usize)) -> Option<(usize, usize)> {
         let (from, to) = link;
-        Some((self.proxy(from)?, to)).filter(|_| to < self.nodes)
+        if !self.is_node(to) {
+            return None;
+        }
+        Some((self.proxy(from)?, to))
     }
 
     /// Returns the link between two nodes to which a segment belongs. None if it is on the way
@@ -42,15 +45,22 @@ impl RelayedPort {
     ) -> Option<(usize, usize)> {
         let (from, to) = link;
         let of_proxy = from.checked_sub(self.nodes + 1);
-        let is_answer = segment.from.port() == self.number;
+        let is_response = segment.from.port() == self.number;
+        let is_between_nodes = self.is_node(from) && self.is_node(to);
         match of_proxy {
-            Some(node) => is_answer.then_some((node, to)),
-            None if is_answer && from < self.nodes && to < self.nodes => None,
+            Some(node) => is_response.then_some((node, to)),
+            None if is_response && is_between_nodes => None,
             None => Some((from, to)),
         }
     }
 
+    /// Whether a port at the switch is that of a node.
+    fn is_node(self, port: usize) -> bool {
+        port < self.nodes
+    }
+
+    /// Returns the port of a node's proxy. None if `node` is the port of something else.
     fn proxy(self, node: usize) -> Option<usize> {
-        (node < self.nodes).then_some(self.nodes + 1 + node)
+        if self.is_node(node) { Some(self.nodes + 1 + node) } else { None }
     }
 }

@@ -85,7 +85,9 @@ impl Tap {
         self.sockets = sockets;
         let is_full = self.pending.len() > PENDING_MAX;
         let done = self.pending.extract_if(.., |_, it| {
-            !std::mem::take(&mut it.has_grown) && (is_full || !it.exchange.response.is_empty())
+            let has_grown = std::mem::take(&mut it.has_grown);
+            let may_go = is_full || !it.exchange.response.is_empty();
+            may_go && !has_grown
         });
         done.map(|(_, it)| it.exchange).filter(|it| !it.response.is_empty()).collect()
     }
@@ -110,7 +112,8 @@ impl Tap {
     fn read(&mut self, packet: &[u8]) -> Option<()> {
         let (TCP, tcp) = transport(packet)? else { return None };
         let header: &[u8; 20] = tcp.first_chunk()?;
-        let [from, to] = [0, 2].map(|at| u16::from_be_bytes([header[at], header[at + 1]]));
+        let from = u16::from_be_bytes([header[0], header[1]]);
+        let to = u16::from_be_bytes([header[2], header[3]]);
         let number = |at: usize| header[at..].first_chunk().copied().map(u32::from_be_bytes);
         let sequence = number(4)?;
         let acknowledged = number(8)?;
@@ -119,11 +122,12 @@ impl Tap {
         }
         let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
         if self.servers.contains(&to) {
-            let server = packet[16..]
-                .first_chunk()
-                .filter(|_| packet[0] >> 4 == 4)
-                .copied()
-                .map(Ipv4Addr::from_octets);
+            let is_ipv4 = packet[0] >> 4 == 4;
+            let server = if is_ipv4 {
+                packet[16..].first_chunk().copied().map(Ipv4Addr::from_octets)
+            } else {
+                None
+            };
             let exchange = Exchange { client: from, server, ..Exchange::default() };
             let new = Pending { exchange, start: sequence, has_grown: true };
             let it = self.pending.entry((from, to, acknowledged)).or_insert(new);
@@ -132,6 +136,8 @@ impl Tap {
             append(request, offset, data, Self::REQUEST_BYTES);
             return Some(());
         }
+
+        // The packet is from a server. It belongs to the last response that begins before it.
         let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
         let ((_, _, start), it) = earlier.next_back()?;
         it.has_grown |=

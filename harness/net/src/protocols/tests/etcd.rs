@@ -52,7 +52,7 @@ fn messages_on_concurrent_connections_have_no_order() {
 fn commit_before_any_reply_breaks_commit_quorum() {
     let early = (1, 2, message(APPEND, 2, 2, 3, Some((2, 3, "c"))));
     let reply = (2, 1, message(APPENDED, 2, 3, 0, None));
-    let reports = checked(&[sound(), vec![early, reply]].concat());
+    let reports = checked(&[correct(), vec![early, reply]].concat());
     assert_eq!(invalid(&reports), ["commit-quorum"]);
 }
 
@@ -63,7 +63,7 @@ fn entry_that_two_leaders_sent_passes_log_matching() {
         (3, 2, message(VOTED, 3, 0, 0, None)),
         (2, 3, message(APPEND, 3, 1, 1, Some((2, 2, "b")))),
     ];
-    let reports = checked(&[sound(), second].concat());
+    let reports = checked(&[correct(), second].concat());
     assert!(valid(&reports).contains(&"log-matching") && invalid(&reports).is_empty());
 }
 

@@ -88,10 +88,18 @@ impl Conversation {
                 let request = Vec::from_iter(bytes.drain(..received.min(bytes.len())));
                 let turn = Turn { request: without_tls_overhead(&request), response: &data };
                 self.may_be_ticket = turn.request.len() < request.len();
-                Ok((!turn.request.is_empty() && loses(turn)).then_some(0))
+                let is_lost = !turn.request.is_empty() && loses(turn);
+                Ok(is_lost.then_some(0))
             }
         };
-        let offset = lost.map_err(|NotHttp| self.start_again()).ok()??;
+        let offset = match lost {
+            Ok(Some(offset)) => offset,
+            Ok(None) => return None,
+            Err(NotHttp) => {
+                self.start_again();
+                return None;
+            }
+        };
         // Data before this segment has passed, even if it was not seen.
         start = start.plus(offset);
         start.advance(segment.sequence);
@@ -101,10 +109,10 @@ impl Conversation {
     /// Switches to HTTP if the unanswered data, which ends with this data, begins like it.
     fn recognise_http(&mut self, start: Sequence, data: &[u8]) -> Result<(), NotHttp> {
         let Reader::Opaque(bytes, from) = &self.reader else { return Ok(()) };
-        let Some(earlier) = bytes.get(..start.beyond(*from)).filter(|_| http::is_request(bytes))
-        else {
+        let Some(earlier) = bytes.get(..start.beyond(*from)) else { return Ok(()) };
+        if !http::is_request(bytes) {
             return Ok(());
-        };
+        }
         let mut pipeline = Pipeline::default();
         pipeline.read_client(&[earlier, data].concat(), *from)?;
         self.reader = Reader::Http(pipeline);
@@ -136,7 +144,9 @@ impl Pipeline {
             // It no longer waits if the server has responded early.
             if let Some((bytes, end @ None)) = self.waiting.back_mut() {
                 keep(bytes, own);
-                *end = message.has_ended().then_some(position);
+                if message.has_ended() {
+                    *end = Some(position);
+                }
             }
             self.request.take_if(|message| message.has_ended());
         }
@@ -164,13 +174,12 @@ impl Pipeline {
                     if has_arrived && loses(Turn { request: &request, response }) {
                         return Ok(Some(offset));
                     }
-                    Message::response(
-                        !request.starts_with(b"HEAD ") && !matches!(status, 204 | 304),
-                    )
+                    let has_body = !request.starts_with(b"HEAD ") && !matches!(status, 204 | 304);
+                    Message::response(has_body)
                 }
             };
             offset += message.read(response)?;
-            self.response = Some(message).filter(|message| !message.has_ended());
+            self.response = if message.has_ended() { None } else { Some(message) };
         }
         Ok(None)
     }
@@ -185,10 +194,14 @@ fn new_data(position: &mut Sequence, segment: &Tcp<'_>) -> Option<Vec<u8>> {
     let gap = segment.sequence.beyond(*position);
     let known = position.beyond(segment.sequence);
     position.advance(segment.end());
+    if gap > GAP_BYTES_MAX {
+        return None;
+    }
     let data = segment.data.get(known..).unwrap_or_default();
-    (gap <= GAP_BYTES_MAX).then(|| [&vec![0; gap], data].concat())
+    Some([&vec![0; gap], data].concat())
 }
 
+/// Appends data to a request, up to [`REQUEST_BYTES_MAX`].
 fn keep(request: &mut Vec<u8>, data: &[u8]) {
     request.extend(&data[..data.len().min(REQUEST_BYTES_MAX - request.len())]);
 }
@@ -203,7 +216,8 @@ fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
     while let [kind @ CHANGE_CIPHER..=APPLICATION, 3, 1..=4, high, low, rest @ ..] = data {
         let length = usize::from(u16::from_be_bytes([*high, *low]));
         // It does the same with the last message of the handshake.
-        if *kind == APPLICATION && previous != Some(CHANGE_CIPHER) && length != ALERT_BYTES {
+        let is_disguised = previous == Some(CHANGE_CIPHER) || length == ALERT_BYTES;
+        if *kind == APPLICATION && !is_disguised {
             break;
         }
         data = rest.get(length..).unwrap_or_default();

@@ -27,7 +27,10 @@ const TRANSMISSIONS_MAX: u32 = 12;
 const RESETS: u32 = 4;
 /// What fits into one packet.
 const SEGMENT_BYTES_MAX: usize = 1_400;
+/// The data of a bare acknowledgement.
+const NO_DATA: &[u8] = &[];
 
+/// A connection from its lost response until both ends are closed.
 #[derive(Debug)]
 pub(super) struct Ending {
     client: End,
@@ -63,12 +66,8 @@ struct Farewell {
 }
 
 impl Ending {
-    pub(super) fn new(
-        [client, server]: [End; 2],
-        cut: Sequence,
-        instead: Instead,
-        upload: Upload,
-    ) -> Self {
+    pub(super) fn new(ends: [End; 2], cut: Sequence, instead: Instead, upload: Upload) -> Self {
+        let [client, server] = ends;
         Self {
             client,
             server,
@@ -97,14 +96,15 @@ impl Ending {
                 // A position beyond its data and a FIN would show that some data was dropped.
                 self.upload.note_idle_client();
             }
-            let bare = tcp.data.is_empty().then_some((tcp.sequence, &[][..]));
+            let bare = if tcp.data.is_empty() { Some((tcp.sequence, NO_DATA)) } else { None };
             for (sequence, part) in packets(tcp.sequence, &tcp.data).chain(bare) {
                 let (link, copy) = self.for_server(sequence, ACK | PSH, part);
                 out.push((link, Tcp { window: tcp.window, ..copy }));
             }
             return;
         }
-        if has_new_data || (tcp.has(FIN) && self.instead == Instead::Reset) {
+        let closes_after_reset = tcp.has(FIN) && self.instead == Instead::Reset;
+        if has_new_data || closes_after_reset {
             out.push(self.for_client(tcp.acknowledged, RST, &[]));
         } else if tcp.has(FIN) {
             let (link, ack) = self.for_client(self.replacement_end(), ACK, &[]);
@@ -123,14 +123,15 @@ impl Ending {
             self.upload.note_response(now, tcp.acknowledged.has_reached(self.client.sent));
         }
         let earlier = &tcp.data[..tcp.data.len().min(self.cut.beyond(tcp.sequence))];
-        let bare = self.farewells.is_none().then_some((self.cut, &[][..]));
+        let bare = if self.farewells.is_none() { Some((self.cut, NO_DATA)) } else { None };
         for (sequence, part) in packets(tcp.sequence, earlier).chain(bare) {
             let (link, forged) = self.for_client(sequence, ACK | PSH, part);
             out.push((link, Tcp { window: tcp.window, ..forged }));
         }
         // Until the client has the earlier responses, the server must go on retransmitting them.
-        if self.client.acknowledged.has_reached(self.cut) && (!tcp.data.is_empty() || tcp.has(FIN))
-        {
+        let has_earlier_responses = self.client.acknowledged.has_reached(self.cut);
+        let needs_acknowledgement = !tcp.data.is_empty() || tcp.has(FIN);
+        if has_earlier_responses && needs_acknowledgement {
             self.has_server_closed |= tcp.has(FIN);
             self.server.sent.advance(tcp.end().plus(tcp.has(FIN).into()));
             out.push(self.for_server(self.server.acknowledged, ACK, &[]));
@@ -139,28 +140,39 @@ impl Ending {
 
     /// Sends what is due. Returns when to be called again, or None if the connection is over.
     pub(super) fn tick(&mut self, now: Duration, out: &mut Forged) -> Option<Duration> {
-        if self.farewells.is_none() && !self.client.has_reset && !self.is_due(now, out) {
-            return Some(self.upload.due.max(now + POLL));
+        let awaits_client = self.farewells.is_none() && !self.client.has_reset;
+        if awaits_client {
+            let is_due = self.is_due(now, out);
+            if !is_due {
+                return Some(self.upload.due.max(now + POLL));
+            }
         }
+
         let first = [now, now + LINGER].map(|due| Farewell { due, transmissions: 0 });
         let [mut client, mut server] = self.farewells.unwrap_or(first);
         let limit = if self.instead == Instead::Reset { RESETS } else { TRANSMISSIONS_MAX };
-        let is_open = [
-            !self.client.has_ended(self.replacement_end()) && client.transmissions < limit,
-            !self.is_server_done() && server.transmissions < TRANSMISSIONS_MAX,
-        ];
-        if is_open[0] && client.take_turn(now) {
+        let is_client_open =
+            !self.client.has_ended(self.replacement_end()) && client.transmissions < limit;
+        let is_server_open = !self.is_server_done() && server.transmissions < TRANSMISSIONS_MAX;
+
+        if is_client_open && client.take_turn(now) {
             let flags = if self.instead == Instead::Reset { RST | ACK } else { FIN | PSH | ACK };
             out.push(self.for_client(self.cut, flags, &self.replacement()));
         }
-        if is_open[1] && server.take_turn(now) {
+        if is_server_open && server.take_turn(now) {
             // If it lacks data that will never come now, it would not see a FIN after that.
             out.push(self.for_server(self.delivered(), FIN | ACK, &[]));
         }
         self.farewells = Some([client, server]);
-        [client, server].iter().zip(is_open).filter(|it| it.1).map(|it| it.0.due).min()
+        match (is_client_open, is_server_open) {
+            (true, true) => Some(client.due.min(server.due)),
+            (true, false) => Some(client.due),
+            (false, true) => Some(server.due),
+            (false, false) => None,
+        }
     }
 
+    /// Returns whether the replacement is due. Probes the client if the upload asks for that.
     fn is_due(&mut self, now: Duration, out: &mut Forged) -> bool {
         if self.server.has_reset {
             return now >= self.upload.due;
@@ -175,11 +187,13 @@ impl Ending {
         step == Step::End
     }
 
+    /// Whether the server needs no further FIN.
     fn is_server_done(&self) -> bool {
-        self.server.has_reset
-            || (self.has_server_closed && self.server.acknowledged != self.client.sent)
+        let is_closed = self.has_server_closed && self.server.acknowledged != self.client.sent;
+        self.server.has_reset || is_closed
     }
 
+    /// Returns the data that the client gets instead of the response.
     fn replacement(&self) -> Vec<u8> {
         let Instead::Status(status) = self.instead else { return Vec::new() };
         let headers = "Content-Length: 0\r\nConnection: close";
@@ -198,11 +212,11 @@ impl Ending {
     }
 
     fn for_client(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
-        self.server.forge(self.client, [sequence, self.delivered()], flags, data)
+        self.server.forge(self.client, sequence, self.delivered(), flags, data)
     }
 
     fn for_server(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
-        self.client.forge(self.server, [sequence, self.server.sent], flags, data)
+        self.client.forge(self.server, sequence, self.server.sent, flags, data)
     }
 }
 
@@ -225,10 +239,12 @@ impl End {
         self.has_reset || self.acknowledged.has_reached(end)
     }
 
+    /// Builds a segment that seems to come from this end.
     fn forge(
         self,
         to: Self,
-        [sequence, acknowledged]: [Sequence; 2],
+        sequence: Sequence,
+        acknowledged: Sequence,
         flags: u8,
         data: &[u8],
     ) -> (Link, Tcp<'static>) {

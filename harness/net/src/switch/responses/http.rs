@@ -104,8 +104,9 @@ pub(super) fn is_request(data: &[u8]) -> bool {
     let start = &data[..data.len().min(LINE_BYTES_MAX)];
     let end = start.iter().position(|byte| *byte == b'\n').unwrap_or_default();
     let line = start[..end].trim_ascii_end();
-    line.first().is_some_and(u8::is_ascii_uppercase)
-        && (line.ends_with(b" HTTP/1.1") || line.ends_with(b" HTTP/1.0"))
+    let has_method = line.first().is_some_and(u8::is_ascii_uppercase);
+    let has_version = line.ends_with(b" HTTP/1.1") || line.ends_with(b" HTTP/1.0");
+    has_method && has_version
 }
 
 /// Returns the status of the response with which the data begins.

@@ -76,15 +76,22 @@ impl Upload {
         self.has_response |= has_all && now >= self.tickets_end;
     }
 
+    /// Decides what to do now. `has_all` says whether the server has all that the client has sent.
     pub(super) fn next_step(&mut self, now: Duration, has_all: bool) -> Step {
-        let quiet = if self.has_response { QUIET } else { QUIET_WITHOUT_RESPONSE };
-        let is_quiet = has_all && now >= self.last_request + quiet;
+        if now < self.due {
+            return Step::Wait;
+        }
+
         // A long upload has no responses, so it has no limit while it moves.
         let is_endless = self.last_response >= self.due + PATIENCE;
         let is_stuck = now >= self.due.max(self.last_request) + PATIENCE;
+        if is_endless || is_stuck {
+            return Step::End;
+        }
+
+        let quiet = if self.has_response { QUIET } else { QUIET_WITHOUT_RESPONSE };
+        let is_quiet = has_all && now >= self.last_request + quiet;
         match self.probe {
-            _ if now < self.due => Step::Wait,
-            _ if is_endless || is_stuck => Step::End,
             Probe::Acknowledged => Step::End,
             Probe::Unsent if is_quiet => {
                 self.probe = Probe::Sent;

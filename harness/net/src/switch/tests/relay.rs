@@ -9,7 +9,7 @@ use faultline_spec::workload::{MessageKind, Messages, Protocol};
 use super::*;
 use crate::Journal;
 
-// Requests and answers of hashicorp/raft.
+// Requests and responses of hashicorp/raft.
 const VOTE: &[u8] = b"\x01\x81\xa4Term\x04";
 const GRANTED: &[u8] = b"\xa0\x81\xa7Granted\xc3";
 const HEARTBEAT: &[u8] = b"\x00\x81\xa4Term\x04";

@@ -56,7 +56,7 @@ impl Spawner {
         let (started, is_started) = channel();
         let home = Namespace::current()?;
         std::thread::Builder::new().name("spawner".into()).spawn(move || {
-            let visitor = isolated.then(Visitor::new).and_then(Result::ok);
+            let visitor = if isolated { Visitor::new().ok() } else { None };
             let named = hosts.map_or(Ok(()), |hosts| name_hosts(&hosts));
             match named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) }) {
                 Ok(first_process) => {

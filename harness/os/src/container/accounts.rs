@@ -54,7 +54,11 @@ fn entry<'a>(file: &'a str, name: &str) -> Option<Vec<&'a str>> {
 
 /// A number needs no entry, and neither does root.
 fn number(entry: &[&str], name: &str) -> Option<u32> {
-    entry.get(2).unwrap_or(&name).parse().ok().or_else(|| (name == "root").then_some(0))
+    match entry.get(2).unwrap_or(&name).parse() {
+        Ok(number) => Some(number),
+        Err(_) if name == "root" => Some(0),
+        Err(_) => None,
+    }
 }
 
 #[cfg(test)]

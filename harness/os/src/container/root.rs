@@ -152,9 +152,9 @@ impl Root {
     }
 
     fn mount_layers(&self) -> io::Result<()> {
-        let [lower, upper, work] =
-            [&self.image, &self.directory.join(LAYER), &self.directory.join("work")]
-                .map(|path| escaped(path));
+        let lower = escaped(&self.image);
+        let upper = escaped(&self.directory.join(LAYER));
+        let work = escaped(&self.directory.join("work"));
         let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr");
         let options = CString::new(options)?;
         let flags = MountFlags::NODEV | MountFlags::NOSUID;

@@ -74,9 +74,12 @@ impl LossyDisks {
     /// needed.
     pub fn mount(&mut self, spawner: &Spawner, node: &str, directory: &Path) -> anyhow::Result<()> {
         let is_needed = self.fragile.contains(node);
-        if !is_needed && !self.optional.contains(node) || self.mounted.contains_key(node) {
+        let is_wanted = is_needed || self.optional.contains(node);
+        if !is_wanted || self.mounted.contains_key(node) {
             return Ok(());
         }
+
+        // The thread that starts nodes mounts it, in its own mount namespace.
         let unmountable = || format!("cannot mount the disk of node {node}");
         std::fs::create_dir_all(directory).with_context(unmountable)?;
         let directory = directory.canonicalize().with_context(unmountable)?;
@@ -94,6 +97,8 @@ impl LossyDisks {
         }
         let device = device.with_context(unmountable)?;
         self.has_namespace = true;
+
+        // Serve the file system.
         let mut disk =
             LossyDisk::start(device, &directory, self.entries).with_context(unmountable)?;
         disk.report_to(self.unsupported.get(node).cloned().unwrap_or_default());
@@ -136,8 +141,10 @@ impl LossyDisks {
 
     /// Drops what failed syncs have left only in the cache of a node, unless a power loss can.
     pub fn evict_unwritten(&self, node: &str) -> std::io::Result<()> {
-        let mounted = self.mounted.get(node).filter(|_| !self.may_fail(node));
-        mounted.map_or(Ok(()), |mounted| mounted.disk.evict_unwritten())
+        match self.mounted.get(node) {
+            Some(mounted) if !self.may_fail(node) => mounted.disk.evict_unwritten(),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the root of the disk of a node.

@@ -39,7 +39,9 @@ impl Waits {
         // The kernel may omit a child while another one exits. It would then seem new next time.
         for pid in &self.pids | &descendants(own) {
             let threads = threads(pid);
-            next.pids.extend((!threads.is_empty()).then_some(pid));
+            if !threads.is_empty() {
+                next.pids.insert(pid);
+            }
             next.descendants.extend(threads);
         }
         next
@@ -55,19 +57,8 @@ impl Waits {
     /// Returns `processors` of a `host-noise` line, for the interval since an earlier reading.
     pub(super) fn since(&self, earlier: &Self, interval: Duration) -> Value {
         let cpus = available_parallelism().map_or(1.0, |count| count.get() as f64);
-        let increases = |earlier: &Threads, now: &Threads| -> Vec<Times> {
-            let increase = |(thread, now): (&String, &Times)| {
-                let before = earlier.get(thread).copied().unwrap_or_default();
-                let fraction = |seconds: f64| seconds.max(0.0) / interval.as_secs_f64().max(1e-9);
-                Times {
-                    ran: fraction(now.ran - before.ran),
-                    waited: fraction(now.waited - before.waited),
-                }
-            };
-            now.iter().map(increase).collect()
-        };
-        let harness = increases(&earlier.harness, &self.harness);
-        let nodes = increases(&earlier.descendants, &self.descendants);
+        let harness = increases(&earlier.harness, &self.harness, interval);
+        let nodes = increases(&earlier.descendants, &self.descendants, interval);
         let sum = |threads: &[Times], of: fn(&Times) -> f64| {
             threads.iter().fold(0.0, |sum, it| sum + of(it))
         };
@@ -85,19 +76,38 @@ impl Waits {
     }
 }
 
+/// Returns the times of each thread between two readings, as fractions of the interval.
+fn increases(earlier: &Threads, now: &Threads, interval: Duration) -> Vec<Times> {
+    let fraction = |seconds: f64| seconds.max(0.0) / interval.as_secs_f64().max(1e-9);
+    let mut increases = Vec::with_capacity(now.len());
+    for (thread, times) in now {
+        let before = earlier.get(thread).copied().unwrap_or_default();
+        let ran = fraction(times.ran - before.ran);
+        let waited = fraction(times.waited - before.waited);
+        increases.push(Times { ran, waited });
+    }
+    increases
+}
+
+/// Returns the seconds for which the CPUs of this process have been idle, and their number.
 fn idle_time() -> Option<(f64, f64)> {
     let stat = std::fs::read_to_string("/proc/stat").ok()?;
     let allowed = sched_getaffinity(None).ok()?;
     let ticks = idle_ticks(&stat, |cpu| cpu < CpuSet::MAX_CPU && allowed.is_set(cpu));
+    if ticks.is_empty() {
+        return None;
+    }
     let seconds = ticks.iter().sum::<u64>() as f64 / clock_ticks_per_second() as f64;
-    (!ticks.is_empty()).then_some((seconds, ticks.len() as f64))
+    Some((seconds, ticks.len() as f64))
 }
 
 /// Parses `/proc/stat`: the fourth and fifth number of a CPU are `idle` and `iowait`.
 fn idle_ticks(stat: &str, is_allowed: impl Fn(usize) -> bool) -> Vec<u64> {
     let of_cpu = |line: &str| {
         let (cpu, times) = line.strip_prefix("cpu")?.split_once(' ')?;
-        cpu.parse().ok().filter(|cpu| is_allowed(*cpu))?;
+        if !is_allowed(cpu.parse().ok()?) {
+            return None;
+        }
         times.split(' ').skip(3).take(2).map(|ticks| ticks.parse::<u64>().ok()).sum()
     };
     stat.lines().filter_map(of_cpu).collect()
@@ -115,8 +125,10 @@ fn threads(pid: u32) -> Threads {
 /// Parses `schedstat`: the nanoseconds that a thread ran, those that it waited for a CPU, and how
 /// often it ran (kernel, `sched-stats.rst`).
 fn times(text: &str) -> Option<Times> {
-    let mut seconds = text.split_whitespace().map(|it| Some(it.parse::<f64>().ok()? / 1e9));
-    Some(Times { ran: seconds.next()??, waited: seconds.next()?? })
+    let mut fields = text.split_whitespace();
+    let ran: f64 = fields.next()?.parse().ok()?;
+    let waited: f64 = fields.next()?.parse().ok()?;
+    Some(Times { ran: ran / 1e9, waited: waited / 1e9 })
 }
 
 #[cfg(test)]

@@ -66,9 +66,12 @@ fn scan_for_children(parent: u32) -> Vec<u32> {
         let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
         let stat = std::fs::read(entry.path().join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
-        let fields: Vec<_> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+        let (_, after_name) = stat.rsplit_once(')')?;
+        let fields: Vec<_> = after_name.split_whitespace().collect();
         let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
-        (number(1)? == u64::from(parent)).then_some((number(19)?, pid))
+        let its_parent = number(1)?;
+        let start_time = number(19)?;
+        (its_parent == u64::from(parent)).then_some((start_time, pid))
     });
     BTreeSet::from_iter(children).into_iter().map(|(_, pid)| pid).collect()
 }

@@ -45,7 +45,8 @@ impl Machine {
         visitor.returning(|| {
             unshare(UnshareFlags::NEWUTS)?;
             mount_empty()?;
-            let [tmp, boot_id] = ["tmp", "boot_id"].map(|name| Path::new(SHARED_MEMORY).join(name));
+            let tmp = Path::new(SHARED_MEMORY).join("tmp");
+            let boot_id = Path::new(SHARED_MEMORY).join("boot_id");
             fs::create_dir(&tmp)?;
             fs::set_permissions(tmp, Permissions::from_mode(0o1777))?;
             if boot.is_reboot {
@@ -68,7 +69,7 @@ impl Machine {
         // Docker exports the name of the host.
         let is_inherited = std::env::var_os("HOSTNAME").is_some()
             && command.get_envs().all(|(name, _)| name != "HOSTNAME");
-        if let Some(name) = self.boot.hostname.as_ref().filter(|_| is_inherited) {
+        if is_inherited && let Some(name) = &self.boot.hostname {
             command.env("HOSTNAME", name);
         }
         if self.boot.is_reboot {

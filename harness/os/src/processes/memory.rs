@@ -31,9 +31,11 @@ pub struct Places {
 impl Places {
     /// `on_host` finds a path that the node sees.
     pub fn new(on_host: impl Fn(&str) -> PathBuf) -> Self {
-        let [shared_memory, tmp, boot_id] =
-            [SHARED_MEMORY, "/tmp", "/proc/sys/kernel/random/boot_id"].map(on_host);
-        Self { shared_memory, tmp, boot_id }
+        Self {
+            shared_memory: on_host(SHARED_MEMORY),
+            tmp: on_host("/tmp"),
+            boot_id: on_host("/proc/sys/kernel/random/boot_id"),
+        }
     }
 }
 

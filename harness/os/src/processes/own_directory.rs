@@ -60,7 +60,7 @@ fn add_entry(files: &OwnedFd, entry: &DirEntry) -> io::Result<bool> {
     // A small file may be state from a run without Faultline, which nodes must not share.
     let is_copied = found.is_file() && found.len() <= COPY_BYTES_MAX;
     let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    let original = is_copied.then(|| open(entry.path(), flags, Mode::empty())).transpose()?;
+    let original = if is_copied { Some(open(entry.path(), flags, Mode::empty())?) } else { None };
     let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | OFlags::CLOEXEC;
     let mut copy = File::from(openat(files, name, flags, mode)?);
     if let Some(original) = original {

@@ -32,8 +32,10 @@ impl Programs {
 
     /// Returns the program of a node.
     pub fn of(&self, node: &str, upgraded: bool) -> &Path {
-        let next = self.next.as_ref().filter(|_| upgraded);
-        next.or_else(|| self.single.get(node)).unwrap_or(&self.all)
+        if upgraded && let Some(next) = &self.next {
+            return next;
+        }
+        self.single.get(node).unwrap_or(&self.all)
     }
 
     /// Whether every node runs the same program as this process.
@@ -67,19 +69,20 @@ pub fn set_own_fingerprint(hash: String) {
 
 /// Returns the SHA-256 of a program in hexadecimal. That of the running one is computed once.
 pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
-    let is_own = is_own_file(binary);
-    if let Some(hash) = OWN_FINGERPRINT.get().filter(|_| is_own) {
+    let compute =
+        || sha256_of_file(binary).with_context(|| format!("cannot read {}", binary.display()));
+    if !is_own_file(binary) {
+        return compute();
+    }
+    if let Some(hash) = OWN_FINGERPRINT.get() {
         return Ok(hash.clone());
     }
-    let hash = match given_fingerprint().filter(|_| is_own) {
+
+    let hash = match given_fingerprint() {
         Some(hash) => hash,
-        None => {
-            sha256_of_file(binary).with_context(|| format!("cannot read {}", binary.display()))?
-        }
+        None => compute()?,
     };
-    if is_own {
-        set_own_fingerprint(hash.clone());
-    }
+    set_own_fingerprint(hash.clone());
     Ok(hash)
 }
 
@@ -88,7 +91,7 @@ pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
 fn given_fingerprint() -> Option<String> {
     let line = std::env::var("FAULTLINE_SHA256SUM").ok()?;
     let (hash, path) = line.split_once("  ")?;
-    is_own_file(Path::new(path)).then(|| hash.into())
+    if is_own_file(Path::new(path)) { Some(hash.into()) } else { None }
 }
 
 /// Whether a path leads to the file of the running program, which cannot change while it runs.

@@ -120,5 +120,8 @@ fn free_bytes(directory: &Path) -> Option<u64> {
     if disk.f_files > 0 && disk.f_ffree == 0 {
         return Some(0);
     }
-    (disk.f_blocks > 0).then(|| disk.f_bavail.saturating_mul(disk.f_frsize))
+    if disk.f_blocks == 0 {
+        return None;
+    }
+    Some(disk.f_bavail.saturating_mul(disk.f_frsize))
 }

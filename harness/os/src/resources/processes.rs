@@ -49,8 +49,11 @@ fn own_threads(process: &DirEntry) -> Option<u64> {
     // In a user namespace all other users appear as `nobody`, who may be this one.
     test_kill_process(pid).ok()?;
     let tasks = process.path().join("task").metadata().ok()?;
+    if tasks.uid() != getuid().as_raw() {
+        return None;
+    }
     // A directory has two links, and one for each directory in it.
-    (tasks.uid() == getuid().as_raw()).then(|| tasks.nlink().saturating_sub(2))
+    Some(tasks.nlink().saturating_sub(2))
 }
 
 #[cfg(test)]

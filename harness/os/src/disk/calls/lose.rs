@@ -1,7 +1,7 @@
 //! A failed fsync that loses the writes that it should have made durable (`lose: true`).
 //!
-//! The FUSE disk does this as Linux does. Here are the syncs that it does not see, and the stand-in
-//! for a node without that disk (`undo.rs`).
+//! The FUSE disk does this as Linux does. This module handles the syncs that the FUSE disk does not
+//! see. For a node without that disk, it emulates the loss by undoing the writes (`undo.rs`).
 
 use faultline_spec::workload::DiskError;
 use seccomp::{Call, Group, Notification, Reply};
@@ -19,15 +19,17 @@ impl FileCalls {
         error: DiskError,
     ) -> Reply {
         let failure = Reply::Fail(errno(error).raw_os_error());
-        let path = process::reach(held, call).filter(|_| syncs_one_file(call));
-        if path.as_ref().is_some_and(|path| !path.is_file()) {
-            return failure;
-        }
-        let is_lost = path.is_some_and(|path| {
-            let mapped = process::mapped(held.thread);
-            let is_mapped = process::path(held, call).is_none_or(|it| mapped.contains(&it));
-            !is_mapped && self.undo().take_back(held, &path).unwrap_or(false)
-        });
+        let is_lost = match process::reach(held, call) {
+            Some(path) if syncs_one_file(call) => {
+                if !path.is_file() {
+                    return failure;
+                }
+                let mapped = process::mapped(held.thread);
+                let is_mapped = process::path(held, call).is_none_or(|it| mapped.contains(&it));
+                !is_mapped && self.undo().take_back(held, &path).unwrap_or(false)
+            }
+            _ => false,
+        };
         self.rules().note_loss(fault, is_lost);
         failure
     }
@@ -50,7 +52,9 @@ impl FileCalls {
             }
             Group::Fsync if syncs_one_file(call) && process::is_waited_for(held) => {
                 let mut undo = self.undo();
-                if process::reach(held, call).is_none_or(|path| undo.keep(&path).is_err()) {
+                let is_kept =
+                    process::reach(held, call).is_some_and(|path| undo.keep(&path).is_ok());
+                if !is_kept {
                     undo.keep_all(); // Any file may be durable now.
                 }
             }

@@ -128,9 +128,13 @@ impl FileCalls {
 
     /// Returns the arguments with which `faultline` starts a program whose calls are held.
     pub fn arguments(&self, program: &Path, arguments: &[String], has_input: bool) -> Vec<String> {
-        let flags = [has_input.then_some("--input"), self.follows_opens.then_some("--opens")];
         let mut all = vec!["intercept".to_string()];
-        all.extend(flags.into_iter().flatten().map(String::from));
+        if has_input {
+            all.push("--input".into());
+        }
+        if self.follows_opens {
+            all.push("--opens".into());
+        }
         let is_left = |operation| self.has_fuse_disk() && self.left_to_disk.contains(operation);
         for operation in self.operations.iter().filter(|it| !is_left(it)) {
             all.extend(["--operation".into(), operation.name().into()]);
@@ -142,7 +146,9 @@ impl FileCalls {
 
     /// Notes which disk that may lose its power has the data directory, if one has.
     pub fn set_lossy_disk(self: &Arc<Self>, disk: Option<DiskControl>) {
-        disk.iter().for_each(|disk| disk.inject(Arc::new(OnDisk(Arc::downgrade(self)))));
+        if let Some(disk) = &disk {
+            disk.inject(Arc::new(OnDisk(Arc::downgrade(self))));
+        }
         *lock(&self.lossy_disk) = disk;
     }
 
@@ -341,15 +347,17 @@ fn group(operation: FileOperation) -> Group {
 /// sight are among them. Without an operation, only those are held of which a disk that may lose
 /// its power hears nothing (`sync.rs`, `unsupported.rs`).
 pub fn groups(operations: &[FileOperation]) -> Vec<Group> {
-    let asynchronous = (!operations.is_empty()).then_some(Group::Asynchronous);
-    let held = operations.iter().copied().map(group).chain(asynchronous);
-    held.chain([
+    let mut held: Vec<_> = operations.iter().copied().map(group).collect();
+    if !operations.is_empty() {
+        held.push(Group::Asynchronous);
+    }
+    held.extend([
         Group::SyncAll,
         Group::Allocate,
         Group::RenameFrom,
         Group::Link,
         Group::Remove,
         Group::NoWait,
-    ])
-    .collect()
+    ]);
+    held
 }

@@ -28,18 +28,22 @@ impl FileCalls {
             return None;
         }
         let has_flag = held.arguments[5] as u32 & NO_WAIT != 0;
-        (has_flag && self.is_data(held, held.arguments[0] as i32))
-            .then(|| Reply::Fail(Errno::AGAIN.raw_os_error()))
+        let descriptor = held.arguments[0] as i32;
+        if !has_flag || !self.is_data(held, descriptor) {
+            return None;
+        }
+        Some(Reply::Fail(Errno::AGAIN.raw_os_error()))
     }
 
+    /// Clears the flag in the memory of the caller, in each AIO request for a data file.
     fn clear_flags(&self, held: &Notification) -> io::Result<()> {
         let [_, count, list, ..] = held.arguments;
         let memory =
             File::options().read(true).write(true).open(format!("/proc/{}/mem", held.thread))?;
         for place in 0..count.min(REQUESTS_MAX) {
             let request = u64::from_ne_bytes(read(&memory, list.wrapping_add(8 * place))?);
-            let [flags_at, descriptor_at] =
-                [FLAGS_AT, DESCRIPTOR_AT].map(|it| request.wrapping_add(it));
+            let flags_at = request.wrapping_add(FLAGS_AT);
+            let descriptor_at = request.wrapping_add(DESCRIPTOR_AT);
             let flags = u32::from_ne_bytes(read(&memory, flags_at)?);
             if flags & NO_WAIT != 0
                 && self.is_data(held, i32::from_ne_bytes(read(&memory, descriptor_at)?))

@@ -53,10 +53,8 @@ impl Faults for OnDisk {
 }
 
 impl FileCalls {
-    fn disturb_request(
-        &self,
-        Access { kind, file, thread }: &Access,
-    ) -> Option<(Disturbance, String)> {
+    fn disturb_request(&self, access: &Access) -> Option<(Disturbance, String)> {
+        let Access { kind, file, thread } = access;
         let operation = match kind {
             AccessKind::Read => FileOperation::Read,
             AccessKind::Sync => FileOperation::Fsync,
@@ -74,7 +72,10 @@ impl FileCalls {
         rules.decide_among(operation, file, |fault| match kind {
             AccessKind::Create => fault.is_full_disk(),
             AccessKind::Overwrite if fault.is_full_disk() => false,
-            _ => fault.needs_no_seccomp() || !was_intercepted && !fault.short,
+            _ => {
+                let is_left_to_disk = !was_intercepted && !fault.short;
+                fault.needs_no_seccomp() || is_left_to_disk
+            }
         })
     }
 

@@ -61,7 +61,8 @@ impl FileCalls {
     /// are the processes of the node.
     pub fn note_power_loss(&self, pids: &[u32], ignored: &BTreeSet<PathBuf>) {
         let mut outside = lock(&self.outside);
-        let Some((since, pid)) = outside.serves_since.zip(pids.first()) else { return };
+        let Some(since) = outside.serves_since else { return };
+        let Some(pid) = pids.first() else { return };
         outside.awaits_start = true;
         let mapped: BTreeSet<_> = pids.iter().copied().flat_map(process::mapped).collect();
         let is_ignored = |path: &Path| {
@@ -73,7 +74,8 @@ impl FileCalls {
             let modified = file.metadata().and_then(|found| found.modified());
             // A write through a mapping may leave the time of the file as it is.
             let was_mapped = mapped.contains(&real);
-            if was_mapped || modified.is_ok_and(|time| time >= since) && !is_ignored(&real) {
+            let was_modified = modified.is_ok_and(|time| time >= since) && !is_ignored(&real);
+            if was_mapped || was_modified {
                 outside.spared.insert(path.clone(), Spared { at: SystemTime::now(), was_mapped });
                 outside.found.changed.insert(path);
             }
@@ -97,15 +99,20 @@ impl FileCalls {
 
     /// Follows a call that opens or replaces a file.
     pub(super) fn follow_open(&self, held: &Notification) {
-        let Some(call) = Call::all(held.number).next().filter(|_| self.follows_opens) else {
+        if !self.follows_opens {
             return;
-        };
+        }
+        let Some(call) = Call::all(held.number).next() else { return };
         let flags = match call.group {
             Group::Open => process::open_flags(held, call),
             Group::Rename => Some(OFlags::WRONLY | OFlags::TRUNC),
             _ => None,
         };
-        let Some(flags) = flags.filter(|flags| !flags.contains(OFlags::PATH)) else { return };
+        let Some(flags) = flags else { return };
+        if flags.contains(OFlags::PATH) {
+            return;
+        }
+
         let mut outside = lock(&self.outside);
         let writes = flags.intersects(OFlags::WRONLY | OFlags::RDWR);
         if !writes && outside.spared.is_empty() {
@@ -116,12 +123,16 @@ impl FileCalls {
             let file = self.find_outside(held.thread, &path).map(|(_, file)| file);
             outside.reopen(&path, file, flags);
         }
+
+        // Make room by forgetting files that are gone, or within the data directory.
         if outside.written.len() >= PATHS_MAX {
             let paths = std::mem::take(&mut outside.written).into_iter();
             let kept = paths.filter(|path| self.find_outside(held.thread, path).is_some());
             outside.written = kept.take(PATHS_MAX / 2).collect();
         }
-        outside.written.extend(writes.then_some(path));
+        if writes {
+            outside.written.insert(path);
+        }
     }
 
     /// Returns a regular file of a process with its path without links, unless it is in the data
@@ -136,7 +147,8 @@ impl FileCalls {
             return None;
         }
         let file = File::from(file);
-        file.metadata().ok()?.is_file().then_some((real, file))
+        let is_regular = file.metadata().ok()?.is_file();
+        is_regular.then_some((real, file))
     }
 }
 
@@ -144,20 +156,29 @@ impl Outside {
     /// Notes that a spared file is opened again. It may be gone.
     fn reopen(&mut self, path: &Path, file: Option<File>, flags: OFlags) {
         let Spared { at, was_mapped } = self.spared[path];
-        let Some(file) = file.filter(|_| !flags.contains(OFlags::TRUNC)) else {
-            self.spared.remove(path);
-            return;
+        let file = match file {
+            Some(file) if !flags.contains(OFlags::TRUNC) => file,
+            _ => {
+                self.spared.remove(path);
+                return;
+            }
         };
+
         // A JVM opens the mapped statistics of its predecessor only to remove them.
-        let reads = flags.contains(OFlags::RDWR) || !flags.contains(OFlags::WRONLY) && !was_mapped;
-        if reads && flags.contains(OFlags::APPEND) && self.appended.len() < FILES_MAX {
+        let reads_unmapped = !flags.contains(OFlags::WRONLY) && !was_mapped;
+        let reads = flags.contains(OFlags::RDWR) || reads_unmapped;
+        if !reads {
+            return;
+        }
+        if flags.contains(OFlags::APPEND) && self.appended.len() < FILES_MAX {
             self.appended.entry(path.into()).or_insert((file, at));
-        } else if reads {
+        } else {
             self.found.read.insert(path.into());
         }
     }
 }
 
+/// Whether a file may have been read since a time. Without access times, any file may.
 fn may_be_read(file: &File, since: SystemTime) -> bool {
     let accessed = file.metadata().and_then(|found| found.accessed());
     let has_times = fstatvfs(file).is_ok_and(|it| !it.f_flag.contains(StatVfsMountFlags::NOATIME));

@@ -162,7 +162,10 @@ fn hexadecimal(number: &str) -> Option<u64> {
 /// Returns the file of a line of `maps`, if writes to that memory reach it.
 fn written_through(line: &str) -> Option<PathBuf> {
     let is_writable = matches!(line.split(' ').nth(1)?.as_bytes(), [_, b'w', _, b's']);
-    Some(PathBuf::from(&line[line.find('/')?..])).filter(|_| is_writable)
+    if !is_writable {
+        return None;
+    }
+    Some(PathBuf::from(&line[line.find('/')?..]))
 }
 
 /// Whether a program waits for the effect of a call. An `msync` without `MS_SYNC` has none.

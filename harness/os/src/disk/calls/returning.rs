@@ -32,8 +32,10 @@ impl Returning {
             self.signal(Signal::CONT);
             return false;
         }
-        for breakpoint in self.breakpoints.iter().filter_map(Weak::upgrade).filter(|_| is_stopped) {
-            breakpoint.awaits_return.store(false, Ordering::SeqCst);
+        if is_stopped {
+            for breakpoint in self.breakpoints.iter().filter_map(Weak::upgrade) {
+                breakpoint.awaits_return.store(false, Ordering::SeqCst);
+            }
         }
         true
     }

@@ -206,7 +206,8 @@ impl Rules {
     /// report an error.
     pub(super) fn decide_sync_of_all(&mut self, can_fail: bool) -> Option<(Disturbance, String)> {
         self.decide_by(ALL_FILES, |rule| {
-            rule.fault.on == FileOperation::Fsync && (can_fail || rule.fault.error.is_none())
+            let is_possible = can_fail || rule.fault.error.is_none();
+            rule.fault.on == FileOperation::Fsync && is_possible
         })
     }
 

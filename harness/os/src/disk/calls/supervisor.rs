@@ -32,12 +32,19 @@ pub(super) fn start(
         // of the node says so.
         let Ok(Some(descriptor)) = handover::take_over(&socket) else { return };
         let Ok(listener) = Listener::new(descriptor) else { return };
-        if input.is_some_and(|input| handover::hand_over(&socket, &input).is_err()) {
+        let has_failed = input.is_some_and(|input| handover::hand_over(&socket, &input).is_err());
+        if has_failed {
             return;
         }
-        let listener = Arc::new(listener);
-        let (waiting, stopped, returning) = Default::default();
-        let _ = Supervisor { listener, calls, had_error, waiting, stopped, returning }.run();
+        let mut supervisor = Supervisor {
+            listener: Arc::new(listener),
+            calls,
+            had_error,
+            waiting: Vec::new(),
+            stopped: Vec::new(),
+            returning: Vec::new(),
+        };
+        let _ = supervisor.run();
     })?;
     Ok(())
 }
@@ -70,9 +77,11 @@ impl Supervisor {
             }
             self.resume_released()?;
             self.returning.retain(Returning::poll);
+
+            // Without open calls, only a new one needs attention, so the poll has no timeout.
             let pause = Timespec { tv_sec: 0, tv_nsec: PAUSE.subsec_nanos().into() };
             let open = self.waiting.len() + self.stopped.len() + self.returning.len();
-            let pause = (open > 0).then_some(&pause);
+            let pause = if open > 0 { Some(&pause) } else { None };
             let mut polled = [PollFd::new(&*self.listener, PollFlags::IN)];
             match poll(&mut polled, pause) {
                 Ok(_) | Err(Errno::INTR) => {}
@@ -125,6 +134,7 @@ impl Supervisor {
         }
     }
 
+    /// Refuses a call, disturbs it as a fault demands, or executes it.
     fn handle(&mut self, held: Notification) -> io::Result<()> {
         self.calls.rules().last_calls.remove(&held.thread);
         if let Some(refusal) = self.calls.refuse(&held).or_else(|| self.calls.handle_no_wait(&held))
@@ -135,7 +145,7 @@ impl Supervisor {
         let Some((call, (disturbance, fault))) =
             calls.find_map(|call| Some((call, self.decide(&held, call)?)))
         else {
-            return self.carry_out(&held);
+            return self.execute(&held);
         };
         if let (Some(had_error), Disturbance::Fail(_)) = (&self.had_error, &disturbance) {
             had_error.store(true, Ordering::SeqCst);
@@ -156,6 +166,7 @@ impl Supervisor {
         Ok(())
     }
 
+    /// Returns how a call is disturbed, and the id of the fault that does it.
     fn decide(&self, held: &Notification, call: Call) -> Option<(Disturbance, String)> {
         let operation = operation(call.group)?;
         if !self.calls.rules().concerns(operation) || !process::is_waited_for(held) {
@@ -179,7 +190,7 @@ impl Supervisor {
         });
         let Some(bytes) = written else {
             self.calls.rules().note_whole_write(fault);
-            return self.carry_out(held);
+            return self.execute(held);
         };
         self.reply(held, Reply::Return(bytes))
     }
@@ -187,18 +198,20 @@ impl Supervisor {
     /// Whether a call makes all files of the data directory durable.
     fn syncs_data(&self, held: &Notification, call: Call) -> bool {
         let is_within = |path: PathBuf| self.calls.within(&path).is_some();
-        call.group == Group::SyncAll
-            && (held.number == seccomp::SYNC || process::path(held, call).is_some_and(is_within))
+        if call.group != Group::SyncAll {
+            return false;
+        }
+        held.number == seccomp::SYNC || process::path(held, call).is_some_and(is_within)
     }
 
     /// Executes a call as always.
-    fn carry_out(&self, held: &Notification) -> io::Result<()> {
+    fn execute(&self, held: &Notification) -> io::Result<()> {
         self.calls.follow(held, None);
         self.calls.follow_open(held);
         let syncs_data = Call::all(held.number).any(|call| self.syncs_data(held, call));
-        match self.calls.lossy_disk().filter(|_| syncs_data) {
-            Some(disk) => sync::sync_disk(&self.listener, *held, disk),
-            None => self.reply(held, Reply::Continue),
+        match self.calls.lossy_disk() {
+            Some(disk) if syncs_data => sync::sync_disk(&self.listener, *held, disk),
+            _ => self.reply(held, Reply::Continue),
         }
     }
 
@@ -208,7 +221,7 @@ impl Supervisor {
         for waiting in std::mem::take(&mut self.waiting) {
             let is_due = waiting.due.is_some_and(|due| due <= now);
             if is_due || !self.calls.rules().is_active(&waiting.fault) {
-                self.carry_out(&waiting.held)?;
+                self.execute(&waiting.held)?;
             } else if process::is_to_stop(waiting.held.thread) {
                 // It could not stop while it waits here. Afterwards it makes the call again.
                 self.reply(&waiting.held, Reply::Repeat)?;

@@ -14,17 +14,22 @@ impl FileCalls {
     /// Reports a call if it is unsupported. Returns its response, unless the kernel gives that.
     pub(super) fn refuse(&self, held: &Notification) -> Option<Reply> {
         let call = Call::all(held.number).next()?;
+        // The disk would see its requests, but only seccomp can hold and count operations.
+        let needs_seccomp = || !self.has_fuse_disk() || self.is_watched;
+        if call.group == Group::Asynchronous && needs_seccomp() {
+            self.rules().refused += 1;
+            self.unsupported.report(match held.number {
+                seccomp::IO_URING_SETUP => "io_uring_setup while it intercepts file operations",
+                _ => "io_setup (Linux AIO) while it intercepts file operations",
+            });
+            return Some(Reply::Fail(Errno::NOSYS.raw_os_error()));
+        }
+
+        // The other calls fail only on the FUSE disk, and the kernel refuses them itself.
+        if !self.has_fuse_disk() {
+            return None;
+        }
         let what = match call.group {
-            // The disk would see its requests, but only seccomp can hold and count operations.
-            Group::Asynchronous if !self.has_fuse_disk() || self.is_watched => {
-                self.rules().refused += 1;
-                self.unsupported.report(match held.number {
-                    seccomp::IO_URING_SETUP => "io_uring_setup while it intercepts file operations",
-                    _ => "io_setup (Linux AIO) while it intercepts file operations",
-                });
-                return Some(Reply::Fail(Errno::NOSYS.raw_os_error()));
-            }
-            _ if !self.has_fuse_disk() => return None,
             Group::Allocate if self.shifts_data(held, call) => {
                 "fallocate that collapses or inserts a range in the data directory"
             }
@@ -59,16 +64,16 @@ impl FileCalls {
     /// Whether a rename or link fails only because the data directory is a mount. A volume is one.
     fn leaves_mount(&self, held: &Notification) -> bool {
         let paths = paths(held);
-        let ([to, from], true) = (paths.as_slice(), self.volumes().is_empty()) else {
+        let [to, from] = paths.as_slice() else { return false };
+        if !self.volumes().is_empty() {
             return false;
-        };
+        }
         if paths.contains(&self.data) {
             return true;
         }
         // Devices decide, because a path may lead there through a symbolic link.
-        let (Some(to), Some(from)) = (parent_device(held, to), parent_device(held, from)) else {
-            return false;
-        };
+        let Some(to) = parent_device(held, to) else { return false };
+        let Some(from) = parent_device(held, from) else { return false };
         to != from && device(held, &self.data).is_some_and(|disk| disk == to || disk == from)
     }
 

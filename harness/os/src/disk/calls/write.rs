@@ -36,7 +36,7 @@ impl Write {
             seccomp::PWRITEV2 => (vector(held, address, count)?, offset, flags),
             _ => return None,
         };
-        let offset = (offset != AT_POSITION).then_some(offset);
+        let offset = if offset == AT_POSITION { None } else { Some(offset) };
         Some(Self { buffers, offset, flags: ReadWriteFlags::from_bits_retain(flags as u32) })
     }
 
@@ -47,12 +47,15 @@ impl Write {
     /// Returns the first half of the write. None if it is too short for that.
     pub(super) fn first_half(mut self) -> Option<Self> {
         let half = (self.bytes() / 2).min(BYTES_MAX);
+        if half == 0 {
+            return None;
+        }
         let mut left = half;
         for (_, length) in &mut self.buffers {
             *length = left.min(*length);
             left -= *length;
         }
-        (half > 0).then_some(self)
+        Some(self)
     }
 
     /// Writes in place of the program. Returns the number of bytes written.

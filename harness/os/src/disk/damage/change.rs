@@ -139,7 +139,8 @@ fn copy_range(
     let content = read(file, from, bytes)?;
     let before = read(file, to, bytes)?;
     file.write_all_at(&content, to)?;
-    Ok((content != before).then_some(Place { offset: to, bytes }))
+    let has_changed = content != before;
+    Ok(has_changed.then_some(Place { offset: to, bytes }))
 }
 
 /// Reads so much from a file, or less at its end.

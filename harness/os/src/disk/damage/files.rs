@@ -65,12 +65,16 @@ impl DataFiles {
         let file = File::from(openat2(&self.directory, path, flags, Mode::empty(), within)?);
         let found = file.metadata()?;
         let refuse = |why| Err(io::Error::new(io::ErrorKind::InvalidInput, why));
-        match found.is_file() {
-            false => refuse("it is no regular file"),
-            true if found.nlink() > 1 => refuse("it has other names, which may be outside"),
-            true if found.len() > BYTES_MAX => refuse("it is larger than 1 GiB"),
-            true => Ok(file),
+        if !found.is_file() {
+            return refuse("it is no regular file");
         }
+        if found.nlink() > 1 {
+            return refuse("it has other names, which may be outside");
+        }
+        if found.len() > BYTES_MAX {
+            return refuse("it is larger than 1 GiB");
+        }
+        Ok(file)
     }
 }
 

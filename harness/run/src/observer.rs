@@ -94,7 +94,10 @@ impl Bulletin {
     }
 
     fn shard_leaders(&self, board: &Board) -> Option<Vec<String>> {
-        self.is_sharded.then(|| leaders(board).map(|leader| leader.node).collect())
+        if !self.is_sharded {
+            return None;
+        }
+        Some(leaders(board).map(|leader| leader.node).collect())
     }
 
     fn update(&self, update: impl FnOnce(&mut Board)) {
@@ -187,7 +190,8 @@ impl Observer {
         let found = |board: &Board| {
             let fresh = board.iter().filter(|(_, seen)| seen.asked >= since);
             let fresh = fresh.map(|(name, seen)| (name.clone(), seen.clone())).collect();
-            Some(candidates(&fresh)).filter(|candidates| !candidates.is_empty())
+            let found = candidates(&fresh);
+            if found.is_empty() { None } else { Some(found) }
         };
         self.bulletin.find(limit, found).await.unwrap_or_default()
     }
@@ -218,11 +222,11 @@ impl Observer {
     /// within the limit.
     pub(crate) async fn find_leader(&self, limit: Duration) -> Option<Leader> {
         let since = self.recorder.now();
-        let answered = |board: &Board| {
+        let after_all_responses = |board: &Board| {
             let fresh = board.values().filter(|seen| seen.asked >= since).count();
-            leader(board).filter(|_| fresh == self.names.len())
+            if fresh == self.names.len() { leader(board) } else { None }
         };
-        let found = self.bulletin.find(limit.min(ALL_NODES_LIMIT), answered).await;
+        let found = self.bulletin.find(limit.min(ALL_NODES_LIMIT), after_all_responses).await;
         if found.is_some() || limit <= ALL_NODES_LIMIT {
             return found;
         }
@@ -268,8 +272,8 @@ fn agreed(board: &Board, names: &[String], since: Duration) -> Option<Leader> {
         KnownLeader::Nobody => false,
         KnownLeader::Node(node) => *node == leader.node && status.term == leader.term,
     };
-    let all = statuses.iter().all(|(name, status)| !is_member(name) || follows(status));
-    all.then_some(leader)
+    let all_follow = statuses.iter().all(|(name, status)| !is_member(name) || follows(status));
+    all_follow.then_some(leader)
 }
 
 fn leader(board: &Board) -> Option<Leader> {
@@ -302,27 +306,40 @@ impl Poll {
             let wanted = self.bulletin.wanted.notified();
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
-                let (before, claimed) = board
-                    .get(&self.node)
-                    .map_or((None, None), |seen| (seen.leads_since, seen.claimed));
-                // A node that does not respond has not reported that it leads no more.
-                let (leads_since, claimed) = match &status {
-                    Some(status) if !status.leads => (None, None),
-                    Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),
-                    None => (before, claimed),
-                };
-                let has_returned = self.is_back_in_office(board, status.as_ref());
-                let leads_since = if has_returned { Some(asked) } else { leads_since };
-                let earlier = self.bulletin.shard_leaders(board);
-                board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
-                if let Some(nodes) = self.bulletin.shard_leaders(board)
-                    && Some(&nodes) != earlier.as_ref()
-                {
-                    self.recorder.record(Line::nemesis(ShardLeaders::F, json!(nodes)));
-                }
+                self.post(board, asked, status);
                 self.note_leaders(board, &mut last_term);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
+        }
+    }
+
+    /// Puts the result of a poll on the board. Records the leaders of shards if they have changed.
+    fn post(&self, board: &mut Board, asked: Duration, status: Option<Status>) {
+        let earlier = board.get(&self.node);
+        let mut leads_since = earlier.and_then(|seen| seen.leads_since);
+        let mut claimed = earlier.and_then(|seen| seen.claimed);
+        match &status {
+            Some(status) if status.leads => {
+                leads_since = Some(status.leads_since.or(leads_since).unwrap_or(asked));
+                claimed = Some(asked);
+            }
+            Some(_) => {
+                leads_since = None;
+                claimed = None;
+            }
+            // A node that does not respond has not reported that it leads no more.
+            None => {}
+        }
+        if self.is_back_in_office(board, status.as_ref()) {
+            leads_since = Some(asked);
+        }
+
+        let earlier_leaders = self.bulletin.shard_leaders(board);
+        board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
+        if let Some(nodes) = self.bulletin.shard_leaders(board)
+            && Some(&nodes) != earlier_leaders.as_ref()
+        {
+            self.recorder.record(Line::nemesis(ShardLeaders::F, json!(nodes)));
         }
     }
 
@@ -342,19 +359,21 @@ impl Poll {
     fn note_leaders(&self, board: &Board, last_term: &mut Option<u64>) {
         // What a log says is recorded when it is printed.
         let source = board[&self.node].status.as_ref().and_then(|status| status.source);
-        if let Some(own) = board[&self.node].leader(&self.node)
-            && !self.bulletin.is_sharded
-            && source != Some("log")
-            && (self.elections.is_first_sight(&own) || own.term.is_some() && own.term < *last_term)
-        {
-            *last_term = own.term;
-            let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
-            if let Some(source) = source {
-                value["source"] = source.into();
+        let records_polls = !self.bulletin.is_sharded && source != Some("log");
+        if records_polls && let Some(own) = board[&self.node].leader(&self.node) {
+            let is_new = self.elections.is_first_sight(&own);
+            let has_regressed = own.term.is_some() && own.term < *last_term;
+            if is_new || has_regressed {
+                *last_term = own.term;
+                let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
+                if let Some(source) = source {
+                    value["source"] = source.into();
+                }
+                let line = Line::nemesis("leader", value);
+                self.recorder.record(Line { node: Some(own.node), ..line });
             }
-            let line = Line::nemesis("leader", value);
-            self.recorder.record(Line { node: Some(own.node), ..line });
         }
+
         if let Some(leader) = leader(board) {
             self.elections.note(leader);
         }

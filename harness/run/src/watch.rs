@@ -1,5 +1,5 @@
 //! Checks a run while it goes on (`--fail-fast`). The recorder passes every event to the online
-//! check, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
+//! checker, which has its own thread. Traces of nodes, and whatever else is not evaluated at every
 //! event, are checked several times a second.
 //!
 //! The checker never delays the recorder. If the queue of events is full, the checker has fallen
@@ -51,7 +51,7 @@ impl Watch {
     /// there was a violation.
     pub(crate) fn finish(self, feed: Feed) -> bool {
         let behind_at = feed.close();
-        let ended = self.thread.join().expect("the online judge does not panic");
+        let ended = self.thread.join().expect("the online checker does not panic");
         if let Some(index) = behind_at {
             err!(
                 "faultline: the online checker fell behind at event {index}; the rest is checked \
@@ -68,6 +68,7 @@ impl Watch {
     }
 }
 
+/// Runs the checker on its thread. Reports the first violation, and stops the run.
 fn watch(mut checker: Checker, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
     let (report, failed) = match first_violation(&mut checker, events) {
         Ok(report) => (report, None),

@@ -135,7 +135,8 @@ impl Acknowledged {
             Some(set) => elements.is_subset(&set),
             None => response.as_i64().is_some_and(|sum| sums.contain(sum.into())),
         };
-        let is_same = |a: &Value, b: &Value| a == b || set(a).is_some() && set(a) == set(b);
+        let is_same =
+            |a: &Value, b: &Value| a == b || set(a).is_some_and(|of_a| Some(of_a) == set(b));
         let Some(responses) = responses.iter().copied().collect::<Option<Vec<_>>>() else {
             return false;
         };

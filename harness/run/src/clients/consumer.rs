@@ -51,9 +51,11 @@ impl ClientProcess {
 
     /// Acknowledges a message, or does what else was planned.
     async fn dispose(&mut self, key: Option<String>, consumer: Consumer, outcome: &Outcome) {
+        if outcome.event_type != EventType::Ok {
+            return;
+        }
         // A queue that was empty returned null.
-        let delivery = outcome.value.get(0).filter(|_| outcome.event_type == EventType::Ok);
-        match (consumer, delivery) {
+        match (consumer, outcome.value.get(0)) {
             (Consumer::Acknowledges, Some(delivery)) => {
                 self.perform(Operation { key, action: Action::Ack(delivery.clone()) }).await;
             }

@@ -13,6 +13,9 @@ impl DrainProgress {
     /// Says so in words, once a drain has begun.
     pub fn words(self) -> Option<String> {
         let Self { taken, drained, queues } = self;
-        (queues > 0).then(|| format!("{taken} taken, {drained} of {queues} queues drained"))
+        if queues == 0 {
+            return None;
+        }
+        Some(format!("{taken} taken, {drained} of {queues} queues drained"))
     }
 }

@@ -40,7 +40,9 @@ impl ClientPool {
     ) {
         let mut readers = self.readers(workload, nodes);
         let mut reads = final_reads(workload);
-        if let Some(first) = readers.first_mut().filter(|_| self.has_succeeded("add")) {
+        if let Some(first) = readers.first_mut()
+            && self.has_succeeded("add")
+        {
             self.steering.unless_held("add", change_last(first, workload)).await;
         }
         let start = Instant::now();
@@ -89,10 +91,12 @@ impl ClientPool {
                 return None;
             }
             let since = *responding.get_or_insert_with(|| self.recorder.now());
-            if faults_end.is_cancelled()
-                && Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + limit)
-            {
-                return Some(since);
+            if faults_end.is_cancelled() {
+                let now = Instant::now();
+                let deadline = *deadline.get_or_insert_with(|| Instant::now() + limit);
+                if now >= deadline {
+                    return Some(since);
+                }
             }
             tokio::time::sleep(pause).await;
             pause = (2 * pause).min(CATCH_UP_PAUSE_MAX);
@@ -243,12 +247,12 @@ mod tests {
         let history = std::fs::read_to_string(file.path()).unwrap();
         let lines: Vec<Value> =
             history.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        let answered = |node: &str| {
+        let responded = |node: &str| {
             let begun =
                 lines.iter().filter(|line| line["node"] == node && line["type"] == "invoke");
             let readers: Vec<_> = begun.map(|line| &line["process"]).collect();
             lines.iter().any(|line| line["type"] == "ok" && readers.contains(&&line["process"]))
         };
-        assert_eq!(["n1", "n2", "n3"].map(answered), [true, true, false], "{history}");
+        assert_eq!(["n1", "n2", "n3"].map(responded), [true, true, false], "{history}");
     }
 }

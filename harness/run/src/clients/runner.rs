@@ -201,10 +201,14 @@ impl ClientProcess {
             acknowledged.note(operation, outcome);
         }
         let is_ok = outcome.event_type == EventType::Ok;
-        if let Some(key) = self.follows.take().filter(|_| !is_ok) {
+        let followed = self.follows.take();
+        if let Some(key) = followed
+            && !is_ok
+        {
             self.recent_writes.failed(&key);
         }
-        if let Some(key) = operation.key.as_ref().filter(|_| is_ok && !is_read(operation)) {
+        let has_written = is_ok && !is_read(operation);
+        if has_written && let Some(key) = &operation.key {
             self.recent_writes.add(self.index, key);
         }
         if outcome.event_type == EventType::Info { self.new_process() } else { process }
@@ -233,6 +237,7 @@ impl ClientProcess {
         self.target = self.random.below(self.nodes.len() as u64) as usize;
     }
 
+    /// Whether operations have gone unserved for as long as `reroute_after` allows.
     fn has_lost_leader(&self) -> bool {
         self.unserved_since.zip(self.reroute_after).is_some_and(|(at, limit)| at.elapsed() >= limit)
     }
@@ -290,13 +295,12 @@ impl ClientProcess {
     /// Lets a read, a poll, or a cas with its read, go to what another client has just changed, as
     /// often as the workload says.
     pub(super) fn follow_writes(&mut self, mut operation: Operation) -> Operation {
-        if self.read_after_write > 0.0
-            && matches!(
-                operation.action,
-                Action::Read { .. } | Action::Cas { .. } | Action::Poll { .. }
-            )
-            && self.random.chance(self.read_after_write)
-        {
+        let reads = matches!(
+            operation.action,
+            Action::Read { .. } | Action::Cas { .. } | Action::Poll { .. }
+        );
+        let may_follow = reads && self.read_after_write > 0.0;
+        if may_follow && self.random.chance(self.read_after_write) {
             self.follows = self.recent_writes.next(self.index);
             operation.key = self.follows.clone().or(operation.key);
         }
@@ -342,8 +346,11 @@ impl ClientProcess {
     /// respond.
     fn follow(&mut self, outcome: &Outcome) {
         self.is_served = outcome.ending == Ending::Answered;
-        let since = self.unserved_since.unwrap_or_else(Instant::now);
-        self.unserved_since = (!self.is_served).then_some(since);
+        if self.is_served {
+            self.unserved_since = None;
+        } else if self.unserved_since.is_none() {
+            self.unserved_since = Some(Instant::now());
+        }
         let named =
             outcome.leader.as_ref().and_then(|leader| self.nodes.iter().position(|n| n == leader));
         match (named, outcome.ending) {
@@ -358,9 +365,13 @@ impl ClientProcess {
         self.recorder.record(self.line(process, operation, outcome));
     }
 
+    /// Builds the line of a completion, or without an outcome that of an invocation.
     fn line(&self, process: u64, operation: &Operation, outcome: Option<&Outcome>) -> Line {
         let knows_node = !self.lacks_leader && !self.client.chooses_nodes();
-        let asked = || knows_node.then(|| self.nodes[self.target].clone());
+        let mut node = outcome.and_then(|outcome| outcome.node.clone());
+        if node.is_none() && knows_node {
+            node = Some(self.nodes[self.target].clone());
+        }
         let is_pipelined = self.pipelines
             && matches!(operation.action, Action::Send(_))
             && outcome.is_some_and(|outcome| outcome.event_type == EventType::Ok);
@@ -370,7 +381,7 @@ impl ClientProcess {
             f: operation.f().to_string(),
             key: operation.key.clone(),
             value: outcome.map_or_else(|| operation.value(), |outcome| outcome.value.clone()),
-            node: outcome.and_then(|outcome| outcome.node.clone()).or_else(asked),
+            node,
             error: outcome.and_then(|outcome| outcome.error.clone()),
             cause: outcome.and_then(|outcome| outcome.cause),
             fault: None,

@@ -38,13 +38,17 @@ impl Session {
             }
             SessionAction::Poll | SessionAction::Transaction { .. } => {
                 let polls = action.steps().contains(&StreamStep::Poll);
-                if !polls || self.provide_keys(runner, keys).await {
-                    let outcome = runner.perform_as_consumer(keys.assign(action.into())).await;
-                    if let Some(all) =
-                        runner.acknowledged.as_ref().filter(|_| self.shows_progress())
-                    {
-                        all.note_consumed(&outcome.value);
+                if polls {
+                    let has_keys = self.provide_keys(runner, keys).await;
+                    if !has_keys {
+                        return;
                     }
+                }
+                let outcome = runner.perform_as_consumer(keys.assign(action.into())).await;
+                if self.shows_progress()
+                    && let Some(acknowledged) = &runner.acknowledged
+                {
+                    acknowledged.note_consumed(&outcome.value);
                 }
             }
         }
@@ -59,8 +63,9 @@ impl Session {
     async fn provide_keys(&mut self, runner: &mut ClientProcess, keys: &ActiveKeys) -> bool {
         let wanted = (runner.process(), keys.assign(self.planned.clone().into()));
         if self.current.as_ref() != Some(&wanted) {
-            let outcome = runner.perform(wanted.1.clone()).await;
-            self.current = (outcome.event_type == EventType::Ok).then_some(wanted);
+            let (_, operation) = &wanted;
+            let outcome = runner.perform(operation.clone()).await;
+            self.current = if outcome.event_type == EventType::Ok { Some(wanted) } else { None };
         }
         self.current.is_some()
     }

@@ -84,9 +84,11 @@ impl Worker {
             } else if stop.is_cancelled() {
                 return;
             }
-            if steering.is_paused() && stop.run_until_cancelled(steering.resumed()).await.is_none()
-            {
-                return;
+            if steering.is_paused() {
+                let resumed = stop.run_until_cancelled(steering.resumed()).await;
+                if resumed.is_none() {
+                    return;
+                }
             }
             pace.begin(start.elapsed());
             let operation = self.wanted_instead_of(&operation).unwrap_or(operation);
@@ -98,10 +100,11 @@ impl Worker {
     /// because one kind may need another to succeed.
     fn wanted_instead_of(&mut self, planned: &Operation) -> Option<Operation> {
         let missing = self.shared.steering.missing(&self.shared.recorder);
-        if std::mem::take(&mut self.has_skipped)
-            || missing.is_empty()
-            || is_among(planned, &missing)
-        {
+        if self.has_skipped {
+            self.has_skipped = false;
+            return None;
+        }
+        if missing.is_empty() || is_among(planned, &missing) {
             return None;
         }
         self.has_skipped = true;
@@ -122,24 +125,26 @@ impl Worker {
         }
         let more_polls = self.plan.polls_beside(&planned);
         let operation = self.runner.follow_writes(keys.assign(planned));
-        match operation.action {
-            Action::Cas { .. } => self.compare_and_set(operation).await,
-            _ if more_polls.is_empty() => self.perform_single(operation).await,
-            _ => self.poll_together(operation, more_polls).await,
+        if matches!(operation.action, Action::Cas { .. }) {
+            self.compare_and_set(operation).await;
+        } else if more_polls.is_empty() {
+            self.perform_single(operation).await;
+        } else {
+            self.poll_together(operation, more_polls).await;
         }
     }
 
     async fn perform_single(&mut self, mut operation: Operation) {
         let is_zero = self.can_write && self.shared.zeros.put_into(&mut operation);
         let is_write = operation.written_mut().is_some();
-        let check = matches!(operation.action, Action::Write(_) if is_zero);
-        let check = check.then(|| read_of(&operation));
+        let writes_zero = is_zero && matches!(operation.action, Action::Write(_));
+        let read_back = if writes_zero { Some(read_of(&operation)) } else { None };
         let outcome = self.runner.perform_as_consumer(operation).await;
         if is_write {
             self.can_write = outcome.event_type == EventType::Ok;
         }
         // The next write would hide what became of it.
-        if let Some(read) = check {
+        if let Some(read) = read_back {
             self.runner.perform(read).await;
         }
     }
@@ -154,8 +159,9 @@ impl Worker {
         // A cas expects the value that its client saw last. Read long ago, that is replaced by now.
         self.runner.perform(read.clone()).await;
         let outcome = self.runner.perform(cas.clone()).await;
-        let wrong = wrong.filter(|_| outcome.event_type == EventType::Ok);
-        if let Some(WrongCas { never_written, new }) = wrong {
+        if outcome.event_type == EventType::Ok
+            && let Some(WrongCas { never_written, new }) = wrong
+        {
             let old = never_written.or_else(|| outcome.value[0].as_i64());
             self.runner.perform_as_is(Operation { action: Action::Cas { old, new }, ..cas }).await;
             // A system may refuse it, and write all the same.

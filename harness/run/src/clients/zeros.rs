@@ -26,8 +26,10 @@ impl Zeros {
 
     /// Lets an operation write 0 instead of its value, if no other one has. Returns whether it did.
     pub(super) fn put_into(&self, operation: &mut Operation) -> bool {
-        let written = operation.written_mut().filter(|_| self.is_allowed);
-        let Some((key, value)) = written else { return false };
+        if !self.is_allowed {
+            return false;
+        }
+        let Some((key, value)) = operation.written_mut() else { return false };
         let mut keys = self.keys.lock().expect("no client panics");
         let is_first = if self.is_by_key { !keys.contains(key) } else { keys.is_empty() };
         if is_first {

@@ -73,7 +73,9 @@ impl Cluster {
             // A disk that may lose its power has to hear of some calls.
             let is_real = matches!(self.platform, Platform::Machine(_));
             let is_on_lossy_disk = is_real && self.disks.may_fail(&name);
-            if !operations.is_empty() || is_on_lossy_disk || is_real && has_optional_disk {
+            let is_on_optional_disk = is_real && has_optional_disk;
+            let may_have_fuse_disk = is_on_lossy_disk || is_on_optional_disk;
+            if !operations.is_empty() || may_have_fuse_disk {
                 let calls = FileCalls::new(&self.data(&name), operations)
                     .sharing_with_disk(left_to_disk(workload), workload.watches_files())
                     .reporting_to(unsupported)
@@ -165,11 +167,11 @@ impl Cluster {
         if let Platform::Machine(spawner) = &self.platform {
             self.disks.keep_permanently(spawner, name)?;
         }
-        let aside = self.beside(name, "original")?;
+        let (aside, aside_name) = self.beside(name, "original")?;
         let mut random = stream(seed, &format!("damage {name}"));
-        let damaged = self
-            .with_files(name, |data| damage::damage(data, &aside.0, fault, change, &mut random))?;
-        Ok((damaged, aside.1))
+        let damaged =
+            self.with_files(name, |data| damage::damage(data, &aside, fault, change, &mut random))?;
+        Ok((damaged, aside_name))
     }
 
     /// Copies files of a running node as they are at one moment: it is paused meanwhile.
@@ -206,12 +208,12 @@ impl Cluster {
         if copies.files == 0 {
             return Ok((Damaged::default(), String::new()));
         }
-        let aside = self.beside(name, "original")?;
+        let (aside, aside_name) = self.beside(name, "original")?;
         let mut random = stream(seed, &format!("damage {name}"));
         let restored = self.with_files(name, |data| {
-            damage::restore(data, &aside.0, &copies.path, fault, &mut random)
+            damage::restore(data, &aside, &copies.path, fault, &mut random)
         })?;
-        Ok((restored, aside.1))
+        Ok((restored, aside_name))
     }
 
     /// Changes the data directory of a node that is down. The disk of a simulated one is written
@@ -257,8 +259,10 @@ fn prefers_lossy_disk(workload: &Workload, name: &str) -> bool {
         }
         _ => false,
     };
-    (faults().any(uses_disk) || workload.prepares_for("disk"))
-        && !faults().any(|it| matches!(it, Fault::Damage(damage) if damage.restore.is_some()))
+    let benefits = faults().any(uses_disk) || workload.prepares_for("disk");
+    let restores =
+        |fault: &Fault| matches!(fault, Fault::Damage(damage) if damage.restore.is_some());
+    benefits && !faults().any(restores)
 }
 
 /// Returns the operations that the FUSE disk can disturb alone. It does not see every kind of sync.
@@ -273,28 +277,35 @@ fn left_to_disk(workload: &Workload) -> Vec<FileOperation> {
     if needs_writes { Vec::new() } else { vec![FileOperation::Write] }
 }
 
+/// Whether a target may resolve to this node.
 fn may_be(target: &Target, node: &str) -> bool {
     target.named().is_empty() || target.named().iter().any(|name| name == node)
 }
 
 /// Returns the operations that a workload may disturb, wait for or observe on a node.
 fn intercepted_operations(workload: &Workload, node: &str) -> Vec<FileOperation> {
-    let is_meant = |target: &Target| may_be(target, node);
-    let disturbed = |fault: &Fault| match fault {
-        // Without a lossy disk, what is lost has to be known before.
-        Fault::Disk(Disk { node, on, lose, .. }) if is_meant(node) => {
-            [Some(*on), lose.then_some(FileOperation::Write)]
+    let mut operations = Vec::new();
+    for fault in workload.faults.iter().flat_map(FaultRule::faults) {
+        if let Fault::Disk(Disk { node: target, on, lose, .. }) = fault
+            && may_be(target, node)
+        {
+            operations.push(*on);
+            // Without a lossy disk, what is lost has to be known before.
+            if *lose {
+                operations.push(FileOperation::Write);
+            }
         }
-        _ => [None; 2],
-    };
-    let awaited = |trigger: &Trigger| match trigger {
-        Trigger::File(event) if is_meant(&event.node) => Some(event.on),
-        _ => None,
-    };
-    let faults = workload.faults.iter().flat_map(FaultRule::faults);
-    let mut operations: Vec<_> = faults.flat_map(disturbed).flatten().collect();
-    operations.extend(workload.triggers().filter_map(awaited));
-    operations.extend(OBSERVED.into_iter().filter(|_| workload.system.observe_files));
+    }
+    for trigger in workload.triggers() {
+        if let Trigger::File(event) = trigger
+            && may_be(&event.node, node)
+        {
+            operations.push(event.on);
+        }
+    }
+    if workload.system.observe_files {
+        operations.extend(OBSERVED);
+    }
     if workload.prepares_for("disk") {
         use FileOperation::{Fsync, Open, Read, Rename, Write};
         operations.extend([Fsync, Write, Open, Rename, Read]);

@@ -105,9 +105,9 @@ impl Cluster {
         error: StartError,
         deadline: Instant,
     ) -> anyhow::Result<()> {
-        let exit = self.failed_start(name, &error).filter(|exit| self.is_supervised(exit));
-        let Some(exit) = exit.filter(|_| Instant::now() < deadline) else {
-            return Err(error).with_context(|| format!("node {name}"));
+        let exit = match self.failed_start(name, &error) {
+            Some(exit) if self.is_supervised(&exit) && Instant::now() < deadline => exit,
+            _ => return Err(error).with_context(|| format!("node {name}")),
         };
         self.set_down(name);
         let _ = self.exits.send(exit);

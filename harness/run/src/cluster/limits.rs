@@ -33,7 +33,7 @@ impl Cluster {
         let before = kernel::open_files_limit(pid)?;
         kernel::limit_open_files(pid, files)?;
         let after = kernel::open_files_limit(pid)?;
-        let others = change_others(pid, |_, limit| (limit > files).then_some(files));
+        let others = change_others(pid, |_, limit| if limit > files { Some(files) } else { None });
         self.limited.insert(pid);
         Ok(Limited { pid, before, after, others, logs })
     }
@@ -48,7 +48,10 @@ impl Cluster {
         // New processes have inherited the limit.
         let highest = was.others.values().copied().fold(was.before, u64::max);
         change_others(was.pid, |pid, limit| {
-            (limit == was.after).then(|| was.others.get(&pid).copied().unwrap_or(highest))
+            if limit != was.after {
+                return None;
+            }
+            Some(was.others.get(&pid).copied().unwrap_or(highest))
         });
         Ok(Some(kernel::open_files_limit(was.pid)?))
     }

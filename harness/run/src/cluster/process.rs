@@ -82,9 +82,11 @@ impl StartError {
     /// Describes for the history how the node itself failed. None if something else may have
     /// prevented the start.
     pub fn evidence(&self) -> Option<NodeLine> {
+        if self.may_have_other_cause() {
+            return None;
+        }
         let line = self.output.add_to(NodeLine::default());
         match &self.why {
-            _ if self.may_have_other_cause() => None,
             Unready::Ended { status } => Some(line.end(status)),
             Unready::TimedOut { limit } => Some(line.waited_ns(*limit)),
             Unready::Refused(_) => None,
@@ -264,7 +266,7 @@ impl Process {
     pub(super) async fn ready(&mut self, system: &dyn System) -> Result<(), StartError> {
         // A node may need others to be ready, and those may be down or partitioned when it
         // restarts.
-        let grace = system.restart_limit().filter(|_| !self.is_first_start);
+        let grace = if self.is_first_start { None } else { system.restart_limit() };
         let limit = grace.unwrap_or_else(|| system.ready_limit_of(&self.node));
         let may_be_late = grace.is_some();
         let why = tokio::select! {
@@ -338,13 +340,16 @@ impl Process {
     /// Asks the processes to shut down, and waits for that. Returns the exit status.
     pub(super) async fn terminate(&self, grace: Duration) -> Option<ProcessEnd> {
         self.end_by(self.stop.signal);
-        match self.ended_within(grace).await {
-            // A wrapper may be waiting for a server to which it has not passed the signal on.
-            None if self.fate.family.signal_the_rest() => {
-                self.ended_within(grace.min(SECOND_GRACE)).await
-            }
-            status => status,
+        if let Some(status) = self.ended_within(grace).await {
+            return Some(status);
         }
+
+        // A wrapper may be waiting for a server to which it has not passed the signal on.
+        let has_signalled = self.fate.family.signal_the_rest();
+        if !has_signalled {
+            return None;
+        }
+        self.ended_within(grace.min(SECOND_GRACE)).await
     }
 
     /// Returns a receiver of its exit status.

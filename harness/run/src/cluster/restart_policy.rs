@@ -27,6 +27,8 @@ impl Cluster {
 }
 
 /// A panic, a failed assertion and the report of a sanitizer may end with an ordinary exit code.
-fn is_crash(Exit { status, output, .. }: &Exit) -> bool {
-    output.crash.is_bug || status.signal().is_some() && !status.is_orderly_shutdown()
+fn is_crash(exit: &Exit) -> bool {
+    let Exit { status, output, .. } = exit;
+    let died_of_signal = status.signal().is_some() && !status.is_orderly_shutdown();
+    output.crash.is_bug || died_of_signal
 }

@@ -73,8 +73,11 @@ impl Cluster {
             // The traces of the reference node have times of the host's monotonic clock.
             is_reboot: node.has_lost_power && !self.system.follows_node_contract(),
         };
-        let last = node.memory.take().filter(|_| !node.has_lost_power);
-        node.has_lost_power = false;
+        if node.has_lost_power {
+            node.memory = None;
+            node.has_lost_power = false;
+        }
+        let last = node.memory.take();
         node.memory = match last {
             // As in Docker, each start of an image has empty memory, on the same machine.
             Some(last) if node.has_image => spawner.create_memory(last.machine()),

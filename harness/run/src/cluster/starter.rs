@@ -109,22 +109,31 @@ struct Waiter {
 }
 
 impl Waiter {
+    /// Waits for the program's end, ends its other processes, and reports an unexpected exit.
     fn wait(mut self, mut kept: Kept, status_sender: &watch::Sender<Option<ProcessEnd>>) {
-        while self.status.is_none() && self.note(kept.next_report(None)) {}
+        while self.status.is_none() {
+            let has_more = self.note(kept.next_report(None));
+            if !has_more {
+                break;
+            }
+        }
         // Read now: if the harness ends the node a moment later, this end was still unexpected.
-        let uninvited = !self.is_expected();
+        let was_unexpected = !self.is_expected();
         self.end_the_rest(kept);
+
         // A process outside the node may have got hold of the pipes.
         let patience = Instant::now() + LOG_GRACE;
         while !self.logging.iter().all(JoinHandle::is_finished) && Instant::now() < patience {
             std::thread::sleep(LOG_POLL);
         }
+
         // The kernel kills a program whose keeper was killed.
         let status = self.status.clone().unwrap_or(ProcessEnd::KILLED);
         // Report first, so that the code that stops the node sees the crash with the status.
         // Reading the log takes time, and the run may end meanwhile.
-        let is_reported =
-            uninvited || (self.fate.is_ended_by_us.load(Ordering::SeqCst) && self.has_crashed());
+        let crashed_while_ending =
+            self.fate.is_ended_by_us.load(Ordering::SeqCst) && self.has_crashed();
+        let is_reported = was_unexpected || crashed_while_ending;
         if is_reported {
             self.report(status.clone());
         }
@@ -139,6 +148,7 @@ impl Waiter {
     fn note(&mut self, report: Report) -> bool {
         match report {
             Report::Done => return false,
+            // The first crash is the status of the program.
             _ if self.has_crashed() => {}
             Report::Program(status) => self.status = Some(status.into()),
             Report::Orphan(status) if ProcessEnd::from(status).is_crash() => {
@@ -159,7 +169,8 @@ impl Waiter {
                 None if self.sidecar.is_some() => kept.kill(),
                 None => family.end_by(Signal::KILL),
             }
-            if !self.note(kept.next_report(Some(END_POLL))) {
+            let has_more = self.note(kept.next_report(Some(END_POLL)));
+            if !has_more {
                 break;
             }
         }
@@ -176,8 +187,10 @@ impl Waiter {
 
     /// Whether the harness ended the process, or a sidecar's node has ended.
     fn is_expected(&self) -> bool {
-        self.fate.expected.load(Ordering::SeqCst)
-            || self.sidecar.is_some() && self.fate.family.ending().is_some()
+        if self.fate.expected.load(Ordering::SeqCst) {
+            return true;
+        }
+        self.sidecar.is_some() && self.fate.family.ending().is_some()
     }
 
     fn report(&self, status: ProcessEnd) {

@@ -92,8 +92,9 @@ impl Cluster {
     ) -> Result<Process, StartError> {
         let at_breakpoint = async {
             let is_real = matches!(self.platform, Platform::Machine(_));
-            let Some(calls) = self.intercepted.get(node).filter(|_| is_real) else {
-                return std::future::pending().await;
+            let calls = match self.intercepted.get(node) {
+                Some(calls) if is_real => calls,
+                _ => return std::future::pending().await,
             };
             // It may not get ready before its disk heals, and this wait holds up that heal.
             let began = Instant::now();

@@ -59,9 +59,10 @@ pub(super) fn resolve(
     }
     let hook = fault.hook_name().to_string();
     let silences = !matches!(fault, Fault::Hook(_));
-    let (Some(_), &[(_, target)]) = (commands.find(&hook), fault.targets().as_slice()) else {
+    if commands.find(&hook).is_none() {
         return Ok(None);
-    };
+    }
+    let &[(_, target)] = fault.targets().as_slice() else { return Ok(None) };
     let nodes = plan::targets(target, view)?;
     let action = format!("{hook} {}", roles.describe_all(&nodes));
     let nodes = nodes.into_iter().map(|node| (node, Vec::new())).collect();
@@ -243,7 +244,8 @@ impl CommandFault {
 
     /// Whether a node shows the fault.
     fn shows(&self, affected: &AffectedNode) -> bool {
-        let clients = affected.clients.filter(|_| !self.is_proved());
+        // What clients saw counts only if the hook has no proof of its own.
+        let clients = if self.is_proved() { None } else { affected.clients };
         let is_silent = |clients: Service| {
             if self.silences { clients.unserved && !clients.served } else { clients.unserved }
         };
@@ -253,7 +255,7 @@ impl CommandFault {
             return false;
         }
         // A killed node may be back at once. One that is paused shows it all the time, and one late
-        // answer of a busy node is no pause.
+        // response of a busy node is no pause.
         let least = if self.hook == PAUSE { count.div_ceil(2).max(1) } else { 1 };
         showed >= least || clients.is_some_and(is_silent)
     }
@@ -275,12 +277,13 @@ impl CommandFault {
             ));
         }
         // Without `end`, the node is expected to be restored externally.
-        (affected.returned.is_some() && affected.end.is_some()).then(|| {
-            format!(
+        if affected.returned.is_some() && affected.end.is_some() {
+            return Some(format!(
                 "{node} was back before the end of the {hook}: keep its supervisor from restarting \
                  or resuming it"
-            )
-        })
+            ));
+        }
+        None
     }
 }
 
@@ -308,7 +311,10 @@ impl Injected for CommandFault {
             let hook = self.hook.clone();
             let node = affected.node.clone();
             let clock = Instant::now();
-            async move { commands.comes_back(&hook, &node).await.then(|| clock.elapsed()) }
+            async move {
+                let is_back = commands.comes_back(&hook, &node).await;
+                is_back.then(|| clock.elapsed())
+            }
         });
         let waits = on_all(waits).await;
         for (affected, back) in self.affected.iter_mut().zip(waits) {
@@ -321,7 +327,9 @@ impl Injected for CommandFault {
         let effective = if self.silences {
             shown == self.affected.len()
         } else {
-            shown > 0 || self.leaders > 0 && !self.is_proved()
+            // A new leader counts as evidence only if the hook has no proof of its own.
+            let shown_by_election = self.leaders > 0 && !self.is_proved();
+            shown > 0 || shown_by_election
         };
         let mut words: Vec<_> = self.affected.iter().map(AffectedNode::describe).collect();
         if self.leaders > 0 {
@@ -359,7 +367,8 @@ impl AffectedNode {
     fn early_return(&self, recorder: &Recorder) -> Option<Duration> {
         let gone = self.watch.looks().gone?;
         let clients = recorder.service(&self.node, gone);
-        (clients.served || !clients.unserved).then_some(gone)
+        let waited_in_vain = clients.unserved && !clients.served;
+        if waited_in_vain { None } else { Some(gone) }
     }
 
     fn failed_end(&self) -> Option<NodeLine> {

@@ -29,22 +29,51 @@ impl FaultInjector {
         let layout = &self.system.layout;
         let damage = self.active.iter().fold(Damage::default(), |sum, it| sum.with(&it.damage));
         let mut nodes = damage.untouched(layout);
-        let voters = layout.voters().len();
-        let left = nodes.iter().filter(|it| layout.votes(it)).count();
-        // It is unknown what a node that neither votes nor serves does for the others.
-        let is_missed = |node: &String| !layout.serves(node) && !nodes.contains(node);
-        if self.active.iter().any(|active| matches!(active.planned.fault.harm(), Harm::Unknown))
-            || self.system.system.has_leaders() && left * 2 <= voters
-            || self.system.system.is_sharded() && left + 1 < voters
-            || layout.non_voters().iter().any(is_missed)
-        {
+        if !self.must_serve_with(&nodes) {
             return Vec::new();
         }
+
         // A proxy may depend on any one voter.
-        nodes.retain(|node| left == voters || layout.votes(node));
-        let to_clients = damage.impaired.iter().filter(|(a, b)| a == CLIENTS || b == CLIENTS);
-        nodes.retain(|node| !to_clients.clone().any(|(from, to)| from == node || to == node));
+        if self.voters_among(&nodes) != layout.voters().len() {
+            nodes.retain(|node| layout.votes(node));
+        }
+
+        for (from, to) in &damage.impaired {
+            if from == CLIENTS || to == CLIENTS {
+                nodes.retain(|node| node != from && node != to);
+            }
+        }
         nodes
+    }
+
+    /// Whether the system has to serve at all while only these nodes are untouched.
+    fn must_serve_with(&self, untouched: &[String]) -> bool {
+        let has_unknown_harm =
+            |active: &ActiveFault| matches!(active.planned.fault.harm(), Harm::Unknown);
+        if self.active.iter().any(has_unknown_harm) {
+            return false;
+        }
+
+        let layout = &self.system.layout;
+        let voters = layout.voters().len();
+        let untouched_voters = self.voters_among(untouched);
+        let lacks_majority = untouched_voters * 2 <= voters;
+        if self.system.system.has_leaders() && lacks_majority {
+            return false;
+        }
+        let lacks_several_voters = untouched_voters + 1 < voters;
+        if self.system.system.is_sharded() && lacks_several_voters {
+            return false;
+        }
+
+        // It is unknown what a node that neither votes nor serves does for the others.
+        let is_missed = |node: &String| !layout.serves(node) && !untouched.contains(node);
+        !layout.non_voters().iter().any(is_missed)
+    }
+
+    /// Counts the voters among these nodes.
+    fn voters_among(&self, nodes: &[String]) -> usize {
+        nodes.iter().filter(|node| self.system.layout.votes(node)).count()
     }
 
     /// The processes of the nodes.
@@ -54,17 +83,17 @@ impl FaultInjector {
 
     /// Sums up what all active faults break, nodes that died or still start included.
     pub(super) fn damage(&self) -> Damage {
-        let active = self.active.iter().map(|active| &active.damage);
         let mut running = self.system.cluster.running();
         let starting = self.system.cluster.starting().names();
         running.retain(|name| !starting.contains(name));
         let down = self.system.layout.nodes.iter().filter(|name| !running.contains(name)).cloned();
         let dead = Damage { down: down.collect(), ..Damage::default() };
+        let active = self.active.iter().map(|active| &active.damage);
         active.chain(self.under_way.values()).fold(dead, |sum, damage| sum.with(damage))
     }
 
-    /// Says why the system need not bear more damage on top of what is broken already; nothing if
-    /// it must.
+    /// Explains why `more` damage, on top of the present damage, would exceed the fault budget.
+    /// Returns `None` if it is within the budget.
     pub(super) fn beyond_budget(&self, more: &Damage) -> Option<String> {
         let voters = match self.members() {
             Some(members) => members.voters,
@@ -72,21 +101,25 @@ impl FaultInjector {
         };
         let sum = self.damage().with(more);
         let whole = sum.whole(&voters).len();
-        let exceeded = more.breaks() && !sum.is_tolerable(&voters);
-        exceeded
-            .then(|| format!("{whole} of {} voters would run and reach each other", voters.len()))
+        if !more.breaks() || sum.is_tolerable(&voters) {
+            return None;
+        }
+        Some(format!("{whole} of {} voters would run and reach each other", voters.len()))
     }
 
     /// Whether writes succeeded although no node runs. Then faults do not reach what serves the
     /// clients. While any node runs, a client may have turned to that one by itself, and it may
-    /// always answer a read from a buffer.
+    /// always serve a read from a buffer.
     pub(super) fn serves_without_nodes(&self) -> bool {
         // A test command may absorb errors, which the check `commands` takes into account.
-        self.system.system.suite().is_none()
-            && self.is_stopped()
-            && self.writes_without_nodes.as_ref().is_some_and(|it| it.get() > 0)
+        if self.system.system.suite().is_some() {
+            return false;
+        }
+        self.is_stopped()
+            && self.writes_without_nodes.as_ref().is_some_and(|writes| writes.get() > 0)
     }
 
+    /// Whether no node runs. A starved node does not count as stopped.
     fn is_stopped(&self) -> bool {
         let starves = |active: &ActiveFault| matches!(active.planned.fault, Fault::Starve(_));
         self.system.cluster.running().is_empty() && !self.active.iter().any(starves)
@@ -105,22 +138,42 @@ impl FaultInjector {
     /// uses them.
     pub(crate) fn note_conditions(&mut self) {
         self.running.send_replace(self.system.cluster.running());
-        let earlier = self.writes_without_nodes.take();
-        let count = || earlier.unwrap_or_else(|| self.system.recorder.count_writes(None));
-        self.writes_without_nodes = self.is_stopped().then(count);
+        self.count_writes_while_stopped();
         self.disk_use.observe(&self.system);
         self.last_members = self.members();
-        let damage = self.damage();
-        let (clients, nodes): (BTreeSet<_>, BTreeSet<_>) =
-            damage.impaired.into_iter().partition(|(from, to)| from == CLIENTS || to == CLIENTS);
-        let end = |(from, to)| if from == CLIENTS { to } else { from };
+
+        let conditions = self.current_conditions();
+        if conditions != self.conditions {
+            self.system.recorder.record(Line::nemesis("conditions", conditions.clone()));
+            self.conditions = conditions;
+        }
+    }
+
+    /// Starts to count writes when the last node has stopped, and ends that when one runs again.
+    fn count_writes_while_stopped(&mut self) {
+        if !self.is_stopped() {
+            self.writes_without_nodes = None;
+        } else if self.writes_without_nodes.is_none() {
+            self.writes_without_nodes = Some(self.system.recorder.count_writes(None));
+        }
+    }
+
+    /// Builds the value of a `conditions` line.
+    fn current_conditions(&self) -> Value {
         let layout = &self.system.layout;
-        let clients_impaired: BTreeSet<String> =
-            clients.into_iter().map(end).filter(|node| layout.serves(node)).collect();
+        let damage = self.damage();
+        let (client_links, node_links): (BTreeSet<_>, BTreeSet<_>) =
+            damage.impaired.into_iter().partition(|(from, to)| from == CLIENTS || to == CLIENTS);
+        let clients_impaired: BTreeSet<String> = client_links
+            .into_iter()
+            .map(|(from, to)| if from == CLIENTS { to } else { from })
+            .filter(|node| layout.serves(node))
+            .collect();
+
         let mut value = json!({
             "voters": self.quorums(),
             "down": damage.down,
-            "impaired": nodes,
+            "impaired": node_links,
             "clients_impaired": clients_impaired,
         });
         if !layout.roles.is_empty() {
@@ -134,16 +187,14 @@ impl FaultInjector {
         if !starting.is_empty() {
             value["starting"] = json!(starting);
         }
-        if value != self.conditions {
-            let line = Line::nemesis("conditions", value.clone());
-            self.system.recorder.record(line);
-            self.conditions = value;
-        }
+        value
     }
 
-    /// The sets of voters of each of which a majority is needed. Nothing while that may change.
+    /// Returns the sets of voters that each need a majority: two during a joint configuration, and
+    /// otherwise one. Returns null if they are unknown or may change.
     fn quorums(&self) -> Value {
-        match self.members().filter(|_| !self.members_may_change()) {
+        let stable_members = if self.members_may_change() { None } else { self.members() };
+        match stable_members {
             Some(Members { voters, outgoing, .. }) if outgoing.is_empty() => json!([voters]),
             Some(Members { voters, outgoing, .. }) => json!([voters, outgoing]),
             // A custom system does not report its members, and they never change.

@@ -36,7 +36,8 @@ impl Inject for Connections {
             None if self.reset => Some(Break::Reset),
             None => None,
         };
-        let spares_idle = (self.reset || self.half_open) && !self.at_once;
+        let breaks_open_ones = self.reset || self.half_open;
+        let spares_idle = breaks_open_ones && !self.at_once;
         let fault = ConnectionFault { id: planned.id.clone(), breaks: how.is_some(), spares_idle };
         match how {
             Some(how) if self.at_once => {

@@ -90,41 +90,53 @@ impl FaultInjector {
     pub(super) fn note_death(&mut self, exit: &Exit) {
         let exit = &Exit { is_supervised: self.system.cluster.is_supervised(exit), ..exit.clone() };
         let restarts = self.system.cluster.restarts_after(exit);
+
         // A node restarts as a whole, so a sidecar that has to restart takes it down.
         let of_node = self.system.cluster.as_exit_of_node(exit);
         let is_explained = self.is_explained(of_node.as_ref().unwrap_or(exit));
         let of_node =
             of_node.filter(|it| is_explained || restarts || self.system.cluster.had_errors(it.pid));
         let exit = of_node.as_ref().unwrap_or(exit);
+
         let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
         self.system.cluster.note_interrupted_call(node, &exit.output.lines);
         let was_up = self.system.cluster.died(exit);
-        let follows_contract = self.system.system.follows_node_contract();
         if !is_explained {
-            let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
-            let value = exit.add_to(value);
-            let needs_operator = self.leave_to_operator(exit);
-            let note = if needs_operator || exit.is_supervised {
-                Note::NodeExited
-            } else {
-                Note::NodeDied
-            };
-            self.has_death = true;
-            let line = Line::note(note, value);
-            self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
-            if restarts && !needs_operator {
-                self.schedule_restart(exit);
-            }
-            let is_late = was_up
-                && !restarts
-                && self.system.cluster.had_errors(exit.pid)
-                && (exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract);
-            self.ended_late.extend(is_late.then(|| exit.clone()));
-            if !is_late && !exit.is_supervised && !self.has_operator() {
-                self.has_lost_node.cancel();
-            }
+            self.note_unexplained_exit(exit, was_up, restarts);
         }
         self.note_conditions();
+    }
+
+    /// Records an exit that no active fault explains, and decides who starts the node again.
+    /// `restarts` says whether its restart policy does.
+    fn note_unexplained_exit(&mut self, exit: &Exit, was_up: bool, restarts: bool) {
+        let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
+        let value = exit.add_to(value);
+        let needs_operator = self.leave_to_operator(exit);
+        let note =
+            if needs_operator || exit.is_supervised { Note::NodeExited } else { Note::NodeDied };
+        self.has_death = true;
+        let line = Line::note(note, value);
+        self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
+
+        if restarts && !needs_operator {
+            self.schedule_restart(exit);
+        }
+
+        let stays_down = was_up && !restarts;
+        if stays_down && self.is_of_earlier_fault(exit) {
+            self.ended_late.push(exit.clone());
+        } else if !exit.is_supervised && !self.has_operator() {
+            self.has_lost_node.cancel();
+        }
+    }
+
+    /// Whether a node has ended because of errors that it had during a fault that is over. Only
+    /// the reference node guarantees an exit status for that.
+    fn is_of_earlier_fault(&self, exit: &Exit) -> bool {
+        let follows_contract = self.system.system.follows_node_contract();
+        let may_have_given_up = exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract;
+        may_have_given_up && self.system.cluster.had_errors(exit.pid)
     }
 
     /// Whether an active fault explains an exit. The fault remembers that.

@@ -71,12 +71,14 @@ impl DiskUse {
         let (changed, read): (Vec<_>, Vec<_>) = spared.map(|it| (it.changed, it.read)).unzip();
         // Its success does not say that it has written anything.
         let is_test = system.system.suite().is_some_and(|suite| suite.spec.test.is_some());
-        let value = match names(read) {
-            _ if has_voter && !self.has_written && !is_test => {
-                FaultLine::default().acknowledged(self.acknowledged).files(&names(changed))
-            }
-            read if !read.is_empty() => FaultLine::default().files(&read),
-            _ => return,
+        let has_unused_disks = has_voter && !self.has_written && !is_test;
+        let read = names(read);
+        let value = if has_unused_disks {
+            FaultLine::default().acknowledged(self.acknowledged).files(&names(changed))
+        } else if !read.is_empty() {
+            FaultLine::default().files(&read)
+        } else {
+            return;
         };
         system.recorder.record(Line::note(Note::StateElsewhere, value));
     }

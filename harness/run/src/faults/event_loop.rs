@@ -36,7 +36,8 @@ impl FaultInjector {
         let ends_early = schedule.ends_with_last_rule();
         let scheduler = Scheduler::start(schedule, recovery, &events, &sender);
         // Without this sender, the channel closes when the last rule has ended.
-        let _keeps_open = (!ends_early).then_some(sender);
+        let keeps_open = !ends_early;
+        let _sender = keeps_open.then_some(sender);
 
         self.schedule_log.begin(events);
         self.disk_use = DiskUse::start(&self.system.recorder);
@@ -48,8 +49,11 @@ impl FaultInjector {
         let was_stalled = self.system.recorder.slow.total() - slow_before > began.elapsed() / 2;
         // The end may cut the repetitions of a rule short, unless they could be most of the test.
         let is_needed = |fault: &PlannedFault| {
+            if was_stalled {
+                return true;
+            }
             let is_first = fault.rule.occurrence == 1;
-            was_stalled || (is_first && !stop.is_cancelled())
+            is_first && !stop.is_cancelled()
         };
         lines::remainder(&self.system.recorder, scheduler.stop(is_needed));
         if let Ok(Command::Begin { fault, .. }) = commands.try_recv()

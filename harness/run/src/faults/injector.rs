@@ -185,7 +185,9 @@ impl FaultInjector {
     /// Ends every fault that is active and is to end, the latest first.
     pub(crate) async fn heal_all(&mut self) {
         self.inbox.close();
-        self.last_heal.iter_mut().for_each(|heal| heal.faults_to_come.clear());
+        if let Some(last_heal) = &mut self.last_heal {
+            last_heal.faults_to_come.clear();
+        }
         loop {
             while let Some(index) = self.active.iter().rposition(|active| !active.forever) {
                 self.end(index, Ending::now()).await;
@@ -264,7 +266,7 @@ impl FaultInjector {
         // The plan is recorded first, so that no effect precedes its cause in the history.
         lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);
         // A requested fault stays out of the schedule: in a replay, the command requests it again.
-        let start = self.schedule_log.fault_start().filter(|_| !due.is_requested);
+        let start = if due.is_requested { None } else { self.schedule_log.fault_start() };
         // What is being broken is not healthy any more, however long that takes.
         self.under_way.insert(planned.id.clone(), damage.clone());
         let starting = Starting { due, done, start, late, damage, beyond_budget };
@@ -416,7 +418,7 @@ impl FaultInjector {
         let ActiveFault { planned, injected, damage, is_requested, .. } = self.active.remove(index);
         let ended = Ended {
             late,
-            progress: progress.filter(|_| !is_requested),
+            progress: if is_requested { None } else { progress },
             unmatched: ending.unmatched,
             is_cut_short: ending.is_requested && !is_requested,
             healed: ending.healed,
@@ -445,7 +447,8 @@ impl FaultInjector {
     ) {
         let operator = self.system.operator.clone();
         // Operator actions take turns, and the end of one is another.
-        let turn = self.direct(&planned.fault).is_none().then(|| self.turn());
+        let needs_turn = self.direct(&planned.fault).is_none();
+        let turn = if needs_turn { Some(self.turn()) } else { None };
         self.operations.spawn(async move {
             let turn = match turn {
                 Some(turn) => Some(turn.await),
@@ -538,7 +541,9 @@ impl FaultInjector {
             forever: it.forever,
         };
         self.actions.send_replace(self.active.iter().map(summary).collect());
-        self.outages.iter_mut().for_each(OutageMonitor::reset);
+        if let Some(outages) = &mut self.outages {
+            outages.reset();
+        }
         self.note_conditions();
     }
 }

@@ -130,7 +130,7 @@ fn apply(network: &dyn Links, id: &str, links: &[LinkName], rule: &Rule) {
     network.begin(id, &rules);
 }
 
-/// What the engine is to do.
+/// Translates a packet fault of the workload into the rule of the engine.
 fn impairment(packets: &Packets) -> Impairment {
     let Packets { loss, loss_bursts, delay, jitter, distribution, .. } = packets;
     let is_late = !delay.is_zero() || !jitter.is_zero();
@@ -145,6 +145,11 @@ fn impairment(packets: &Packets) -> Impairment {
         None if *loss > 0.0 => Some(Loss::Share(*loss)),
         None => None,
     };
+    let reorder = if packets.reorder > 0.0 {
+        Some(Reorder { share: packets.reorder, by: packets.reorder_by })
+    } else {
+        None
+    };
 
     Impairment {
         port: packets.port,
@@ -156,8 +161,7 @@ fn impairment(packets: &Packets) -> Impairment {
         }),
         duplicate: packets.duplicate,
         copies_behind: Duration::ZERO,
-        reorder: (packets.reorder > 0.0)
-            .then_some(Reorder { share: packets.reorder, by: packets.reorder_by }),
+        reorder,
         corrupt: packets.corrupt,
         undetected: packets.undetected,
         rate: packets.rate.map(|bytes_per_second| {
@@ -252,6 +256,7 @@ impl Injected for NetworkFault {
     }
 }
 
+/// Builds the evidence for the end line of a fault.
 fn evidence(
     links: &BTreeMap<LinkName, Tally>,
     rebound: &BTreeMap<LinkName, (u16, u16)>,
@@ -287,9 +292,11 @@ fn link_evidence(tally: &Tally) -> Value {
     counters
 }
 
+/// Describes the effect of a partition. It touched packets on `touched` of `all` its links.
 fn cut_words(mode: Mode, total: &Tally, touched: usize, all: usize) -> String {
     let counters = total.counters;
-    let [touched, all] = [touched, all].map(|links| counted(links as u64, "link"));
+    let touched = counted(touched as u64, "link");
+    let all = counted(all as u64, "link");
     match mode {
         // Relays of TCP connections cannot drop what the sender's kernel has sent.
         Mode::Drop if counters.held > 0 => {
@@ -311,11 +318,13 @@ fn cut_words(mode: Mode, total: &Tally, touched: usize, all: usize) -> String {
     }
 }
 
+/// Describes the effect of a packet fault.
 fn packet_words(total: &Tally, touched: usize, rebound: &BTreeMap<LinkName, (u16, u16)>) -> String {
     let counters = total.counters;
     let mut words = vec![format!("{} of {} packets dropped", counters.dropped, counters.seen)];
     if counters.delayed > 0 {
-        let [p50, p99] = [0.5, 0.99].map(|share| milliseconds(total.delay(share)));
+        let p50 = milliseconds(total.delay(0.5));
+        let p99 = milliseconds(total.delay(0.99));
         words.push(format!("{} delayed (p50 {p50}, p99 {p99})", counters.delayed));
     }
     for (count, what) in [

@@ -188,7 +188,7 @@ impl OccurrenceTask {
             let _ = self.report.send(Report::Skipped(self.rule, arrival.skipped));
         }
         let is_counted = matches!(stream.trigger(), Trigger::Operations(_));
-        let waits_for = (!arrival.was_pending && !is_counted).then_some(condition);
+        let waits_for = if arrival.was_pending || is_counted { None } else { Some(condition) };
         Start { waits_for, unmatched: None, arrivals: vec![arrival] }
     }
 
@@ -240,7 +240,8 @@ impl OccurrenceTask {
             Some(_) => steps.iter().flat_map(|step| step.faults.clone()).collect(),
             None => step.faults.clone(),
         };
-        let required = required && (step.within.is_none() || !faults.is_empty());
+        let may_be_skipped = step.within.is_some() && faults.is_empty();
+        let required = required && !may_be_skipped;
         self.waits(required, Unmet { condition: condition.clone(), faults });
         start.waits_for.get_or_insert_with(|| condition.clone());
         let outcome = match condition {
@@ -260,6 +261,7 @@ impl OccurrenceTask {
         outcome
     }
 
+    /// Waits for the next event. With a limit, it records the wait, and fails if the limit passes.
     async fn arrival(
         &self,
         mut stream: EventStream,

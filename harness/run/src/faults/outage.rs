@@ -118,12 +118,12 @@ async fn probe(
         let works = has_written() || runbook.is_any_healthy().await || has_written();
         outage.send_modify(|outage| {
             let from = outage.map_or_else(Instant::now, |outage| outage.from);
-            *outage = (!works).then_some(Outage { from, to });
+            *outage = if works { None } else { Some(Outage { from, to }) };
         });
     }
 }
 
 /// Counts the successful operations of some kinds.
-fn successes(recorder: &Recorder, is_meant: impl Fn(&str) -> bool) -> u64 {
-    recorder.counts().iter().filter(|(f, _)| is_meant(f)).map(|(_, counts)| counts.ok).sum()
+fn successes(recorder: &Recorder, is_counted: impl Fn(&str) -> bool) -> u64 {
+    recorder.counts().iter().filter(|(f, _)| is_counted(f)).map(|(_, counts)| counts.ok).sum()
 }

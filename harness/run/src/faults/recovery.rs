@@ -32,10 +32,14 @@ impl FaultInjector {
         let is_calm = self.is_calm();
         let Some(outages) = &mut self.outages else { return false };
         outages.look(&self.system.cluster);
-        let bootstraps = is_calm && outages.needs_bootstrap();
-        if !(bootstraps || is_calm && outages.needs_restarts()) {
+        if !is_calm {
             return false;
         }
+        let bootstraps = outages.needs_bootstrap();
+        if !bootstraps && !outages.needs_restarts() {
+            return false;
+        }
+
         let runbook = outages.runbook.clone();
         let exited = Vec::from_iter(outages.exited.clone());
         let mut work = Intervention::new(self, runbook, stop);
@@ -71,7 +75,7 @@ impl FaultInjector {
     /// Whether a node exited because it had waited for its peers. The operator will restart it.
     pub(super) fn leave_to_operator(&mut self, exit: &Exit) -> bool {
         let is_expected = self.system.cluster.is_expected(exit);
-        if let Some(outages) = self.outages.as_mut().filter(|_| is_expected) {
+        if is_expected && let Some(outages) = &mut self.outages {
             outages.exited.insert(exit.node.clone());
         }
         is_expected
@@ -94,11 +98,8 @@ impl FaultInjector {
     /// others can form a second cluster.
     fn is_calm(&self) -> bool {
         let stops_all = self.outages.as_ref().is_some_and(|it| it.runbook.restarts());
-        self.under_way.is_empty()
-            && self
-                .active
-                .iter()
-                .all(|it| stops_all && matches!(it.planned.fault, Fault::Packets(_)))
+        let is_harmless = |fault: &Fault| stops_all && matches!(fault, Fault::Packets(_));
+        self.under_way.is_empty() && self.active.iter().all(|it| is_harmless(&it.planned.fault))
     }
 
     /// Ends the operator's work for this run. A second attempt would start from a state that the
@@ -213,7 +214,9 @@ impl<'a> Intervention<'a> {
                 continue;
             }
             let FaultInjector { outages, system, .. } = &mut *self.injector;
-            outages.iter_mut().for_each(|it| it.look(&system.cluster));
+            if let Some(outages) = outages.as_mut() {
+                outages.look(&system.cluster);
+            }
             let holds_data = outages.as_ref().is_none_or(|it| it.holds_data(&system.cluster, node));
             let ended = system.cluster.shut_down(node, holds_data).await?;
             self.nodes.push(NodeLine::new(node).pid(ended.pid).end(&ended.status));

@@ -44,10 +44,14 @@ impl Roles {
 
     /// Names a node in a sentence, the leader with its term: `leader n1 (term 3)`.
     pub(super) fn describe(&self, name: &str) -> String {
-        match &self.leader {
-            Some(leader) if leader.node == name => leader.to_string(),
-            _ if self.shard_leaders.iter().any(|it| it == name) => format!("leader {name}"),
-            _ => name.to_string(),
+        if let Some(leader) = &self.leader
+            && leader.node == name
+        {
+            leader.to_string()
+        } else if self.shard_leaders.iter().any(|it| it == name) {
+            format!("leader {name}")
+        } else {
+            name.to_string()
         }
     }
 

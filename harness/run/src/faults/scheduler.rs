@@ -146,7 +146,9 @@ impl Scheduler {
                 chained.extend(occurrence.faults().cloned());
                 chain.push((task, occurrence));
             } else {
-                timed.extend(occurrence.faults().filter(|_| occurrence.on.is_none()).cloned());
+                if occurrence.on.is_none() {
+                    timed.extend(occurrence.faults().cloned());
+                }
                 let (ended, end) = oneshot::channel::<()>();
                 let previous_end =
                     occurrence.periodic_rule.and_then(|rule| previous_ends.insert(rule, end));

@@ -15,28 +15,35 @@ const STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// The exits whose nodes have yet to be started again, each with the time for that.
 #[derive(Default)]
-pub(super) struct PendingRestarts(VecDeque<(Instant, Exit)>);
+pub(super) struct PendingRestarts {
+    queue: VecDeque<(Instant, Exit)>,
+}
 
 impl PendingRestarts {
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.queue.is_empty()
     }
 
     /// Waits until one is due. It is safe to cancel.
     pub(super) async fn next(&mut self) -> Option<Exit> {
-        sleep_until(self.0.front()?.0).await;
-        self.0.pop_front().map(|(_, exit)| exit)
+        let &(due, _) = self.queue.front()?;
+        sleep_until(due).await;
+        self.queue.pop_front().map(|(_, exit)| exit)
     }
 
     fn add(&mut self, exit: Exit) {
-        self.0.push_back((Instant::now() + RESTART_DELAY, exit));
+        self.queue.push_back((Instant::now() + RESTART_DELAY, exit));
+    }
+
+    fn exits(&self) -> impl Iterator<Item = &Exit> {
+        self.queue.iter().map(|(_, exit)| exit)
     }
 }
 
 impl FaultInjector {
     /// Whether a node is down, and its policy will start it again.
     pub(crate) fn will_restart(&self, node: &str) -> bool {
-        self.restarts.0.iter().any(|(_, exit)| exit.node == node)
+        self.restarts.exits().any(|exit| exit.node == node)
     }
 
     /// Waits until a node with a restart policy has run for a while since its last restart, or has
@@ -52,13 +59,13 @@ impl FaultInjector {
         let has_lasted =
             self.until_death(sleep(STABLE_AFTER.saturating_sub(uptime))).await.is_some();
         let is_done = |exit: &Exit| exit.node == node && exit.status.is_success();
-        has_lasted || self.restarts.0.iter().any(|(_, exit)| is_done(exit))
+        has_lasted || self.restarts.exits().any(is_done)
     }
 
     /// Returns the nodes that are starting, or will be restarted.
     pub(super) fn returning_nodes(&mut self) -> BTreeSet<String> {
         self.note_deaths();
-        let pending = self.restarts.0.iter().map(|(_, exit)| exit.node.clone());
+        let pending = self.restarts.exits().map(|exit| exit.node.clone());
         pending.chain(self.system.cluster.starting().names()).collect()
     }
 

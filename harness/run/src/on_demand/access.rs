@@ -44,8 +44,10 @@ impl Access {
     /// Sets the variables only if they work, because suites call `ANTITHESIS_STOP_FAULTS` if it is
     /// set. They do not for another user, or in an image without a shell.
     pub(crate) fn grant(&self, program: &mut Program) {
+        if program.user.is_some() {
+            return;
+        }
         let (directory, bin, path) = match &mut program.container {
-            _ if program.user.is_some() => return,
             None => (self.directory.as_path(), "bin", std::env::var("PATH").ok()),
             Some(container) if self.can_run_in(container) => {
                 Arc::make_mut(container).binds.extend(self.binds());

@@ -52,7 +52,10 @@ impl FromStr for Publication {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (of, port) = text.rsplit_once(':').map_or((None, text), |(of, port)| (Some(of), port));
+        let (of, port) = match text.rsplit_once(':') {
+            Some((of, port)) => (Some(of), port),
+            None => (None, text),
+        };
         let port: NonZeroU16 =
             port.parse().or(Err("expected a TCP port, as in 5432 or db:5432"))?;
         Ok(Self { of: of.map(String::from), port: port.get() })
@@ -61,7 +64,9 @@ impl FromStr for Publication {
 
 impl fmt::Display for Publication {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.of.iter().try_for_each(|name| write!(f, "{name}:"))?;
+        if let Some(name) = &self.of {
+            write!(f, "{name}:")?;
+        }
         write!(f, "{}", self.port)
     }
 }
@@ -121,7 +126,8 @@ impl Ports {
     /// Returns the addresses on the host, by the ports of a node.
     pub(super) fn of(&self, node: &str) -> BTreeMap<u16, SocketAddr> {
         let open = self.lock();
-        open.iter().filter(|(it, _)| it.0 == node).map(|(it, port)| (it.1, port.address)).collect()
+        let of_node = open.iter().filter(|((owner, _), _)| owner == node);
+        of_node.map(|((_, port), published)| (*port, published.address)).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, u16), PublishedPort>> {

@@ -9,6 +9,8 @@ pub(crate) use self::statuses::{Statements, Status, statuses};
 
 /// The kind of a request that has only the number of a statement and its data.
 const PREPARED: &str = "EXECUTE";
+/// How comments of SQL begin and end.
+const SQL_COMMENTS: [(&str, &str); 2] = [("/*", "*/"), ("--", "\n")];
 
 /// Skips a value of RESP, the protocol of Redis. None if it is incomplete.
 fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
@@ -35,8 +37,7 @@ fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
 fn sql_verb(query: &[u8]) -> String {
     let query = String::from_utf8_lossy(query);
     let mut rest = query.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
-    while let Some((_, end)) = [("/*", "*/"), ("--", "\n")].iter().find(|it| rest.starts_with(it.0))
-    {
+    while let Some((_, end)) = SQL_COMMENTS.iter().find(|(start, _)| rest.starts_with(start)) {
         rest = rest.split_once(end).map_or("", |(_, after)| after.trim_start());
     }
     first_word(rest.as_bytes())

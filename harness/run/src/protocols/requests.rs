@@ -13,6 +13,9 @@ use super::{PREPARED, after_value, first_word, sql_verb};
 const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
 /// The most commands of a pipeline that are read.
 const COMMANDS_MAX: usize = 100;
+/// The first bytes of MySQL's `COM_QUERY` and `COM_STMT_EXECUTE`.
+const MYSQL_QUERY: u8 = 0x03;
+const MYSQL_EXECUTE: u8 = 0x17;
 /// The requests of Kafka's producers, consumers, replicas and controllers, by their API keys.
 const KAFKA_APIS: [(u8, &str, RequestPurpose); 17] = [
     (0, "Produce", RequestPurpose::Commit),
@@ -42,17 +45,24 @@ pub(crate) struct Request {
     pub(crate) kinds: Vec<RequestKind>,
 }
 
+/// Names a request by the first protocol that can read it.
 pub(crate) fn describe(request: &[u8]) -> Request {
-    let commands = || {
-        let mut kinds = redis(request).or_else(|| mysql(request)).or_else(|| postgres(request))?;
-        kinds.dedup();
-        let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
-        (!name.is_empty()).then_some(Request { name, kinds })
-    };
-    http(request).or_else(commands).or_else(|| kafka(request)).unwrap_or_else(|| Request {
+    let known = http(request).or_else(|| database_commands(request)).or_else(|| kafka(request));
+    known.unwrap_or_else(|| Request {
         name: "an unreadable request".into(),
         kinds: vec![kind("unreadable requests", None)],
     })
+}
+
+/// Names the commands of Redis, MySQL or PostgreSQL in a request.
+fn database_commands(request: &[u8]) -> Option<Request> {
+    let mut kinds = redis(request).or_else(|| mysql(request)).or_else(|| postgres(request))?;
+    kinds.dedup();
+    let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
+    if name.is_empty() {
+        return None;
+    }
+    Some(Request { name, kinds })
 }
 
 /// The purpose only decides what a search tries first, so an unknown verb counts as a write.
@@ -65,11 +75,13 @@ fn kind(name: &str, pattern: Option<String>) -> RequestKind {
     RequestKind { name: name.into(), pattern, purpose, is_http: false, of_clients: false }
 }
 
+/// Names a request of HTTP/1 by its method and path, and by the condition of a conditional write.
 fn http(request: &[u8]) -> Option<Request> {
     let lines = request.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
     let mut head = lines.take_while(|line| !line.is_empty()).map(String::from_utf8_lossy);
     let line = head.next()?;
-    let (method, target) = line.split_once(" HTTP/1.")?.0.split_once(' ')?;
+    let (method_and_target, _version) = line.split_once(" HTTP/1.")?;
+    let (method, target) = method_and_target.split_once(' ')?;
     let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
     if !is_verb {
         return None;
@@ -90,10 +102,16 @@ fn http(request: &[u8]) -> Option<Request> {
     let mut kind =
         kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?;]")));
     let mut name = format!("{method} {path}");
-    let headers = Vec::from_iter(head.filter_map(|it| Some(it.split_once(':')?.0.to_lowercase())));
+    let headers =
+        head.filter_map(|line| line.split_once(':').map(|(header, _)| header.to_lowercase()));
+    let headers: Vec<_> = headers.collect();
     let condition = CONDITIONS.into_iter().find(|it| headers.iter().any(|header| header == it));
-    if let Some(condition) = condition.filter(|_| kind.purpose != RequestPurpose::Read) {
-        [&mut name, &mut kind.name].into_iter().for_each(|it| *it += &format!(" ({condition})"));
+    if let Some(condition) = condition
+        && kind.purpose != RequestPurpose::Read
+    {
+        let suffix = format!(" ({condition})");
+        name += &suffix;
+        kind.name += &suffix;
         kind.pattern = kind.pattern.map(|it| format!(r"{it}(?is:.*\n{condition}:)"));
         kind.purpose = RequestPurpose::Commit;
     }
@@ -102,9 +120,13 @@ fn http(request: &[u8]) -> Option<Request> {
 
 /// A part of a path with a digit is a key or a number: `0007.json` is like `*.json`.
 fn generalised(part: &str) -> String {
+    if part.contains(MASK) {
+        return MASK.into();
+    }
+    if !part.contains(char::is_numeric) {
+        return part.into();
+    }
     match part.rsplit_once('.') {
-        _ if part.contains(MASK) => MASK.into(),
-        _ if !part.contains(char::is_numeric) => part.into(),
         Some((_, ending)) if !ending.contains(char::is_numeric) => format!("*.{ending}"),
         _ => "*".into(),
     }
@@ -118,7 +140,7 @@ fn redis(mut request: &[u8]) -> Option<Vec<RequestKind>> {
         kinds.push(kind(&name, Some(format!(r"(?im)^\*\d+\r\n\$\d+\r\n{name}\b"))));
         request = after_value(request).unwrap_or_default();
     }
-    (!kinds.is_empty()).then_some(kinds)
+    if kinds.is_empty() { None } else { Some(kinds) }
 }
 
 /// A packet has its length in three bytes, its number, and its content.
@@ -128,8 +150,8 @@ fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
         let length = u32::from_le_bytes([*low, *middle, *high, 0]) as usize;
         let (packet, rest) = rest.split_at_checked(length)?;
         match packet {
-            [0x03, query @ ..] => kinds.extend(statements(query)),
-            [0x17, ..] => kinds.push(kind(PREPARED, Some(r"(?s)^...\x00\x17".into()))),
+            [MYSQL_QUERY, query @ ..] => kinds.extend(statements(query)),
+            [MYSQL_EXECUTE, ..] => kinds.push(kind(PREPARED, Some(r"(?s)^...\x00\x17".into()))),
             _ => {}
         }
         request = rest;
@@ -170,7 +192,10 @@ fn kafka(request: &[u8]) -> Option<Request> {
     let [0, _, _, _, 0, key, 0, _, _, _, _, _, 0, length @ 1..=255, rest @ ..] = request else {
         return None;
     };
-    rest.get(..usize::from(*length)).filter(|client| client.iter().all(u8::is_ascii_graphic))?;
+    let client = rest.get(..usize::from(*length))?;
+    if !client.iter().all(u8::is_ascii_graphic) {
+        return None;
+    }
     let (_, name, purpose) = KAFKA_APIS.into_iter().find(|(known, ..)| known == key)?;
     let pattern = format!(r"(?s)^\x00...\x00\x{key:02x}");
     let kind = RequestKind { purpose, ..kind(name, Some(pattern)) };
@@ -181,8 +206,11 @@ fn kafka(request: &[u8]) -> Option<Request> {
 fn statements(text: &[u8]) -> Vec<RequestKind> {
     let mut words = text.rsplit(|byte| !byte.is_ascii_alphabetic());
     let last = words.find(|word| !word.is_empty()).unwrap_or_default();
-    let commit = last.eq_ignore_ascii_case(b"commit").then(|| "COMMIT".into());
-    let verbs = [sql_verb(text)].into_iter().chain(commit).filter(|verb| !verb.is_empty());
+    let mut verbs = vec![sql_verb(text)];
+    if last.eq_ignore_ascii_case(b"commit") {
+        verbs.push("COMMIT".into());
+    }
+    let verbs = verbs.into_iter().filter(|verb| !verb.is_empty());
     // The length before a verb may look like a letter, so the pattern has no boundary there.
     verbs.map(|verb| kind(&verb, Some(format!(r"(?i){verb}\b")))).collect()
 }

@@ -42,13 +42,19 @@ fn with_code(kinds: Vec<String>, code: Option<&String>) -> Vec<Status> {
 fn http(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
     let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
     let request = String::from_utf8_lossy(request);
-    let line = request.lines().next()?.split_once(" HTTP/1.").and_then(|it| it.0.split_once(' '));
+    let line = request.lines().next()?;
+    let method_and_path = line.split_once(" HTTP/1.").and_then(|(start, _)| start.split_once(' '));
+    let Some((method, path)) = method_and_path else { return Some(Vec::new()) };
     // After `100 Continue`, the body is a request of its own.
-    let Some((method, path)) = line.filter(|_| code != b"100") else { return Some(Vec::new()) };
+    if code == b"100" {
+        return Some(Vec::new());
+    }
+
     let segments = path.split('?').next()?.split('/');
     let path =
         Vec::from_iter(segments.map(|it| if it.contains(char::is_numeric) { "*" } else { it }));
-    let code = (code[0] != b'2').then(|| String::from_utf8_lossy(code).into());
+    let is_success = code[0] == b'2';
+    let code = if is_success { None } else { Some(String::from_utf8_lossy(code).into_owned()) };
     let kinds = vec![method.into(), format!("{method} {}", path.join("/"))];
     Some(with_code(kinds, code.as_ref()))
 }
@@ -86,7 +92,7 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
             prepared.insert(name.into(), word.clone());
             // A read-only server still prepares an `INSERT`.
             let has_result = code.is_some() || postgres_message(response, b'2').is_some();
-            Vec::from_iter(has_result.then_some(word))
+            if has_result { vec![word] } else { Vec::new() }
         }
         [b'B', 0, _, _, _, names @ ..] => kinds_of_prepared(names.split(is_nul).nth(1)?, prepared),
         [0, 0, _, _, 0, 3, ..] => vec!["login".into()],
@@ -106,21 +112,29 @@ fn postgres_message(mut messages: &[u8], letter: u8) -> Option<&[u8]> {
 
 /// A packet has its length in three bytes, its number, and its content.
 fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Option<Vec<Status>> {
+    const QUERY: u8 = 0x03;
+    const PREPARE: u8 = 0x16;
+    const EXECUTE: u8 = 0x17;
+    const CLOSE: u8 = 0x19;
+    const ERROR: u8 = 0xff;
+
     // `COM_STMT_CLOSE` has no response.
-    while let [5, 0, 0, 0, 0x19, _, _, _, _, rest @ ..] = request {
+    while let [5, 0, 0, 0, CLOSE, _, _, _, _, rest @ ..] = request {
         request = rest;
     }
     let code = match *response {
-        [_, _, _, _, 0xff, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
+        [_, _, _, _, ERROR, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
         _ => None,
     };
     let kinds = match (request, response.get(2..4)?) {
-        ([_, _, _, 0, 0x16, query @ ..], [0, 1]) if code.is_none() => {
+        ([_, _, _, 0, PREPARE, query @ ..], [0, 1]) if code.is_none() => {
             prepared.insert(response.get(5..9)?.into(), sql_verb(query));
             Vec::new()
         }
-        ([_, _, _, 0, 0x03 | 0x16, query @ ..], [0, 1]) => vec![sql_verb(query)],
-        ([_, _, _, 0, 0x17, _, _, _, 0, ..], [0, 1]) => kinds_of_prepared(&request[5..9], prepared),
+        ([_, _, _, 0, QUERY | PREPARE, query @ ..], [0, 1]) => vec![sql_verb(query)],
+        ([_, _, _, 0, EXECUTE, _, _, _, 0, ..], [0, 1]) => {
+            kinds_of_prepared(&request[5..9], prepared)
+        }
         ([_, _, 0, 1, ..], [0, 2]) => vec!["login".into()],
         _ => return None,
     };

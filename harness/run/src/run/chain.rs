@@ -10,16 +10,21 @@ use super::test_bed::TestBed;
 use crate::faults::{FullRecovery, RecoveryWait};
 
 impl TestBed {
+    /// Returns how a rule with `after` waits for the cluster to recover.
     pub(super) fn wait_between_rules(&self, workload: &Workload) -> RecoveryWait {
         // The commands of a suite cannot be paused.
-        let file = SystemFile::of(&workload.system).filter(|_| self.suite.is_none());
+        let file = if self.suite.is_some() { None } else { SystemFile::of(&workload.system) };
         let replicas = self.names.iter().filter(|node| file.is_some_and(|it| it.has_digest(node)));
-        let full = workload.expect.recovers_between_rules.then(|| FullRecovery {
-            recorder: self.recorder.clone(),
-            system: self.system.clone(),
-            steering: self.clients.steering.clone(),
-            replicas: replicas.cloned().collect(),
-        });
+        let full = if workload.expect.recovers_between_rules {
+            Some(FullRecovery {
+                recorder: self.recorder.clone(),
+                system: self.system.clone(),
+                steering: self.clients.steering.clone(),
+                replicas: replicas.cloned().collect(),
+            })
+        } else {
+            None
+        };
         let is_strict = workload.expect.stall_limit.is_some();
         RecoveryWait { limit: recovery_wait(workload), is_strict, full }
     }
@@ -32,14 +37,16 @@ impl TestBed {
         faults_end: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
         let is_chain = workload.faults.iter().all(|rule| rule.when.is_chained());
+        if !workload.expect.recovers_between_rules || !is_chain {
+            return None;
+        }
+
         let crashed = self.injector.has_lost_node.clone();
         let faults_end = faults_end.clone();
-        (workload.expect.recovers_between_rules && is_chain).then(|| {
-            AbortOnDropHandle::new(tokio::spawn(async move {
-                crashed.cancelled().await;
-                tokio::time::sleep(RECOVERY_LIMIT).await;
-                faults_end.cancel();
-            }))
-        })
+        Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            crashed.cancelled().await;
+            tokio::time::sleep(RECOVERY_LIMIT).await;
+            faults_end.cancel();
+        })))
     }
 }

@@ -22,6 +22,10 @@ use serde_json::json;
 use super::Options;
 use super::limits::{clients_choose_nodes, election_timeout, recovery_limit, slow_host_limit};
 
+/// The default limit of the check `progress` in election timeouts, and its minimum.
+const PROGRESS_ELECTION_TIMEOUTS: u32 = 20;
+const PROGRESS_LIMIT_MIN: Duration = Duration::from_secs(5);
+
 /// Builds the content of `run.json`.
 pub(super) fn describe(
     workload: &Workload,
@@ -80,7 +84,7 @@ fn system_file_programs(file: &SystemFile, system: &SystemSection) -> Programs {
 
 /// Returns where the path of the system file or of the program begins, for a replay.
 fn directory(workload: &Workload, options: &Options) -> Option<PathBuf> {
-    (!workload.system.is_reference()).then(|| options.directory.clone())
+    if workload.system.is_reference() { None } else { Some(options.directory.clone()) }
 }
 
 /// Returns the path and the SHA-256 hash of a binary.
@@ -100,10 +104,12 @@ fn binary_info(binary: &Path) -> anyhow::Result<BTreeMap<String, String>> {
 /// Returns how many operations of each kind must succeed for a run to prove something: one of every
 /// kind in the mix, unless the workload has another number.
 pub(super) fn required_successes(workload: &Workload) -> BTreeMap<String, u64> {
-    let in_mix = workload.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
+    let mut required = BTreeMap::new();
     // Which commands a suite has is known only in the run, and its own check requires work.
-    let in_mix = in_mix.filter(|_| workload.workload.suite().is_none());
-    let mut required: BTreeMap<_, _> = in_mix.map(|(name, _)| (name.to_string(), 1)).collect();
+    if workload.workload.suite().is_none() {
+        let in_mix = workload.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
+        required.extend(in_mix.map(|(name, _)| (name.to_string(), 1)));
+    }
     required.extend(workload.expect.ok.clone());
     required
 }
@@ -117,7 +123,9 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
     let staleness = workload.expect.staleness;
     let latency_max = &workload.expect.latency_max;
     let mut checks = report_names(workload, &workload.checks());
-    checks.extend((!latency_max.is_empty()).then(|| properties::latency::NAME.to_string()));
+    if !latency_max.is_empty() {
+        checks.push(properties::latency::NAME.to_string());
+    }
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
     CheckPlan {
@@ -212,11 +220,14 @@ pub(super) fn demands(workload: &Workload) -> Demands {
 /// Whether clients go to the leader that the system file identifies. Behind a proxy they cannot.
 pub(super) fn is_routed(workload: &Workload) -> bool {
     let Some(file) = SystemFile::of(&workload.system) else { return false };
-    matches!(workload.routing(), Routing::Leader | Routing::Near)
-        && workload.workload.suite().is_none()
-        && file.reports_leader()
-        && !clients_choose_nodes(workload)
-        && workload.system.layout().serving().iter().any(|node| file.may_lead(node))
+    let seeks_leader = matches!(workload.routing(), Routing::Leader | Routing::Near);
+    if !seeks_leader || workload.workload.suite().is_some() {
+        return false;
+    }
+    if !file.reports_leader() || clients_choose_nodes(workload) {
+        return false;
+    }
+    workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }
 
 fn skipped(workload: &Workload) -> Skipped {
@@ -255,7 +266,11 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
     let expectation = |(place, rule): (usize, &FaultRule)| RuleExpectation {
         rule: rule.number,
         what: rule.describe(),
-        times: (!rule.is_unlimited()).then(|| rule.occurrences(workload.duration) as u64),
+        times: if rule.is_unlimited() {
+            None
+        } else {
+            Some(rule.occurrences(workload.duration) as u64)
+        },
         at_least: workload.expect.faults.as_ref().map_or(1, |floors| floors.of(place)).into(),
     };
     workload.faults.iter().enumerate().map(expectation).collect()
@@ -269,7 +284,7 @@ fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimi
     let within = match within {
         Some(within) => within,
         None if knows_election_timeout(workload, options) => {
-            (20 * election_timeout(workload)).max(Duration::from_secs(5))
+            (PROGRESS_ELECTION_TIMEOUTS * election_timeout(workload)).max(PROGRESS_LIMIT_MIN)
         }
         None => return None,
     };
@@ -280,9 +295,11 @@ fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimi
 /// own.
 pub(super) fn knows_election_timeout(workload: &Workload, options: &Options) -> bool {
     // Not every system serves with a majority: one with a fixed primary does not.
+    if !workload.system.is_reference() {
+        return false;
+    }
     let is_given = workload.system.election_timeout.is_some();
-    workload.system.is_reference()
-        && (is_given || options.simulated || options.programs.are_ourselves())
+    is_given || options.simulated || options.programs.are_ourselves()
 }
 
 fn quantiles(limits: &LatencyLimits) -> BTreeMap<String, u64> {

@@ -91,6 +91,7 @@ impl Sampler {
             return None;
         }
         let digest = self.monitor.digest(LIMIT).await.ok()?;
-        (digest.index.is_some() && !digest.is_not_found).then_some(digest)
+        let is_usable = digest.index.is_some() && !digest.is_not_found;
+        is_usable.then_some(digest)
     }
 }

@@ -55,14 +55,17 @@ impl TestBed {
             self.record_indexes(&digests);
         }
         while !digests.is_empty() && !are_equal(&digests, &untouched) {
-            if stall.take_if(|stall| stall.has_passed() && !deadline.has_passed()).is_some() {
+            let is_due = stall.as_ref().is_some_and(|stall| stall.has_passed());
+            if is_due && !deadline.has_passed() {
+                stall = None;
                 self.record_lagging_nodes().await;
             }
-            if workload.expect.stall_limit.is_some() && stall.is_none() && have_one_index(&digests)
-            {
+            let has_stalled = workload.expect.stall_limit.is_some() && stall.is_none();
+            if has_stalled && have_one_index(&digests) {
                 break; // No node has anything left to catch up with.
             }
-            if stop.is_cancelled() || is_impatient && self.has_stalled_node(workload) {
+            let gives_up = is_impatient && self.has_stalled_node(workload);
+            if stop.is_cancelled() || gives_up {
                 return; // Nodes have not had their time, so a difference proves nothing.
             }
             if deadline.has_passed() {

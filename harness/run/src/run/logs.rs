@@ -7,14 +7,15 @@ use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{LogEnds, Status, System};
 use serde_json::{Value, json};
 
-/// How long a node may take to respond, and the pause between two questions.
+/// How long a node may take to respond, and the pause between two rounds of requests.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Asks the nodes until every member has committed the whole log, at most for `limit`. Records the
-/// last responses. Does not wait for nodes that active faults touch: only the others are
-/// `untouched`. Only the reference node reports how far its log goes. `is_judged` says whether a
-/// member that is behind by then is wrong: other programs may need longer.
+/// Polls the nodes until every member has committed the whole log, at most for `limit`, and records
+/// the last responses. Only the reference node reports how far its log goes.
+///
+/// It waits only for the `untouched` nodes, which no active fault affects. `is_checked` says
+/// whether a member that is still behind is a violation: other programs may need longer.
 pub(super) async fn record_log_positions(
     system: &dyn System,
     nodes: &[String],

@@ -9,7 +9,9 @@
 //! 7. *Check* derives the verdict from the run directory.
 //!
 //! This file has their order: `run_on` records and checks, `Run::record` starts and stops, and
-//! `Run::exercise` has the phases in between. `test_bed`, `phases` and `check` have the details.
+//! `Run::exercise` has the phases in between. `run_on` reaches `Run::record` through `record_run`
+//! in `directory.rs`, which creates the run directory. `test_bed`, `phases` and `check` have the
+//! details.
 
 mod baseline;
 mod catch_up;
@@ -160,7 +162,7 @@ impl Run<'_> {
         // The history of a run that broke off gets no last line, so it can never pass.
         outcome?;
         history.close(last_line, &mut monitors)?;
-        Ok(is_held.then(|| Box::new(bed)))
+        if is_held { Ok(Some(Box::new(bed))) } else { Ok(None) }
     }
 
     /// Takes a started cluster through the phases from the first leader to the final reads.
@@ -216,8 +218,9 @@ impl Run<'_> {
 
 /// Names what the harness refused nodes, which may be why they did not start.
 fn with_unsupported(error: anyhow::Error, recorder: &Recorder) -> anyhow::Error {
-    match Vec::from_iter(recorder.unsupported()).join("; ") {
-        what if what.is_empty() => error,
-        what => error.context(format!("Faultline does not support {what}")),
+    let what = Vec::from_iter(recorder.unsupported()).join("; ");
+    if what.is_empty() {
+        return error;
     }
+    error.context(format!("Faultline does not support {what}"))
 }

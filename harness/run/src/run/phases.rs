@@ -240,7 +240,9 @@ impl TestBed {
         interrupt: &CancellationToken,
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
-        self.suite.iter().for_each(|suite| suite.note_heal());
+        if let Some(suite) = &self.suite {
+            suite.note_heal();
+        }
         self.clients.acknowledged.note_heal();
         phase(&self.recorder, "heal");
 
@@ -302,11 +304,11 @@ impl TestBed {
     /// Whether the healed cluster has used up `stall_limit` without serving. The final command of
     /// a suite runs anyway.
     pub(super) fn has_stalled(&self, workload: &Workload) -> bool {
-        workload.expect.stall_limit.is_some()
-            && self.suite.is_none()
-            && !self.has_lagging_replica()
-            && workload.clients.rate > 0.0
-            && !self.serves_again(workload)
+        if workload.expect.stall_limit.is_none() || self.suite.is_some() {
+            return false;
+        }
+        let has_requests = !self.has_lagging_replica() && workload.clients.rate > 0.0;
+        has_requests && !self.serves_again(workload)
     }
 
     /// Whether clients no longer write, so that the checks see a replica that has stayed behind.
@@ -387,8 +389,8 @@ impl TestBed {
         }
     }
 
-    /// Reads every object on all nodes that no fault touches. The check `final-reads` requires an
-    /// answer of each.
+    /// Reads every object on all nodes that no fault touches. The check `final-reads` requires a
+    /// response from each.
     async fn read_every_node(&mut self, workload: &Workload, stop: &CancellationToken) {
         let mut nodes = self.injector.untouched_majority();
         nodes.retain(|node| self.clients.names.contains(node));
@@ -410,7 +412,9 @@ impl TestBed {
             suite.stop().await;
         }
         self.injector.stop_nodes().await;
-        self.system.suite().into_iter().for_each(|suite| suite.sdk.finish());
+        if let Some(suite) = self.system.suite() {
+            suite.sdk.finish();
+        }
         if let Some(suite) = &self.suite {
             suite.run_controls().await;
         }
@@ -500,7 +504,9 @@ impl TestBed {
             let is_done = self.serves_again(workload)
                 && !self.injector.awaits_restarts()
                 && self.have_all_joined().await;
-            if !self.injector.awaits_bootstrap() && (is_done || Instant::now() >= deadline) {
+            let awaits_bootstrap = self.injector.awaits_bootstrap();
+            let may_end = is_done || Instant::now() >= deadline;
+            if may_end && !awaits_bootstrap {
                 return;
             }
             self.injector.noting_deaths(sleep(PAUSE)).await;

@@ -137,7 +137,11 @@ impl Preparation<'_> {
             info[key].take();
         }
         // `setup` may create the keys. Other systems share a cluster whatever their number is.
-        let keys = file.setup_uses_keys().then(|| self.workload.workload.key_names().len());
+        let keys = if file.setup_uses_keys() {
+            Some(self.workload.workload.key_names().len())
+        } else {
+            None
+        };
         let inputs =
             json!([file.text, file.directory, companions, with, version, versions, info, keys]);
         Ok(sha256(inputs.to_string().as_bytes()))

@@ -89,9 +89,14 @@ impl TestBed {
         limit: Duration,
     ) -> Option<Result<(), String>> {
         let readiness = self.wait_until_ready(node, deadline, limit).await?;
-        (readiness.is_err() || self.injector.await_stable(node).await).then_some(readiness)
+        if readiness.is_err() {
+            return Some(readiness);
+        }
+        let is_stable = self.injector.await_stable(node).await;
+        is_stable.then_some(readiness)
     }
 
+    /// Like [`Self::wait_for`], without waiting to see whether a restarted node keeps running.
     async fn wait_until_ready(
         &mut self,
         node: &str,
@@ -113,9 +118,15 @@ impl TestBed {
             return Some(Err("was down at the end of the run".into()));
         }
         let serves = self.recorder.has_served_since_heal(node) && !self.system.awaits_setup(node);
-        if serves || cluster.was_ready(node) && !self.is_whole() {
+        if serves {
             return Some(Ok(()));
         }
+        // Its probe may demand a whole cluster.
+        if cluster.was_ready(node) && !self.is_whole() {
+            return Some(Ok(()));
+        }
+
+        // Only its probe can show that it is ready.
         let ready = self.system.ready(node, cluster.incarnation(node));
         if let Ok(ready) = self.injector.until_death(timeout_at(deadline, ready)).await? {
             return Some(ready);
@@ -129,7 +140,10 @@ impl TestBed {
 
     /// Records the nodes that fail their probe, although they serve clients, perhaps by forwarding.
     pub(super) async fn record_lagging_nodes(&self) {
-        for node in self.names.iter().filter(|_| self.is_whole()) {
+        for node in &self.names {
+            if !self.is_whole() {
+                continue;
+            }
             // The others were probed already.
             if self.recorder.has_served_since_heal(node) && !self.system.is_still_ready(node).await
             {

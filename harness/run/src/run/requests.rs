@@ -82,8 +82,13 @@ impl TestBed {
     ) -> impl Future<Output = ()> + use<> {
         let limit = workload.duration;
         let owns_output = options.progress;
-        let down =
-            workload.is_detached().then(CancellationToken::new).inspect(|it| self.accept_down(it));
+        let down = if workload.is_detached() {
+            let down = CancellationToken::new();
+            self.accept_down(&down);
+            Some(down)
+        } else {
+            None
+        };
         if let Some(ready) = &options.ready {
             let _ = ready.send(self.injector.cluster().directory().into());
         }

@@ -42,10 +42,11 @@ pub(super) fn scrub(workload: &Workload, directory: &RunDirectory) {
     }
     // `cleanup` needs the commands that end open faults.
     let is_healed = ledger::open_repairs(directory.path()).is_ok_and(|open| open.is_empty());
-    let ledger = (system.is_existing_cluster() && is_healed).then_some("ledger.jsonl");
     let device = directory.path().metadata().map_or(0, |directory| directory.dev());
-    for name in ["data", "logs"].into_iter().chain(ledger) {
-        scrub_tree(&directory.file(name), device);
+    scrub_tree(&directory.file("data"), device);
+    scrub_tree(&directory.file("logs"), device);
+    if system.is_existing_cluster() && is_healed {
+        scrub_tree(&directory.file("ledger.jsonl"), device);
     }
 }
 

@@ -36,7 +36,7 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     drop(runtime); // Tasks that are left hold files open.
     let (directory, mut info) = recorded?;
     let recording = thread_time() - start;
-    // Thousands of trials without a report are not the place to measure each.
+    // Thousands of runs without a report are not the place to measure each.
     let check_options = AnalysisOptions {
         limits: options.limits,
         measure_power: options.tests_mutants,

@@ -44,6 +44,9 @@ use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
 use crate::suite::SuiteRunner;
 
+/// The pause between two updates of the progress line.
+const PROGRESS_PAUSE: Duration = Duration::from_millis(250);
+
 /// The processes, links and clients of a run.
 pub(super) struct TestBed {
     pub(super) injector: FaultInjector,
@@ -152,13 +155,13 @@ impl TestBed {
         AbortOnDropHandle::new(tokio::spawn(async move {
             let mut progress = Progress::new();
             let began = recorder.now();
-            let mut last = (began, 0);
+            let mut last = Sample { time: began, operations: 0 };
             loop {
                 let faults = actions.borrow().iter().map(|it| it.action.clone()).collect();
                 let draining = drain.lock().expect("no client panics").words();
                 let now = snapshot(&recorder, &observer, began + total, faults, &mut last);
                 progress.update(&Snapshot { draining, ..now });
-                tokio::time::sleep(Duration::from_millis(250)).await;
+                tokio::time::sleep(PROGRESS_PAUSE).await;
             }
         }))
     }
@@ -174,6 +177,7 @@ fn record_existing_nodes(workload: &Workload, recorder: &Recorder) {
     }
 }
 
+/// Creates the clients, with a router if they go to the leader that the system file identifies.
 fn client_pool(
     workload: &Workload,
     system: &Arc<dyn System>,
@@ -182,8 +186,11 @@ fn client_pool(
 ) -> Arc<ClientPool> {
     let for_clients = system.clone();
     let connect = Box::new(move |number| for_clients.client(number));
-    let router =
-        is_routed(workload).then(|| Router { observer: observer.clone(), system: system.clone() });
+    let router = if is_routed(workload) {
+        Some(Router { observer: observer.clone(), system: system.clone() })
+    } else {
+        None
+    };
     let clients = ClientPool::new(recorder.clone(), connect, workload.system.layout().serving());
     Arc::new(ClientPool { router, ..clients })
 }
@@ -214,7 +221,9 @@ fn show_start(system: Arc<dyn System>) -> AbortOnDropHandle<()> {
         loop {
             tokio::time::sleep(START_PAUSE).await;
             let response = system.unready_response(None);
-            if let Some(response) = response.as_ref().filter(|_| response != last) {
+            if let Some(response) = &response
+                && last.as_ref() != Some(response)
+            {
                 err!("faultline: waiting until all nodes are ready; {response}");
             }
             last = response;
@@ -314,20 +323,23 @@ fn links(
     recorder: &Arc<Recorder>,
 ) -> anyhow::Result<Box<dyn Links>> {
     let names = workload.system.node_names();
-    Ok(match SystemFile::of(&workload.system) {
-        _ if workload.system.is_existing_cluster() => Box::new(DirectLinks::default()),
-        _ if workload.system.links == Some(LinkKind::Loopback) => {
-            Box::new(DirectLinks::on_loopback(&names)?)
-        }
-        Some(file) if workload.needs_switch() => match file.links.read {
+    if workload.system.is_existing_cluster() {
+        return Ok(Box::new(DirectLinks::default()));
+    }
+    if workload.system.links == Some(LinkKind::Loopback) {
+        return Ok(Box::new(DirectLinks::on_loopback(&names)?));
+    }
+
+    let file = SystemFile::of(&workload.system);
+    if workload.needs_switch() {
+        return Ok(match file.and_then(|file| file.links.read) {
             Some(protocol) => {
                 Box::new(readable_switch(protocol, workload, seed, directory, recorder)?)
             }
             None => Box::new(Switch::open(&names, seed)?.reporting_to(recorder)),
-        },
-        None if workload.needs_switch() => {
-            Box::new(Switch::open(&names, seed)?.reporting_to(recorder))
-        }
+        });
+    }
+    Ok(match file {
         Some(file) => {
             Box::new(StreamRelays::open(&names, &file.ports(), seed)?.reporting_to(recorder))
         }
@@ -351,7 +363,11 @@ fn readable_switch(
         Journal::without_file(recorder.clone())
     };
     let messages = Arc::new(MessageLinks::new(&names, seed, journal));
-    let relayed = workload.affects_messages().then(|| workload.system.protocol_port(protocol));
+    let relayed = if workload.affects_messages() {
+        Some(workload.system.protocol_port(protocol))
+    } else {
+        None
+    };
     let mut switch = Switch::with_proxies(&names, relayed, seed)?.reporting_to(recorder);
     let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
@@ -373,13 +389,13 @@ fn disks(workload: &Workload, schedule: &Schedule, recorder: &Arc<Recorder>) -> 
     let names = workload.system.node_names();
     let entries = directory_entries(workload);
     let writeback = workload.system.writeback;
-    match workload.follows_writes() {
-        true => LossyDisks::new(names.into_iter().collect(), entries, writeback)
-            .record_writes(recorder.clone()),
-        false if workload.prepares_for("power_loss") => {
-            LossyDisks::new(names.into_iter().collect(), entries, writeback)
-        }
-        false => LossyDisks::new(schedule.fragile(&names), entries, writeback),
+    if workload.follows_writes() {
+        LossyDisks::new(names.into_iter().collect(), entries, writeback)
+            .record_writes(recorder.clone())
+    } else if workload.prepares_for("power_loss") {
+        LossyDisks::new(names.into_iter().collect(), entries, writeback)
+    } else {
+        LossyDisks::new(schedule.fragile(&names), entries, writeback)
     }
 }
 
@@ -419,12 +435,19 @@ pub(super) fn phase(recorder: &Recorder, name: &str) {
     recorder.record(Line::nemesis("phase", json!({ "phase": name })));
 }
 
+/// How many operations had completed at some time.
+struct Sample {
+    time: Duration,
+    operations: u64,
+}
+
+/// Collects what the progress line shows. The rate is measured since `last`, which is updated.
 fn snapshot(
     recorder: &Recorder,
     observer: &Observer,
     planned: Duration,
     faults: Vec<String>,
-    last: &mut (Duration, u64),
+    last: &mut Sample,
 ) -> Snapshot {
     let elapsed = recorder.now();
     let counts = recorder.counts();
@@ -433,9 +456,10 @@ fn snapshot(
     let fail = sum(|c| c.fail);
     let info = sum(|c| c.info);
     let operations = ok + fail + info;
-    let since = elapsed.saturating_sub(last.0).as_secs_f64();
-    let rate = if since > 0.0 { (operations - last.1) as f64 / since } else { 0.0 };
-    *last = (elapsed, operations);
+    let since = elapsed.saturating_sub(last.time).as_secs_f64();
+    let rate = if since > 0.0 { (operations - last.operations) as f64 / since } else { 0.0 };
+    *last = Sample { time: elapsed, operations };
+
     // Healing and the final reads take as long as they need.
     let total = Duration::from_secs_f64(planned.max(elapsed).as_secs_f64().ceil());
     let describe = |newest: Leader| match observer.shard_leaders() {

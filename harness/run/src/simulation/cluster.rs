@@ -138,7 +138,9 @@ impl Simulation {
         let mut options = Options { incarnation, seed, ..self.options.clone() };
         options.id = node.parse().expect("nodes are named by us");
         options.peers.remove(&options.id);
-        options.first_election_at = options.first_election_at.filter(|_| incarnation == 1);
+        if incarnation != 1 {
+            options.first_election_at = None;
+        }
         let path = self.directory.trace(node, incarnation);
         let trace = File::create(&path);
         let trace = trace.with_context(|| format!("cannot write {}", path.display()))?;

@@ -58,7 +58,7 @@ pub(super) struct HostProcess {
     pub(super) pid: u32,
     node: SimulatedNode,
     inputs: Vec<HostInput>,
-    /// Messages and answers that wait for a slow disk operation.
+    /// Messages and responses that wait for a slow disk operation.
     held: Option<Sent>,
     /// Where it says why it ended.
     log: PathBuf,
@@ -124,8 +124,8 @@ impl Host {
 
     /// Delivers an input to the process, if there is one.
     pub(super) fn deliver(&mut self, input: HostInput) {
-        if let Some(process) =
-            self.process.as_mut().filter(|process| process.inputs.len() < INPUTS_MAX)
+        if let Some(process) = &mut self.process
+            && process.inputs.len() < INPUTS_MAX
         {
             process.inputs.push(input);
         }
@@ -198,7 +198,8 @@ impl Host {
 
 impl HostProcess {
     fn is_due(&self, now: Duration) -> bool {
-        !self.is_stopped && (self.tick <= now || !self.inputs.is_empty() || self.held.is_some())
+        let has_work = self.tick <= now || !self.inputs.is_empty() || self.held.is_some();
+        has_work && !self.is_stopped
     }
 
     fn work(&mut self, now: Duration) -> Result<Sent, node::server::Error> {

@@ -31,7 +31,7 @@ pub(super) enum Frame {
     /// without one, a connection is asked for first.
     Request { call: u64, pid: Option<u32>, request: Box<Request> },
     /// A node's response. None if it knows nothing of the connection.
-    Answer { call: u64, pid: u32, response: Option<Box<Response>> },
+    Response { call: u64, pid: u32, response: Option<Box<Response>> },
     /// A sign of life.
     Probe,
 }

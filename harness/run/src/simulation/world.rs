@@ -143,11 +143,11 @@ impl World {
                 if pid == Some(current) {
                     self.hosts[to].deliver(HostInput::Request(call, *request));
                 } else if !process.is_stopped {
-                    let reply = Frame::Answer { call, pid: current, response: None };
+                    let reply = Frame::Response { call, pid: current, response: None };
                     self.network.send(to, from, reply, self.now);
                 }
             }
-            Frame::Answer { call, pid, response } => {
+            Frame::Response { call, pid, response } => {
                 if let Some(client) = self.calls.remove(&call) {
                     let _ = client.send((pid, response)); // The client may have given up.
                 }
@@ -171,7 +171,7 @@ impl World {
         let pid = self.hosts[from].process.as_ref().map_or(0, |process| process.pid);
         for (call, response) in sent.answers {
             let response = Some(Box::new(response));
-            self.network.send(from, clients, Frame::Answer { call, pid, response }, self.now);
+            self.network.send(from, clients, Frame::Response { call, pid, response }, self.now);
         }
     }
 }

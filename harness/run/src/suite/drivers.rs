@@ -79,7 +79,7 @@ impl SuiteRunner {
             let is_over = stop.is_cancelled()
                 || self.drivers.kill.is_cancelled()
                 || !self.may_start(&command);
-            if let Some(job) = self.job(&command, client, &self.drivers).filter(|_| !is_over) {
+            if !is_over && let Some(job) = self.job(&command, client, &self.drivers) {
                 job.run().await;
             }
         }

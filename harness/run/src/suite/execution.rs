@@ -71,8 +71,11 @@ impl Job {
         let (mut program, placement) = self.runner.program(&self.command, node, self.client)?;
         program.calls.clone_from(&self.host.calls);
         // What `first` writes is state too, unlike the files of the node's own start.
-        let of_first = self.host.calls.iter().filter(|_| self.command.prefix == Prefix::First);
-        of_first.for_each(|calls| calls.note_serving());
+        if self.command.prefix == Prefix::First
+            && let Some(calls) = &self.host.calls
+        {
+            calls.note_serving();
+        }
         program.had_disk_error = Some(self.had_disk_error.clone());
         let place = node.map(|node| format!(" on {node}")).unwrap_or_default();
         let name = format!("`{}`{place}", self.command.name);
@@ -81,6 +84,7 @@ impl Job {
         Ok((started.inspect_err(|_| suite.sdk.detach(file))?, file))
     }
 
+    /// Waits for a command that has started, records its end, and ends what it has left running.
     fn follow(&self, mut processes: Processes, file: u64, done: oneshot::Sender<End>) {
         let runner = &self.runner;
         let prefix = self.command.prefix;
@@ -90,14 +94,21 @@ impl Job {
             self.follow_faults(&mut processes);
         }
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
+
+        // Collect what happened during the execution.
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
         execution.output = processes.output.text();
         execution.has_ok_output = runner.rules.shows_work(&processes.output.since_mark());
         execution.requested_fault = runner.journal().requesters.has_requested(&execution);
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
         runner.extend_grace_period();
-        execution.in_incident =
-            prefix.meets_faults().then(|| lock(&runner.grace_period).overlaps(&execution));
+        execution.in_incident = if prefix.meets_faults() {
+            Some(lock(&runner.grace_period).overlaps(&execution))
+        } else {
+            None
+        };
+
+        // Classify its end, and record it.
         (execution.end, execution.status) = self.classify(status, &execution);
         if self.failed_for_lack_of_fault(status, &execution) {
             execution.end = End::Excused;
@@ -109,6 +120,7 @@ impl Job {
             lock(&runner.grace_period).note_success(&execution, runner.now());
         }
         self.complete(execution, &processes.output.line_times(), done);
+
         // What `first` starts may serve the whole run.
         self.end_background_processes(&mut processes, || prefix != Prefix::First && is_late());
         runner.suite.sdk.detach(file);
@@ -128,7 +140,9 @@ impl Job {
     fn end_background_processes(&self, processes: &mut Processes, is_late: impl Fn() -> bool) {
         let runner = &self.runner;
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
-        if processes.finish(|| self.group.kill.is_cancelled() || is_crowded || is_late()) {
+        let must_kill = || self.group.kill.is_cancelled() || is_crowded || is_late();
+        let had_leftovers = processes.finish(must_kill);
+        if had_leftovers {
             runner.journal().had_leftovers = true;
             runner.recorder.record(Line::nemesis(LEFTOVERS, self.command.name.as_str().into()));
         }
@@ -145,22 +159,28 @@ impl Job {
         while is_running && !self.group.kill.is_cancelled() {
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();
-            if std::mem::replace(&mut seen, last) != last {
+            if seen != last {
+                seen = last;
                 processes.output.mark();
             }
         }
     }
 
+    /// Decides how an execution has ended, and describes that. Without a `status`, the harness gave
+    /// up waiting for it.
     fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
         let runner = &self.runner;
-        let status = match status {
-            _ if self.host.family.ending().is_some() => return (End::Killed, WITH_NODE.into()),
-            None if self.group.kill.is_cancelled() => {
+        if self.host.family.ending().is_some() {
+            return (End::Killed, WITH_NODE.into());
+        }
+        let Some(status) = status else {
+            if self.group.kill.is_cancelled() {
                 return (End::Killed, "killed at the end".into());
             }
-            None => return (End::TimedOut, "timed out".into()),
-            Some(status) => status,
+            return (End::TimedOut, "timed out".into());
         };
+
+        // The workload's rules decide what the status means in these circumstances.
         let circumstances = Circumstances {
             // A final command has no excuse if the system serves.
             may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
@@ -185,10 +205,13 @@ impl Job {
         if self.runner.journal().executions.iter().any(is_success) {
             return None;
         }
-        self.misplaced(output)
-            .or_else(|| is_load_error(output).then(|| "it could not be loaded".into()))
+        if let Some(advice) = self.misplaced(output) {
+            return Some(advice);
+        }
+        if is_load_error(output) { Some("it could not be loaded".into()) } else { None }
     }
 
+    /// Suggests a fix if the command looked for a file in the wrong directory.
     fn misplaced(&self, output: &str) -> Option<String> {
         let suite = &self.runner.suite;
         let (program, _) = suite.program(&self.command, self.node.as_deref(), self.client).ok()?;
@@ -196,6 +219,7 @@ impl Job {
         Some(format!("it starts in the node's directory: write `{{{{ here }}}}/{word}`"))
     }
 
+    /// Records the end of an execution, and passes it to the waiting client.
     fn complete(&self, execution: Execution, printed: &[u64], done: oneshot::Sender<End>) {
         let end = execution.end;
         self.runner.journal().end(self.client, execution, printed);

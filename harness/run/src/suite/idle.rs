@@ -32,8 +32,11 @@ impl SuiteRunner {
             let was_idle = last.is_none_or(|last| now - last >= IDLE_MIN);
             // Probes look like commands, so they must not end a pause.
             let is_probing = self.is_probing();
-            let may_be_probe = std::mem::replace(&mut was_probing, is_probing) || is_probing;
-            if !tap.has_traffic() || was_idle && may_be_probe {
+            let may_be_probe = was_probing || is_probing;
+            was_probing = is_probing;
+            let has_traffic = tap.has_traffic();
+            let stays_idle = was_idle && may_be_probe;
+            if !has_traffic || stays_idle {
                 continue;
             }
             if was_idle {
@@ -46,7 +49,8 @@ impl SuiteRunner {
 
     /// Whether the harness asks nodes if they are ready: after a restart, and after the heal.
     fn is_probing(&self) -> bool {
-        !self.starting.names().is_empty()
-            || self.heal_began.get().is_some() && self.serving.get().is_none()
+        let awaits_nodes_after_heal =
+            self.heal_began.get().is_some() && self.serving.get().is_none();
+        !self.starting.names().is_empty() || awaits_nodes_after_heal
     }
 }

@@ -22,6 +22,7 @@ const ERROR_MAX: usize = 200;
 /// From this size on, the log takes only failures. At twice that, it ends.
 const LOG_MAX: usize = 32 << 20;
 
+/// The record of all executions of test commands in a run.
 pub(super) struct Journal {
     /// Those that have ended, without their output.
     pub(super) executions: Vec<Execution>,
@@ -32,7 +33,9 @@ pub(super) struct Journal {
     matching: BTreeSet<String>,
     recorder: Arc<Recorder>,
     log: LogWriter,
+    /// The bytes of executions in the log.
     logged: usize,
+    /// How many executions have begun.
     begun: u64,
     clients: u64,
     /// The process of each client. It changes after an *info*.
@@ -41,9 +44,8 @@ pub(super) struct Journal {
 
 impl Journal {
     pub(super) fn new(recorder: Arc<Recorder>, log: LogWriter, clients: u64) -> Self {
-        let (executions, processes) = Default::default();
         Self {
-            executions,
+            executions: Vec::new(),
             had_leftovers: false,
             requesters: Requesters::default(),
             matching: BTreeSet::new(),
@@ -52,7 +54,7 @@ impl Journal {
             logged: 0,
             begun: 0,
             clients,
-            processes,
+            processes: BTreeMap::new(),
         }
     }
 
@@ -82,7 +84,11 @@ impl Journal {
         if execution.end != End::Ok {
             execution.error = error_line(&execution.output).chars().take(ERROR_MAX).collect();
         }
-        self.matching.extend(execution.has_ok_output.then(|| execution.command.clone()));
+        if execution.has_ok_output {
+            self.matching.insert(execution.command.clone());
+        }
+
+        // Complete the operation in the history.
         let (outcome, kept) = match execution.end {
             End::Ok if self.lacks_ok_output(&execution) => {
                 execution.status += ", but no match for `ok_output`";
@@ -96,6 +102,8 @@ impl Journal {
         };
         execution.ended = self.record(client, &execution, outcome);
         self.log(&execution, printed);
+
+        // The history gets only the end of the output.
         let output = &mut execution.output;
         let start = (output.len().saturating_sub(kept)..).find(|at| output.is_char_boundary(*at));
         if let Some(start @ 1..) = start {
@@ -106,6 +114,7 @@ impl Journal {
         self.executions.push(execution);
     }
 
+    /// Whether an execution has no match for `ok_output`, although its command has had one.
     pub(super) fn lacks_ok_output(&self, execution: &Execution) -> bool {
         !execution.has_ok_output && self.matching.contains(&execution.command)
     }
@@ -137,13 +146,15 @@ impl Journal {
         self.log.write(text.as_bytes());
     }
 
+    /// Appends an execution and its output to the log, unless that is full.
     fn log(&mut self, execution: &Execution, printed: &[u64]) {
         let Execution { id, command, status, output, .. } = execution;
         let limit = if execution.end == End::Failed { 2 * LOG_MAX } else { LOG_MAX };
         if self.logged >= limit {
             return;
         }
-        let [began, ended] = [execution.began, execution.ended].map(|time| time as f64 / 1e9);
+        let began = execution.began as f64 / 1e9;
+        let ended = execution.ended as f64 / 1e9;
         let mut text =
             format!("=== {id}: {command}, {began:.3} to {ended:.3} s, {status}\n{output}\n");
         self.logged += text.len();

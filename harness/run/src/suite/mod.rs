@@ -213,11 +213,8 @@ impl SuiteRunner {
         let kills = self.suite.template.is_some()
             && self.final_commands().iter().any(|it| it.prefix == Prefix::Eventually);
         let mut ended = std::pin::pin!(ended);
-        let in_time = timeout(
-            if kills { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE },
-            &mut ended,
-        )
-        .await;
+        let limit = if kills { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE };
+        let in_time = timeout(limit, &mut ended).await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
         self.record_responses();
         match in_time {
@@ -311,9 +308,10 @@ impl SuiteRunner {
     /// Prepares an execution in the first node of the command that is up. None if none is.
     fn job(self: &Arc<Self>, command: &Command, client: usize, group: &Group) -> Option<Job> {
         let up = |node: &String| {
-            let is_ready =
-                |_: &Host| !self.starting.is_unready(node) && !self.avoided.borrow().contains(node);
-            let host = self.hosts.running(node).filter(is_ready)?;
+            let host = self.hosts.running(node)?;
+            if self.starting.is_unready(node) || self.avoided.borrow().contains(node) {
+                return None;
+            }
             Some((Some(node.clone()), host))
         };
         let (node, host) = if command.nodes.is_empty() {
@@ -329,8 +327,10 @@ impl SuiteRunner {
 
     /// A singleton driver runs for the whole duration.
     fn timeout(&self, prefix: Prefix) -> Option<Duration> {
-        let limit = if prefix.meets_faults() { self.timeout } else { self.suite.spec.long_timeout };
-        (prefix != Prefix::Singleton).then_some(limit)
+        if prefix == Prefix::Singleton {
+            return None;
+        }
+        Some(if prefix.meets_faults() { self.timeout } else { self.suite.spec.long_timeout })
     }
 
     /// Lists the commands that have to succeed after the heal.
@@ -354,7 +354,9 @@ impl SuiteRunner {
     ) -> anyhow::Result<(Program, Placement)> {
         let (mut program, placement) =
             self.suite.program(command, node, client).map_err(anyhow::Error::msg)?;
-        self.access.get().into_iter().for_each(|access| access.grant(&mut program));
+        if let Some(access) = self.access.get() {
+            access.grant(&mut program);
+        }
         Ok((program, placement))
     }
 

@@ -37,11 +37,12 @@ impl Output {
 
     /// Returns when each line of [`Self::text`] arrived.
     pub(super) fn line_times(&self) -> Vec<u64> {
-        let of_omission = (self.omitted > 0).then_some(0);
+        let of_omission = if self.omitted > 0 { Some(0) } else { None };
         let lengths = self.bytes.split_inclusive(|byte| *byte == b'\n').map(<[u8]>::len);
         let time = |end: &mut usize, length| {
             *end += length;
-            Some(self.arrivals.get(self.arrivals.partition_point(|(bytes, _)| bytes < end))?.1)
+            let place = self.arrivals.partition_point(|(bytes, _)| bytes < end);
+            self.arrivals.get(place).map(|(_, time)| *time)
         };
         of_omission.into_iter().chain(lengths).scan(self.omitted, time).collect()
     }

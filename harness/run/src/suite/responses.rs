@@ -37,6 +37,7 @@ pub(super) enum Phase {
     Healed,
 }
 
+/// The responses that the test commands got, sampled from their traffic.
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
@@ -52,6 +53,7 @@ pub(super) struct Responses {
     prepared: BTreeMap<u16, Statements>,
 }
 
+/// The responses to one kind of request.
 #[derive(Default)]
 struct Kind {
     /// Its last statuses before the first fault.
@@ -74,7 +76,11 @@ impl Kind {
     /// last code. The first half of its responses is left out, because a table is new only once.
     fn usual(&self) -> Option<&str> {
         let mut recent = self.recent.iter().rev().take(self.early_responses.div_ceil(2));
-        self.recent.back()?.as_deref().filter(|_| recent.all(Option::is_some))
+        let has_succeeded = recent.any(Option::is_none);
+        if has_succeeded {
+            return None;
+        }
+        self.recent.back()?.as_deref()
     }
 
     /// Whether a correct server may reject it when it is sent again, as it would `CREATE TABLE`. An
@@ -86,7 +92,10 @@ impl Kind {
 
     /// Says so if it has got only other statuses since the heal.
     fn change(&self, name: &str) -> Option<String> {
-        let code = self.other_code.as_ref().filter(|_| !self.is_back)?;
+        if self.is_back {
+            return None;
+        }
+        let code = self.other_code.as_ref()?;
         let before =
             self.usual().map_or_else(|| "succeeded".into(), |code| format!("got the code {code}"));
         Some(format!(
@@ -95,8 +104,13 @@ impl Kind {
         ))
     }
 
+    /// Notes a response before the first fault. `number` counts the responses of all kinds.
     fn add_early(&mut self, code: Code, server: Option<Ipv4Addr>, number: usize) {
-        self.nodes.extend(server.filter(|_| code.is_none()).map(|node| (node, None)));
+        if code.is_none()
+            && let Some(node) = server
+        {
+            self.nodes.insert(node, None);
+        }
         if self.recent.len() == RECENT {
             self.recent.pop_front();
         }
@@ -105,6 +119,7 @@ impl Kind {
         self.last_seen = number;
     }
 
+    /// Notes a response after the heal.
     fn add_late(&mut self, code: Code, server: Option<Ipv4Addr>) {
         let is_back = code.is_none() || code.as_deref() == self.usual();
         self.is_back |= is_back;
@@ -242,7 +257,7 @@ fn changes<'a>(kinds: impl Iterator<Item = (&'a String, &'a Kind)>) -> Option<St
         changes.retain(|(name, _)| name.contains(' '));
     }
     let named = Vec::from_iter(changes.into_iter().take(NAMED_MAX).map(|(_, change)| change));
-    (!named.is_empty()).then(|| named.join("; "))
+    if named.is_empty() { None } else { Some(named.join("; ")) }
 }
 
 #[cfg(test)]

@@ -54,7 +54,10 @@ fn glog_fatal(log: &str) -> Option<String> {
 fn glog_signal(log: &str) -> Option<String> {
     let header = pattern!(r"^\*\*\* SIG[A-Z]+ .*received ").find(log)?;
     let frames = glog_frames(&log[header.start()..])?;
-    frames.names_a_function().then(|| frames.signature(""))
+    if !frames.names_a_function() {
+        return None;
+    }
+    Some(frames.signature(""))
 }
 
 fn glog_frames(report: &str) -> Option<Frames> {

@@ -137,8 +137,11 @@ fn undefined_behavior(header: &Captures<'_>, report: &str) -> Option<String> {
 /// The report begins at the last line about a signal or an assertion before the frames.
 fn signal_handler(_: &Captures<'_>, report: &str) -> Option<String> {
     let first_frame = native_frame().find(first_lines(report, LINES_BEFORE_FRAMES_MAX))?;
-    let between = report[..first_frame.start()].split_once('\n')?.1;
-    let frames = native_frames(report).filter(|_| !pattern!(SIGNAL).is_match(between))?;
+    let (_, between) = report[..first_frame.start()].split_once('\n')?;
+    let frames = native_frames(report)?;
+    if pattern!(SIGNAL).is_match(between) {
+        return None;
+    }
     // Redis and its forks have their own `assert`.
     let failed = pattern!("'(.*)' is not true$").captures(between);
     let what = failed.map(|failed| assertion(&failed[1], "")).unwrap_or_default();

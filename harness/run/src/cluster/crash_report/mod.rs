@@ -81,7 +81,8 @@ impl Crash {
     ) -> Self {
         let whole = &log.replace("\r\n", "\n");
         let since = |limit| {
-            let older = whole.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
+            let lines = whole.split_inclusive('\n').zip(1..);
+            let older = lines.take_while(|(_, number)| age(*number) > limit);
             &whole[older.map(|(line, _)| line.len()).sum::<usize>()..]
         };
         let log = FinalLog {
@@ -123,10 +124,11 @@ impl Crash {
             let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
             let is_fatal = log.len() - start <= fatal_bytes;
             let is_exception = matches!(format.severity, Severity::Uncaught | Severity::Exception);
+            let is_bug = if is_exception { has_failed && has_fatal_exception(text) } else { true };
             Some(Self {
                 report: Some(CrashReport { what, lines, is_fatal }),
                 detail: detail::of_report(text),
-                is_bug: !is_exception || has_failed && has_fatal_exception(text),
+                is_bug,
             })
         })
     }

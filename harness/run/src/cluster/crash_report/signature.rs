@@ -80,7 +80,9 @@ impl Frames {
             let parts = Vec::from_iter(found.iter().skip(1).flatten().map(|it| it.as_str()));
             let is_runtime = runtime.is_match(whole.as_str());
             let frame = Frame { name: function(&parts.join(":")), is_runtime };
-            end_of_own = (end_of_own.is_some() || frame.is_own()).then_some(whole.end());
+            if end_of_own.is_some() || frame.is_own() {
+                end_of_own = Some(whole.end());
+            }
             frames.push(frame);
         }
         Some(Self(frames))

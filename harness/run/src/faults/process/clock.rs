@@ -64,8 +64,10 @@ impl Inject for ClockChange {
                 }
                 Err(error) => {
                     // Undo the changes made so far, because the fault counts as not injected.
-                    for Node { name, .. } in nodes.iter().filter(|_| !is_reset) {
-                        cluster.restore_clocks(name).await;
+                    if !is_reset {
+                        for Node { name, .. } in &nodes {
+                            cluster.restore_clocks(name).await;
+                        }
                     }
                     return Err(error);
                 }

@@ -84,13 +84,16 @@ impl Node {
         Disturbed { counts: self.calls.end(id).unwrap_or_default(), mapped }
     }
 
+    /// Names the mechanism that injects a fault on this node.
     fn mechanism(&self, fault: &Disk) -> &'static str {
         let is_only_call =
             fault.short || matches!(fault.on, FileOperation::Open | FileOperation::Rename);
-        match self.calls.has_fuse_disk() && !is_only_call {
-            true if fault.needs_no_seccomp() => "FUSE",
-            true => "FUSE and seccomp",
-            false => "seccomp",
+        if !self.calls.has_fuse_disk() || is_only_call {
+            "seccomp"
+        } else if fault.needs_no_seccomp() {
+            "FUSE"
+        } else {
+            "FUSE and seccomp"
         }
     }
 }
@@ -122,14 +125,24 @@ impl Disturbed {
         let Counts { matched, disturbed, asynchronous_refused, not_shortened, .. } = self.counts;
         let operations = counted(matched, "matching operation");
         let mut words = format!("{operations} on {node}, {disturbed} disturbed");
-        words.extend(mechanism.map(|mechanism| format!(" by {mechanism}")));
-        let remarks = [
-            (asynchronous_refused > 0, ", with asynchronous I/O turned off"),
-            (disturbed == 0 && matched > 0 && fault.is_full_disk(), NO_SPACE_NEEDED),
-            (disturbed == 0 && not_shortened > 0, NOT_SHORTENED),
-            (self.has_lost_nothing(), NOTHING_LOST),
-        ];
-        words.extend(remarks.iter().filter(|(applies, _)| *applies).map(|(_, remark)| *remark));
+        if let Some(mechanism) = mechanism {
+            words += &format!(" by {mechanism}");
+        }
+
+        if asynchronous_refused > 0 {
+            words += ", with asynchronous I/O turned off";
+        }
+        if disturbed == 0 {
+            if matched > 0 && fault.is_full_disk() {
+                words += NO_SPACE_NEEDED;
+            }
+            if not_shortened > 0 {
+                words += NOT_SHORTENED;
+            }
+        }
+        if self.has_lost_nothing() {
+            words += NOTHING_LOST;
+        }
         words
     }
 }
@@ -187,7 +200,8 @@ impl Injected for DisturbedNodes {
         let mut report = Report::new();
         report.effective = self.had_effect(&ended);
         for (node, ended) in self.nodes.iter().zip(&ended) {
-            let mechanism = (!cluster.is_simulated()).then(|| node.mechanism(&self.fault));
+            let mechanism =
+                if cluster.is_simulated() { None } else { Some(node.mechanism(&self.fault)) };
             let line = ended.add_to(node.line(), mechanism);
             let done = ended.describe(&node.name, &self.fault, mechanism);
             if let Some(exit) = &node.gave_up {

@@ -85,16 +85,13 @@ impl Injected for LimitedNodes {
     /// complained.
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let limited = |node: &&mut Node| node.name == exit.node && node.limited.pid == exit.pid;
-        match self.nodes.iter_mut().find(limited) {
-            Some(node)
-                if exit.status == ProcessEnd::COULD_NOT_GO_ON
-                    || !follows_contract && node.complaints() > 0 =>
-            {
-                node.gave_up = Some(exit.clone());
-                true
-            }
-            _ => false,
+        let Some(node) = self.nodes.iter_mut().find(limited) else { return false };
+        let has_complained = || !follows_contract && node.complaints() > 0;
+        let is_explained = exit.status == ProcessEnd::COULD_NOT_GO_ON || has_complained();
+        if is_explained {
+            node.gave_up = Some(exit.clone());
         }
+        is_explained
     }
 
     /// A node that has complained may still exit because of the limit.

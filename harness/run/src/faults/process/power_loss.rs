@@ -42,6 +42,8 @@ impl Inject for PowerLoss {
             workload::TornWrite::Pages => TornWrite::Pages,
         });
         let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
+
+        // Other nodes may keep data on a disk that has lost its power.
         for node in layout.nodes.iter().filter(|node| !names.contains(node)) {
             if let Some(owner) = system.data_owners(node).iter().find(|it| names.contains(it)) {
                 let runs_tests = system.suite().is_some_and(|suite| suite.runs_in(node));
@@ -52,6 +54,7 @@ impl Inject for PowerLoss {
                 recorder.record(Line { node: Some(node.clone()), ..line });
             }
         }
+
         let are_whole =
             nodes.iter().filter_map(|it| it.loss.as_ref()).all(|loss| loss.torn.is_empty());
         let has_missed = torn.is_some() && are_whole && !cluster.is_simulated();
@@ -74,9 +77,10 @@ impl Injected for PowerlessNodes {
             None => Some(lost.loss.as_ref()?.writes),
         });
         report.effective = writes.sum::<u64>() > 0;
-        let missed =
-            self.has_missed.then(|| "the power loss found no unsynced write to tear".into());
-        let warnings = self.nodes.iter().filter_map(warning).chain(missed).collect();
+        let mut warnings: Vec<_> = self.nodes.iter().filter_map(warning).collect();
+        if self.has_missed {
+            warnings.push("the power loss found no unsynced write to tear".into());
+        }
         for lost in self.nodes {
             let PowerLost { node, ended, loss, .. } = &lost;
             report.effective &= is_wanted(EndedBy::Kill, &ended.status);
@@ -112,7 +116,9 @@ fn words(loss: &Loss) -> String {
             words += &format!(", {} {fate}", counted(writes as u64, "write"));
         }
     }
-    words.extend(damaged_files(loss).map(|files| format!(" ({files})")));
+    if let Some(files) = damaged_files(loss) {
+        words += &format!(" ({files})");
+    }
     words
 }
 
@@ -126,11 +132,15 @@ fn damaged_files(loss: &Loss) -> Option<String> {
     };
     let mut files = Vec::from_iter(loss.files.iter().take(NAMED_MAX).map(describe));
     let omitted = loss.damaged - files.len() as u64;
-    files.extend((omitted > 0).then(|| format!("and {}", counted(omitted, "more file"))));
-    (!files.is_empty()).then(|| files.join(", "))
+    if omitted > 0 {
+        files.push(format!("and {}", counted(omitted, "more file")));
+    }
+    if files.is_empty() { None } else { Some(files.join(", ")) }
 }
 
-fn file_entry(DamagedFile { file, damage, bytes, .. }: &DamagedFile) -> Value {
+/// Describes a damaged file for the history.
+fn file_entry(damaged: &DamagedFile) -> Value {
+    let DamagedFile { file, damage, bytes, .. } = damaged;
     let damage = match damage {
         Damage::Missing => "missing",
         Damage::Emptied => "emptied",

@@ -45,7 +45,8 @@ impl Census {
             // A pattern would store the secret, or never match without it.
             let has_secret = *masked_bytes(kind.name.as_bytes()) != *kind.name.as_bytes();
             let kind = RequestKind { of_clients: client == CLIENTS, ..kind };
-            if !has_secret && (kinds.len() < KINDS_MAX || kinds.contains_key(&kind)) {
+            let has_room = kinds.len() < KINDS_MAX || kinds.contains_key(&kind);
+            if !has_secret && has_room {
                 *kinds.entry(kind).or_default() += 1;
             }
         }

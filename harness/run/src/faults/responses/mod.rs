@@ -99,7 +99,9 @@ impl Selector for ResponseFault {
             return None;
         }
         counts.matches += 1;
-        if nth.is_some_and(|nth| !nth.contains(counts.matches)) || !counts.random.chance(share) {
+        let is_due = nth.is_none_or(|nth| nth.contains(counts.matches));
+        let is_hit = is_due && counts.random.chance(share);
+        if !is_hit {
             return None;
         }
         let name = sanitize::shortened(&name, NAME_CHARS_MAX);
@@ -112,7 +114,9 @@ impl Selector for ResponseFault {
 #[async_trait]
 impl Injected for Arc<ResponseFault> {
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
-        system.network.switch().into_iter().for_each(|switch| switch.end_intercepting(&self.id));
+        if let Some(switch) = system.network.switch() {
+            switch.end_intercepting(&self.id);
+        }
         let counts = self.counts.lock().expect(NO_PANIC);
         let evidence = FaultLine::default().requests(self.census.kinds());
         let evidence = evidence.detail("matches", counts.matches).detail("lost", counts.hits);
@@ -134,8 +138,11 @@ impl ResponseFault {
     fn effect(&self, counts: &Counts) -> String {
         let Counts { matches, not_http, hits, ref names, named, .. } = *counts;
         if hits > 0 {
-            let more = (hits > named).then(|| format!("{} more", hits - named));
-            let names = Vec::from_iter(names.iter().cloned().chain(more)).join(", ");
+            let mut names = names.clone();
+            if hits > named {
+                names.push(format!("{} more", hits - named));
+            }
+            let names = names.join(", ");
             format!("{hits} of {} lost: {names}", counted(matches, "response"))
         } else if matches > 0 {
             format!("none of {} was hit", counted(matches, "matching request"))
@@ -156,19 +163,23 @@ impl ResponseFault {
             format!("{} ({count})", sanitize::shortened(&kind.name, NAME_CHARS_MAX))
         });
         let advice = if counts.has_seen_tls { "; under TLS, no `request` can match" } else { "" };
-        match Vec::from_iter(seen).join(", ") {
-            seen if seen.is_empty() => "no whole request got a response".into(),
-            seen => format!("no request matched; there were {seen}{advice}"),
+        let seen = Vec::from_iter(seen).join(", ");
+        if seen.is_empty() {
+            return "no whole request got a response".into();
         }
+        format!("no request matched; there were {seen}{advice}")
     }
 }
 
 impl Counts {
     fn add_hit(&mut self, name: String) {
-        let is_known = self.names.contains(&name);
         self.hits += 1;
-        self.named += u64::from(is_known || self.names.len() < NAMED_MAX);
-        self.names.extend((!is_known && self.names.len() < NAMED_MAX).then_some(name));
+        if self.names.contains(&name) {
+            self.named += 1;
+        } else if self.names.len() < NAMED_MAX {
+            self.named += 1;
+            self.names.push(name);
+        }
     }
 }
 

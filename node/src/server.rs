@@ -117,7 +117,7 @@ fn drive(
         if ticker.is_due() {
             replica.tick();
         }
-        replica.carry_out(&mut ticker)?;
+        replica.execute(&mut ticker)?;
     }
     for input in queue.try_iter() {
         if let NodeInput::Client { reply, .. } = input {

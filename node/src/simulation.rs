@@ -107,7 +107,7 @@ impl SimulatedNode {
         if self.ticker.is_due() {
             self.replica.tick();
         }
-        self.replica.carry_out(&mut self.ticker)?;
+        self.replica.execute(&mut self.ticker)?;
         Ok(self.sent())
     }
 

@@ -22,7 +22,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::NoResponse::{self, NoAnswer, NotSent, TimedOut};
+use super::NoResponse::{self, Disconnected, NotSent, TimedOut};
 use super::request::{BasicAuth, HttpRequest, TlsSpec};
 use super::tls::{Connector, Tls, rejection};
 use super::{RESPONSE_BYTES_MAX, Received, within};
@@ -86,7 +86,7 @@ impl HttpClient {
         let has_tls = server.tls.is_some();
         let reply = timeout_at(deadline, received(response, scope)).await;
         let reply = reply.map_err(|_| TimedOut)?.map_err(|error| {
-            NoAnswer(if is_unframed && has_tls {
+            Disconnected(if is_unframed && has_tls {
                 format!("{NO_CLOSE_NOTIFY}: {error}")
             } else {
                 error
@@ -99,7 +99,7 @@ impl HttpClient {
         let body = reply.text("text").unwrap_or_default().to_string();
         let reply = Received::without_length(reply, body);
         if needs_body && !has_tls && reply.unframed.is_some() {
-            self.ping(&server, deadline).await.map_err(|_| NoAnswer(TRUNCATED.into()))?;
+            self.ping(&server, deadline).await.map_err(|_| Disconnected(TRUNCATED.into()))?;
         }
         Ok(reply)
     }
@@ -129,7 +129,7 @@ impl HttpClient {
                 // The request is returned if the connection was found closed before a byte was
                 // written.
                 Err(mut error) => {
-                    error.take_message().ok_or_else(|| NoAnswer(chain(error.error())))?
+                    error.take_message().ok_or_else(|| Disconnected(chain(error.error())))?
                 }
             };
         }
@@ -179,7 +179,7 @@ impl HttpConnection {
         match rejection(&error) {
             Some(rejection) => NotSent(rejection),
             None if is_unsent => NotSent(chain(&error)),
-            None => NoAnswer(chain(&error)),
+            None => Disconnected(chain(&error)),
         }
     }
 }

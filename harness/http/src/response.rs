@@ -6,7 +6,7 @@ use serde_json::Value;
 use thiserror::Error;
 use tokio::time::{Instant, timeout_at};
 
-use self::NoResponse::{NoAnswer, NotSent, TimedOut};
+use self::NoResponse::{Disconnected, NotSent, TimedOut};
 
 /// The most bytes that are read of a response. In a set of etcd each element takes some 100.
 pub const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -19,7 +19,7 @@ pub enum NoResponse {
     NotSent(String),
     /// The request may have an effect, now or later.
     #[error("{0}")]
-    NoAnswer(String),
+    Disconnected(String),
     /// The same, because the time was up.
     #[error("timed out")]
     TimedOut,
@@ -29,7 +29,7 @@ impl NoResponse {
     pub fn cause(&self) -> Cause {
         match self {
             NotSent(_) => Cause::NotSent,
-            NoAnswer(_) => Cause::Disconnected,
+            Disconnected(_) => Cause::Disconnected,
             TimedOut => Cause::Timeout,
         }
     }

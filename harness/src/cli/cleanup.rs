@@ -29,7 +29,7 @@ const EXIT_CODES: &str = "Exit codes: 0 nothing is left to undo, 2 there is no s
 
 pub(super) fn cleanup(arguments: &CleanupArguments) -> Exit {
     let report = undo(&arguments.out).map_err(usage)?;
-    let is_repaired = trust::carry_out(&report.repairs, arguments.trust);
+    let is_repaired = trust::execute(&report.repairs, arguments.trust);
     let failed = !report.failed.is_empty() || !is_repaired;
     if report.undone.is_empty() && report.repairs.is_empty() && !failed {
         out!("faultline: nothing is left to undo in {}", arguments.out.display());

@@ -61,7 +61,7 @@ fn line(file: &SystemFile, name: &str) -> Option<String> {
 
 /// Runs the commands that end the faults of killed runs, if the user wants that. Returns whether
 /// none is left.
-pub(super) fn carry_out(repairs: &[OpenRepair], trust: bool) -> bool {
+pub(super) fn execute(repairs: &[OpenRepair], trust: bool) -> bool {
     if repairs.is_empty() {
         return true;
     }
@@ -79,7 +79,7 @@ pub(super) fn carry_out(repairs: &[OpenRepair], trust: bool) -> bool {
     }
     let mut all_ended = true;
     for repair in repairs {
-        match repair.carry_out() {
+        match repair.execute() {
             Ok(done) => err!("faultline: {}", sanitize::line(&done)),
             Err(why) => {
                 all_ended = false;

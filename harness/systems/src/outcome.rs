@@ -36,7 +36,7 @@ pub struct Outcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     /// The system responded, and a retry would not change that.
-    Answered,
+    Responded,
     /// No response arrived.
     NoResponse,
     /// The session has expired, and with it the knowledge whether an earlier attempt took effect.
@@ -47,7 +47,7 @@ impl Outcome {
     /// Creates the outcome of a success.
     pub fn ok(value: Value) -> Self {
         let event_type = EventType::Ok;
-        let ending = Ending::Answered;
+        let ending = Ending::Responded;
         Self {
             event_type,
             value,
@@ -62,8 +62,8 @@ impl Outcome {
 
     /// Creates the outcome of an operation that the system refused, which certainly had no effect.
     pub fn refused(operation: &Operation, error: impl Into<String>) -> Self {
-        let outcome = Self::unanswered(EventType::Fail, operation, error);
-        Self { ending: Ending::Answered, ..outcome }
+        let outcome = Self::error(EventType::Fail, operation, error);
+        Self { ending: Ending::Responded, ..outcome }
     }
 
     /// Creates the outcome of an operation that found another state than it expected.
@@ -74,16 +74,12 @@ impl Outcome {
     /// Creates the outcome of a request that got no response.
     pub fn no_response(operation: &Operation, cause: Cause, error: impl Into<String>) -> Self {
         let event_type = if cause == Cause::NotSent { EventType::Fail } else { EventType::Info };
-        Self::unanswered(event_type, operation, error).because(cause)
+        Self::error(event_type, operation, error).because(cause)
     }
 
     /// Creates the outcome of an attempt that ended with an error. It is *fail* only if the request
     /// certainly had no effect, and *info* otherwise.
-    pub fn unanswered(
-        event_type: EventType,
-        operation: &Operation,
-        error: impl Into<String>,
-    ) -> Self {
+    pub fn error(event_type: EventType, operation: &Operation, error: impl Into<String>) -> Self {
         // Servers write what they like, and a history has many operations.
         let error = sanitize::shortened(&error.into(), ERROR_CHARS_MAX);
         // The format reserves these words, so a server that happens to use one is quoted.
@@ -106,7 +102,7 @@ impl Outcome {
     /// Creates the outcome of a response that is no error, and no result either. It is unknown what
     /// the system did, and the run cannot pass.
     pub fn not_understood(operation: &Operation, why: impl Display) -> Self {
-        Self::unanswered(EventType::Info, operation, format!("{NOT_UNDERSTOOD}{why}"))
+        Self::error(EventType::Info, operation, format!("{NOT_UNDERSTOOD}{why}"))
             .because(Cause::NotUnderstood)
     }
 

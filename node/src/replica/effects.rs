@@ -14,7 +14,7 @@ const IDLE_TICKS: u32 = 8;
 
 impl Replica {
     /// Executes the effects of all steps since the last call, as far as the disk has space.
-    pub(crate) fn carry_out(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
+    pub(crate) fn execute(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
         if self.disk_space != DiskSpace::Exhausted {
             self.execute_batches(ticker)?;
         }

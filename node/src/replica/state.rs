@@ -74,7 +74,7 @@ pub(crate) struct Replica {
     pub(super) reads: ReadCounts,
     /// The client that waits for the end of a leadership transfer.
     pub(super) transfer: Option<TransferWaiter>,
-    /// The effects of the steps since the last `carry_out`, in batches.
+    /// The effects of the steps since the last `execute`, in batches.
     pub(super) effects: VecDeque<Effects>,
     pub(super) disk_space: DiskSpace,
     /// The effects that wait for the next write, by the planted bug `io-out-of-order`.

@@ -39,7 +39,7 @@ pub struct OpenRepair {
 
 impl OpenRepair {
     /// Runs the command. Says what was done, or why the fault may still be active.
-    pub fn carry_out(&self) -> Result<String, String> {
+    pub fn execute(&self) -> Result<String, String> {
         let Repair { fault, command } = &self.repair;
         let what = format!("{}: {fault}: `{command}`", self.run.display());
         let ran = command.run().map_err(|error| format!("{what}: {error}"))?;

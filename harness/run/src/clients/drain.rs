@@ -190,7 +190,7 @@ mod tests {
     async fn queue_is_drained_when_it_has_stayed_empty() {
         let second = Duration::from_secs(1);
         let take = Operation::on("k", Action::Dequeue);
-        let unanswered = Outcome::unanswered(EventType::Info, &take, "timed out");
+        let unanswered = Outcome::error(EventType::Info, &take, "timed out");
         let now = Instant::now();
         let mut queue =
             Queue { take, changed: now, empty_since: None, has_response: false, is_drained: false };

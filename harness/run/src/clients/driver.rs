@@ -150,12 +150,12 @@ async fn repeat(
     while left > 0 && Instant::now() < deadline && !stop.is_cancelled() {
         let outcome = runner.perform(operation.clone()).await;
         match outcome.ending {
-            Ending::Answered if outcome.value.is_null() => break,
+            Ending::Responded if outcome.value.is_null() => break,
             // Whoever has the lease may never release it.
-            Ending::Answered if is_held(&operation, &outcome) => {
+            Ending::Responded if is_held(&operation, &outcome) => {
                 tokio::time::sleep(FINAL_STEP_PAUSE).await;
             }
-            Ending::Answered => left -= 1,
+            Ending::Responded => left -= 1,
             _ => tokio::time::sleep(FINAL_STEP_PAUSE).await,
         }
     }

@@ -225,7 +225,7 @@ mod tests {
             _limit: Duration,
         ) -> Outcome {
             match node {
-                "n3" => Outcome::unanswered(EventType::Fail, operation, "no answer"),
+                "n3" => Outcome::error(EventType::Fail, operation, "no answer"),
                 _ => Outcome::ok(json!(0)),
             }
         }

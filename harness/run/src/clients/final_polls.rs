@@ -84,7 +84,7 @@ impl ClientProcess {
         while Instant::now() < deadline {
             let send =
                 Operation { key: key.clone(), action: Action::Send(acknowledged.unsent_value()) };
-            if self.perform(send).await.ending == Ending::Answered {
+            if self.perform(send).await.ending == Ending::Responded {
                 return;
             }
             tokio::time::sleep(PAUSE).await;
@@ -95,11 +95,11 @@ impl ClientProcess {
         while Instant::now() < deadline {
             let outcome = self.perform_as_consumer(stream.poll.clone()).await;
             match (outcome.ending, last_offset(&outcome.value)) {
-                (Ending::Answered, _) if outcome.value == json!([]) => {
+                (Ending::Responded, _) if outcome.value == json!([]) => {
                     stream.has_ended = true;
                     return;
                 }
-                (Ending::Answered, last) if last > stream.reached => stream.reached = last,
+                (Ending::Responded, last) if last > stream.reached => stream.reached = last,
                 // No response, a refusal, or the same entries again.
                 _ => tokio::time::sleep(PAUSE).await,
             }

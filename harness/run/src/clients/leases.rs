@@ -46,7 +46,7 @@ impl Leases {
     /// Notes what became of an operation.
     pub(super) fn note(&mut self, key: &str, lease: &Lease, outcome: &Outcome) {
         let is_refused =
-            outcome.event_type == EventType::Fail && outcome.ending == Ending::Answered;
+            outcome.event_type == EventType::Fail && outcome.ending == Ending::Responded;
         match lease.step {
             LeaseStep::Acquire if outcome.event_type != EventType::Ok => {}
             LeaseStep::Acquire if self.asked.is_multiple_of(2) => {

@@ -103,7 +103,7 @@ mod tests {
             memory.fill_in(&mut other);
             assert_eq!(other.value(), 0);
         }
-        let failed = Outcome::unanswered(EventType::Info, &begin(), "time-out");
+        let failed = Outcome::error(EventType::Info, &begin(), "time-out");
         memory.learn(&begin(), &failed);
         let mut poll = begin();
         memory.fill_in(&mut poll);

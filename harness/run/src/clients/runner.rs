@@ -322,7 +322,7 @@ impl ClientProcess {
             let outcome = self.attempt(operation, Some(number)).await;
             may_take_effect |= outcome.event_type == EventType::Info;
             match outcome.ending {
-                Ending::Answered => return outcome,
+                Ending::Responded => return outcome,
                 Ending::NoResponse if Instant::now() + RETRY_PAUSE < deadline => {
                     tokio::time::sleep(RETRY_PAUSE).await;
                     self.follow(&outcome);
@@ -345,7 +345,7 @@ impl ClientProcess {
     /// Chooses the next node: the leader that was named, or else the next one if the store did not
     /// respond.
     fn follow(&mut self, outcome: &Outcome) {
-        self.is_served = outcome.ending == Ending::Answered;
+        self.is_served = outcome.ending == Ending::Responded;
         if self.is_served {
             self.unserved_since = None;
         } else if self.unserved_since.is_none() {
@@ -355,7 +355,7 @@ impl ClientProcess {
             outcome.leader.as_ref().and_then(|leader| self.nodes.iter().position(|n| n == leader));
         match (named, outcome.ending) {
             (Some(leader), _) => self.target = leader,
-            (None, Ending::Answered) => {}
+            (None, Ending::Responded) => {}
             (None, _) => self.target = (self.target + 1) % self.nodes.len(),
         }
     }
@@ -413,7 +413,7 @@ mod tests {
     #[test]
     fn operation_is_info_if_an_earlier_attempt_may_take_effect() {
         let operation = Operation::on("k", Action::Add(1));
-        let refused = Outcome::unanswered(EventType::Fail, &operation, "not the leader");
+        let refused = Outcome::error(EventType::Fail, &operation, "not the leader");
         assert_eq!(given_up(refused.clone(), false), refused);
         assert_eq!(given_up(refused, true).event_type, EventType::Info);
     }

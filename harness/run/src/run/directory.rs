@@ -83,7 +83,7 @@ pub(super) async fn clean_up(workload: &Workload, directory: &RunDirectory) {
 /// ended in the middle of one.
 async fn repair(run: &Path) {
     for repair in ledger::open_repairs(run).unwrap_or_default() {
-        let done = tokio::task::spawn_blocking(move || repair.carry_out()).await;
+        let done = tokio::task::spawn_blocking(move || repair.execute()).await;
         match done {
             Ok(Ok(done)) => {
                 err!("faultline: {}", sanitize::line(&sanitize::secrets::masked(&done)))

@@ -164,7 +164,7 @@ impl Bodies {
     fn error(self, operation: &Operation, response: &Value) -> Outcome {
         if response["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
             let text = shortened(response["text"].as_str().unwrap_or_default(), 200);
-            return Outcome::unanswered(EventType::Fail, operation, format!("error 20: {text}"));
+            return Outcome::error(EventType::Fail, operation, format!("error 20: {text}"));
         }
         bodies::classify(operation, response)
     }

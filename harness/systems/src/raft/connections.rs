@@ -69,7 +69,7 @@ impl Connections {
                 Ok(other) => (Cause::Error, format!("no session: {other:?}")),
                 Err((cause, error)) => (cause, format!("no session: {error}")),
             };
-        Err(Outcome::unanswered(EventType::Fail, operation, error).because(cause))
+        Err(Outcome::error(EventType::Fail, operation, error).because(cause))
     }
 
     /// Sends a request and waits for the response, as [`Calls::call`] does.

@@ -141,7 +141,7 @@ fn account_key(bank: &str, account: u32) -> String {
 
 /// Classifies the response of a node.
 pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
-    let unanswered = |event_type, error| Outcome::unanswered(event_type, operation, error);
+    let unanswered = |event_type, error| Outcome::error(event_type, operation, error);
     match response {
         Response::Outcome(Ok(reply)) => match result(operation, &reply) {
             Some(value) => Outcome::ok(value),
@@ -170,7 +170,7 @@ pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
 /// Classifies a refusal, which changes nothing. A refusal that does not fit the operation is
 /// *info*.
 fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
-    let outcome = Outcome::unanswered(EventType::Fail, operation, refusal.to_string());
+    let outcome = Outcome::error(EventType::Fail, operation, refusal.to_string());
     if refusal.is_of_session() {
         // A full session may never accept a command again, whereas a lost one is replaced.
         let cause = if refusal == Refusal::Unacknowledged { Cause::Error } else { Cause::State };
@@ -188,7 +188,7 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
     } else if refusal == Refusal::Mismatch {
         Outcome::mismatch(operation)
     } else {
-        Outcome { ending: Ending::Answered, ..outcome }.because(Cause::State)
+        Outcome { ending: Ending::Responded, ..outcome }.because(Cause::State)
     }
 }
 
@@ -283,7 +283,7 @@ mod tests {
 
     fn ok(action: Action, response: Answer, value: Value) {
         let outcome = check(action, Response::Outcome(Ok(response)), EventType::Ok, value);
-        assert_eq!(outcome.ending, Ending::Answered);
+        assert_eq!(outcome.ending, Ending::Responded);
     }
 
     fn read() -> Action {
@@ -355,9 +355,9 @@ mod tests {
         check(write(), Response::Unknown { reason: reason() }, EventType::Info, json!(7));
         let mismatch = check(cas(), refused(Refusal::Mismatch), EventType::Fail, json!([null, 8]));
         assert_eq!(mismatch.error.as_deref(), Some("mismatch"));
-        assert_eq!(mismatch.ending, Ending::Answered);
+        assert_eq!(mismatch.ending, Ending::Responded);
         let kind = check(write(), refused(Refusal::WrongKind), EventType::Fail, json!(7));
-        assert_eq!(kind.ending, Ending::Answered);
+        assert_eq!(kind.ending, Ending::Responded);
         let gone = check(write(), refused(Refusal::NoSession), EventType::Fail, json!(7));
         assert_eq!(gone.ending, Ending::NoSession);
         // Nonsense is never taken for success or failure.

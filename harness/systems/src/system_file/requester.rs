@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use faultline_http::NoResponse::{NoAnswer, NotSent, TimedOut};
+use faultline_http::NoResponse::{Disconnected, NotSent, TimedOut};
 use faultline_http::{self as http, HttpClient, within};
 pub(crate) use faultline_http::{NoResponse, RESPONSE_BYTES_MAX, Received};
 use faultline_os::container::ENTER_FAILED;
@@ -118,7 +118,7 @@ async fn outcome(
         Ok::<_, String>((output, errors, running.ended().await))
     };
     let ended = timeout_at(deadline, ended).await.map_err(|_| TimedOut)?;
-    let (output, errors, status) = ended.map_err(NoAnswer)?;
+    let (output, errors, status) = ended.map_err(Disconnected)?;
     if errors.starts_with(ENTER_FAILED) {
         return Err(NotSent(errors.trim().into()));
     }
@@ -188,7 +188,8 @@ async fn exchange(
         }
         Ok(output)
     };
-    let output = timeout_at(deadline, response).await.map_err(|_| TimedOut)?.map_err(NoAnswer)?;
+    let output =
+        timeout_at(deadline, response).await.map_err(|_| TimedOut)?.map_err(Disconnected)?;
     Ok(Received::without_length(scope.clone().with("output", output.trim()), output))
 }
 

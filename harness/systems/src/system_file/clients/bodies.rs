@@ -123,7 +123,7 @@ fn aborted(operation: &Operation, executed: Outcome) -> Outcome {
 fn refused(operation: &Operation, response: &Value) -> Outcome {
     let text = response["text"].as_str().unwrap_or_default();
     let error = format!("error {}: {}", response["code"], shortened(text, 200));
-    let failed = |event_type| Outcome::unanswered(event_type, operation, error.clone());
+    let failed = |event_type| Outcome::error(event_type, operation, error.clone());
     match (response["code"].as_i64(), &operation.action) {
         // The key does not exist.
         (Some(20), Action::Read { .. } | Action::Dequeue | Action::Receive(_)) => {

@@ -183,9 +183,9 @@ impl Session for RedisSession {
             // It is done on this node, and may be lost with it.
             Reply::Int(replicas) => {
                 let error = format!("{replicas} of {} replicas have it", self.wait);
-                Outcome::unanswered(EventType::Info, operation, error)
+                Outcome::error(EventType::Info, operation, error)
             }
-            other => Outcome::unanswered(EventType::Info, operation, format!("WAIT: {other:?}")),
+            other => Outcome::error(EventType::Info, operation, format!("WAIT: {other:?}")),
         })
     }
 }
@@ -306,7 +306,7 @@ fn classify(operation: &Operation, reply: Reply) -> Outcome {
     if let Reply::Error(error) = reply {
         let is_refused = is_refusal(&operation.action, &error);
         let event_type = if is_refused { EventType::Fail } else { EventType::Info };
-        return Outcome::unanswered(event_type, operation, error);
+        return Outcome::error(event_type, operation, error);
     }
     if !is_expected(&operation.action, &reply) {
         let error = format!("an unexpected reply: {reply:?}");

@@ -132,7 +132,7 @@ impl Rules {
         }
         // Another node may do what this one did not, so a failure is no final response.
         let event_type = if holds(&self.fail) { EventType::Fail } else { EventType::Info };
-        Outcome::unanswered(event_type, operation, error)
+        Outcome::error(event_type, operation, error)
     }
 
     /// Whether `value` found none only because of a 0, as `text | int or none` does.
@@ -204,9 +204,8 @@ impl<'a> RevisionRead<'a> {
         scope: &Scope,
         deadline: Instant,
     ) -> Result<(Value, bool), Outcome> {
-        let not_sent = |why: String| {
-            Outcome::unanswered(EventType::Fail, self.cas, format!("no revision: {why}"))
-        };
+        let not_sent =
+            |why: String| Outcome::error(EventType::Fail, self.cas, format!("no revision: {why}"));
         let Asked { request, rules } = self.read;
         let response = client.requester.receive(request, scope, deadline, rules.needs_body()).await;
         let response =

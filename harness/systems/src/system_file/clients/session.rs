@@ -75,7 +75,7 @@ impl<S: Session> SessionClient<S> {
         };
         // The session is dropped here, so that a late response is never received.
         let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
-        Outcome::unanswered(event_type, operation, error).because(cause)
+        Outcome::error(event_type, operation, error).because(cause)
     }
 
     /// Takes the session with a node, or opens one.

@@ -252,7 +252,7 @@ async fn values_reach_the_server_as_the_file_says() {
     bed.perform(Action::Write(7), LONG).await;
     let outcome = bed.perform(Action::Cas { old: None, new: 2 }, LONG).await;
     assert_eq!(outcome.error.as_deref(), Some("mismatch"), "the word that the checker knows");
-    assert_eq!(outcome.ending, Ending::Answered);
+    assert_eq!(outcome.ending, Ending::Responded);
     let requests = requests.lock().unwrap();
     assert!(requests[0].starts_with("PUT /k1 HTTP/1.1\r\n"), "{requests:?}");
     assert!(requests[0].ends_with("\r\n\r\n{\"v\":7}"), "{requests:?}");

@@ -132,7 +132,7 @@ impl goldenscript::Runner for Cluster {
                 let raft = self.raft(id)?;
                 raft.campaign(!uninvited);
                 let effects = std::mem::take(&mut raft.effects);
-                self.carry_out(id, effects)?;
+                self.execute(id, effects)?;
             }
             "propose" => {
                 let id = node("propose")?;
@@ -229,11 +229,11 @@ impl Cluster {
 
     fn step(&mut self, id: NodeId, input: Input) -> Result<()> {
         let effects = self.raft(id)?.step(input);
-        self.carry_out(id, effects)
+        self.execute(id, effects)
     }
 
     /// Executes effects in the order that [`Effects`] prescribes.
-    fn carry_out(&mut self, id: NodeId, effects: Effects) -> Result<()> {
+    fn execute(&mut self, id: NodeId, effects: Effects) -> Result<()> {
         self.node(id)?.disk.persist(&effects);
         if let Some(Snapshot { meta, .. }) = &effects.snapshot {
             let _ =

@@ -62,7 +62,7 @@ impl Cluster {
         let (raft, effects) = Raft::new(node.config.clone(), node.disk.durable.clone());
         node.raft = Some(raft);
         node.value = None;
-        self.carry_out(id, effects)
+        self.execute(id, effects)
     }
 
     pub(super) fn restart(&mut self, id: NodeId) -> Result<()> {

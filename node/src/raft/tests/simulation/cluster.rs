@@ -235,7 +235,7 @@ impl Sim {
             self.crash(id);
             return;
         }
-        self.carry_out(id, effects);
+        self.execute(id, effects);
         if crash_after == 2 {
             self.crash(id);
         }
@@ -252,7 +252,7 @@ impl Sim {
         }
     }
 
-    fn carry_out(&mut self, id: NodeId, effects: Effects) {
+    fn execute(&mut self, id: NodeId, effects: Effects) {
         for (to, message) in effects.messages {
             self.send(Sent { from: id, to, message });
         }

@@ -42,14 +42,14 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
     let mut clients = [0, 1, 2].map(|process| (process, None));
     let mut late: Vec<(u64, &str, i64)> = Vec::new();
     for time in 0..3 * operations {
-        let mut carry_out = |f: &str, amount: i64| {
+        let mut execute = |f: &str, amount: i64| {
             let is_allowed = f != "withdraw" || amount <= balance;
             balance += if f == "deposit" { amount } else { 0 };
             balance -= if f == "withdraw" && is_allowed { amount } else { 0 };
             is_allowed.then_some(if f == "balance" { json!(balance) } else { Value::Null })
         };
         late.extract_if(.., |(at, ..)| *at == time).for_each(|(_, f, amount)| {
-            carry_out(f, amount);
+            execute(f, amount);
         });
         let (client, open) = &mut clients[random.below(3) as usize];
         let Some((begun, f, amount, response)) = open.take() else {
@@ -67,7 +67,7 @@ fn recorded_account(random: &mut Random, operations: u64) -> History {
                 *client = process;
                 process += 1;
             }
-            None => *open = Some((begun, f, amount, Some(carry_out(f, amount)))),
+            None => *open = Some((begun, f, amount, Some(execute(f, amount)))),
             Some(None) => recorder.refuse(begun),
             Some(Some(result)) => recorder.ok(begun, result),
         }

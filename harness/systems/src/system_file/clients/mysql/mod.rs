@@ -140,7 +140,7 @@ impl Session for MysqlSession {
             Ok(Done::Returned(value)) => match self.commit().await {
                 Ok(()) => return Ok(succeeded(operation, value)),
                 Err(failure) if failure.has_code(DEADLOCK) => {
-                    Outcome::unanswered(EventType::Info, operation, format!("COMMIT: {failure}"))
+                    Outcome::error(EventType::Info, operation, format!("COMMIT: {failure}"))
                 }
                 Err(failure) => return Err(format!("COMMIT: {failure}")),
             },
@@ -172,7 +172,7 @@ impl MysqlSession {
 }
 
 fn aborted(operation: &Operation, error: String) -> Outcome {
-    Outcome::unanswered(EventType::Fail, operation, error)
+    Outcome::error(EventType::Fail, operation, error)
 }
 
 async fn connect(

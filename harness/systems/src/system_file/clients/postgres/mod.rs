@@ -158,7 +158,7 @@ impl Session for PostgresSession {
             }
             Err(failure @ Failure::Refused { .. }) => {
                 self.roll_back().await?;
-                Ok(Outcome::unanswered(EventType::Fail, operation, failure.to_string()))
+                Ok(Outcome::error(EventType::Fail, operation, failure.to_string()))
             }
             Err(Failure::Lost(error)) => Err(error),
         }
@@ -169,7 +169,7 @@ impl PostgresSession {
     async fn commit(&mut self, operation: &Operation, value: Value) -> Result<Outcome, String> {
         self.is_committing = true;
         let response = self.connection.query("commit").await;
-        let failed = |event_type, error| Ok(Outcome::unanswered(event_type, operation, error));
+        let failed = |event_type, error| Ok(Outcome::error(event_type, operation, error));
         match response {
             // After a cancelled wait for a synchronous standby, only this node has the commit.
             Ok(Response { warning: Some(warning), .. }) => {

@@ -35,8 +35,8 @@ async fn cas_names_the_revision_of_the_value_that_it_expects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cas_is_not_sent_without_the_revision_of_that_value() {
     for (reply, ending) in [
-        (Reply::Answer(200, r#"{"value": 5, "index": 17}"#), Ending::Answered),
-        (Reply::Answer(200, r#"{"value": null, "index": 0}"#), Ending::Answered),
+        (Reply::Answer(200, r#"{"value": 5, "index": 17}"#), Ending::Responded),
+        (Reply::Answer(200, r#"{"value": null, "index": 0}"#), Ending::Responded),
         (Reply::Answer(200, r#"{"value": 1}"#), Ending::NoResponse),
         (Reply::Answer(500, ""), Ending::NoResponse),
         (Reply::Reset, Ending::NoResponse),

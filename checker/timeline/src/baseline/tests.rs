@@ -132,20 +132,29 @@ fn more_errors_are_a_warning_and_only_a_lower_rate_is_a_violation() {
         [Severity::Warning, Severity::Violation]
             .map(|severity| calm.miss(severity, DEFAULT_LIMIT, &Host::default()).is_some())
     };
-    assert_eq!(severities(|it| fails_if(it.time > HEAL && it.number % 3 == 0)), [true, false]);
-    assert_eq!(severities(|it| fails_if(it.time > HEAL && it.number % 5 != 0)), [true, true]);
+    assert_eq!(
+        severities(|it| fails_if(it.time > HEAL && it.number.is_multiple_of(3))),
+        [true, false]
+    );
+    assert_eq!(
+        severities(|it| fails_if(it.time > HEAL && !it.number.is_multiple_of(5))),
+        [true, true]
+    );
     assert_eq!(severities(|it| slow_if(it.time > HEAL, 90)), [true, false]);
     assert_eq!(severities(|it| slow_if(it.time > HEAL, 500)), [true, true]);
 }
 
 #[test]
 fn errors_that_the_baseline_had_too_and_conflicts_are_normal() {
-    assert_eq!(Scenario::new().missed(|it| fails_if(it.number % 3 == 0)), None);
+    assert_eq!(Scenario::new().missed(|it| fails_if(it.number.is_multiple_of(3))), None);
     let mismatch =
         |it: &Asked| (if it.time > HEAL { Ending::Fail(Cause::State) } else { Ending::Ok }, 2);
     assert_eq!(Scenario::new().missed(mismatch), None);
     let transactions = Scenario { kinds: ["txn", "txn"], ..Scenario::new() };
-    assert_eq!(transactions.missed(|it| fails_if(it.time > HEAL && it.number % 3 == 0)), None);
+    assert_eq!(
+        transactions.missed(|it| fails_if(it.time > HEAL && it.number.is_multiple_of(3))),
+        None
+    );
 }
 
 #[test]
@@ -234,7 +243,7 @@ fn stalls_that_fill_most_of_the_time_lower_the_rate() {
 
 #[test]
 fn baseline_is_measured_after_an_early_fault_and_under_a_permanent_one() {
-    let server = |it: &Asked| fails_if(it.time > HEAL && it.number % 5 != 0);
+    let server = |it: &Asked| fails_if(it.time > HEAL && !it.number.is_multiple_of(5));
     assert!(Scenario::new().fault(0.05, 1.0).missed(server).is_some());
     assert!(Scenario::new().fault(0.05, f64::INFINITY).missed(server).is_some());
     let slower = |it: &Asked| slow_if(it.time > 2.0, 300);

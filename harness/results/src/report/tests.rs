@@ -103,8 +103,7 @@ fn violations_on_a_single_node_are_not_divided_by_node() {
     let mut failure = run_verdict(Verdict::Invalid);
     failure.checks[0].groups = checker::analysis::violation_groups(&failure.checks[0], &[]);
     failure.checks[0].groups[0].count = 148;
-    let description =
-        |nodes: &[String]| crate::story::Story::of(&failure, nodes).entries[0].to_string();
+    let description = |nodes: &[String]| Story::of(&failure, nodes).entries[0].to_string();
     assert_eq!(description(&["n1".into()]), "148 stale reads, 1 of them at 2.0 s");
     assert!(description(&["n1".into(), "n2".into()]).contains("1 of them on n1"));
 }

@@ -29,6 +29,16 @@ pub enum Measure {
     Latency,
 }
 
+/// How a group looks in one window, if only by chance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Impression {
+    AsBefore,
+    /// It is beyond the margin.
+    Worse,
+    /// The window does not show this measure of it.
+    NotShown,
+}
+
 /// How the system served before an incident.
 #[derive(Clone, Debug)]
 pub(super) struct Baseline {
@@ -38,7 +48,7 @@ pub(super) struct Baseline {
     /// which the system was back. So it may warm up, or slow down as its data grows.
     recent: Windows,
     /// The share of the rate that is enough.
-    share: f64,
+    pub(super) share: f64,
     /// The nodes that were down even then.
     pub(super) down: BTreeSet<String>,
 }
@@ -81,32 +91,38 @@ impl Baseline {
         }
     }
 
-    /// Whether a group is beyond the margin in the last of the `latest` windows, if only by chance.
-    /// Returns nothing if that window does not show it.
-    pub(super) fn looks_worse(
+    /// Compares a group in a window, which is the last of the `latest` ones.
+    pub(super) fn impression(
         &self,
         measure: Measure,
         group: &Group,
         window: &Window,
         latest: &Windows,
-    ) -> Option<bool> {
+    ) -> Impression {
         let now = window.tally(group);
-        let before = || self.tally(measure, group);
-        match (measure, group) {
+        let is_shown = match measure {
             // The clients choose the keys, so only errors lower the rate of a single one.
-            (Measure::Rate, Group::Key { .. }) => None,
-            (Measure::Rate, _) => Some(self.is_slow(group, window, latest)),
+            Measure::Rate => !matches!(group, Group::Key { .. }),
             // The latency of all operations depends on their mix.
-            (Measure::Latency, Group::All) => None,
-            (Measure::Latency, _) if now.served == 0 => None,
-            (Measure::Latency, _) => {
-                Some(now.latency() > LATENCY_HARMLESS && has_high_latency(&now, &before()))
-            }
-            (Measure::Successes | Measure::Errors, _) if now.ended() == 0 => None,
-            (Measure::Successes | Measure::Errors, _) if now.served == now.ended() => Some(false),
-            (Measure::Successes, _) => Some(self.has_few_successes(&now, &before())),
-            (Measure::Errors, _) => Some(has_many_errors(now.errors, &now, &before())),
+            Measure::Latency => *group != Group::All && now.served > 0,
+            Measure::Successes | Measure::Errors => now.ended() > 0,
+        };
+        if !is_shown {
+            return Impression::NotShown;
         }
+
+        // Summing up the baseline is slow, and a healthy window needs none.
+        let before = || self.tally(measure, group);
+        let has_failures = now.served < now.ended();
+        let is_worse = match measure {
+            Measure::Rate => self.is_slow(group, window, latest),
+            Measure::Latency => {
+                now.latency() > LATENCY_HARMLESS && has_high_latency(&now, &before())
+            }
+            Measure::Successes => has_failures && self.has_few_successes(&now, &before()),
+            Measure::Errors => has_failures && has_many_errors(now.errors, &now, &before()),
+        };
+        if is_worse { Impression::Worse } else { Impression::AsBefore }
     }
 
     /// Whether the operations of a series of worse windows are too many for chance. `groups` have

@@ -7,8 +7,9 @@
 //! 1. `situation` says when it is *calm*: no temporary fault is active, and the nodes are back.
 //! 2. `tally` counts the operations of calm times, in windows of half a second.
 //! 3. `margins` says when some windows are worse than those of the *baseline*.
-//! 4. `tracker` compares each window, and moves the baseline on while the system is well.
+//! 4. `comparison` turns worse windows into shortfalls, if chance cannot explain them.
 //! 5. `calm` concludes from the shortfalls whether the system is back, and whether that was late.
+//! 6. `tracker` drives these, and moves the baseline on while the system is well.
 //!
 //! The harness feeds a [`Tracker`] while it records. The checker feeds one from the history, with
 //! [`calms`].
@@ -17,6 +18,7 @@
 
 mod calm;
 mod clients;
+mod comparison;
 mod line;
 mod margins;
 mod replay;

@@ -1,17 +1,17 @@
-//! Follows a run event by event, and compares each calm time with the baseline.
+//! Follows a run event by event, and decides which baseline each calm time is compared with.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker_base::history::Event;
 
-use super::calm::{Calm, Level};
+use super::calm::Calm;
 use super::clients::{Clients, Ending, Request};
-use super::margins::{Baseline, Measure};
-use super::shortfall::Shortfall;
+use super::comparison::Comparison;
+use super::margins::Baseline;
 use super::situation::{Change, Situation};
-use super::tally::{Group, Tally, Window, Windows};
-use super::{MEMORY, RATE_PERIOD, SECOND};
+use super::tally::{Group, Windows};
+use super::{MEMORY, SECOND};
 use crate::demands::Demands;
 
 /// The length of a window.
@@ -35,28 +35,6 @@ pub struct Tracker {
     original: Option<Baseline>,
     current: Option<Comparison>,
     ended: Vec<Calm>,
-}
-
-/// The calm time that goes on.
-#[derive(Debug)]
-struct Comparison {
-    calm: Calm,
-    latest: Windows,
-    /// The windows after the last shortfall that are not yet known to be good.
-    unproven: Windows,
-    series: BTreeMap<(Measure, Group), Series>,
-    /// Whether it has had a window with successes. The system settles until then.
-    has_served: bool,
-}
-
-/// The windows in a row in which a group looked worse. A rare key needs many of them.
-#[derive(Debug)]
-struct Series {
-    from: u64,
-    to: u64,
-    tally: Tally,
-    /// Its place among the shortfalls, once it is significant.
-    shortfall: Option<usize>,
 }
 
 impl Tracker {
@@ -97,8 +75,8 @@ impl Tracker {
         let Some(change) = self.situation.note(line) else { return };
         let was_calm = self.end_calm(line.time);
 
-        let is_fault = line.fault.is_some();
         match change {
+            // The system is another one from now on, so it needs a baseline of its own.
             Change::PermanentFault => {
                 self.original = self.original.take().or_else(|| self.baseline.take());
                 self.baseline = None;
@@ -110,15 +88,13 @@ impl Tracker {
             }
             // A baseline is measured with the same nodes throughout.
             Change::Nodes if self.baseline.is_none() => self.good = Windows::default(),
-            Change::Other if was_calm && is_fault && self.has_settled() => {
-                let renewed = Baseline::new(&self.good, self.share, &down_before);
-                self.baseline = renewed.or_else(|| self.baseline.take());
-            }
+            Change::Other if was_calm && line.fault.is_some() => self.renew_baseline(&down_before),
             Change::Nodes | Change::Other => {}
         }
 
         if self.is_calm() {
-            self.begin_calm(line.time);
+            self.clients.start_counting(line.time);
+            self.current = Some(Comparison::new(line.time, self.baseline.as_ref()));
         }
     }
 
@@ -139,7 +115,7 @@ impl Tracker {
     }
 
     /// Whether a permanent fault has left no baseline to compare with.
-    pub fn is_settling(&self) -> bool {
+    pub fn has_lost_baseline(&self) -> bool {
         self.baseline.is_none() && self.original.is_some()
     }
 
@@ -150,9 +126,16 @@ impl Tracker {
         self.ended
     }
 
-    /// A permanent fault takes a while to show all its effects, such as timeouts.
-    fn has_settled(&self) -> bool {
-        !self.situation.has_permanent_fault() || self.good.tally(&Group::All).length >= SECOND
+    /// Takes the latest good windows as the baseline of the fault that begins. If the last incident
+    /// has not ended, they are still those from before it.
+    fn renew_baseline(&mut self, down: &BTreeSet<String>) {
+        // A permanent fault takes a while to show all its effects, such as timeouts.
+        if self.situation.has_permanent_fault() && self.good.tally(&Group::All).length < SECOND {
+            return;
+        }
+        if let Some(baseline) = Baseline::new(&self.good, self.share, down) {
+            self.baseline = Some(baseline);
+        }
     }
 
     /// A system is only compared with itself, so the nodes of the baseline must be back.
@@ -161,34 +144,15 @@ impl Tracker {
         self.situation.is_free_of_faults() && self.baseline.as_ref().is_none_or(has_its_nodes)
     }
 
-    fn begin_calm(&mut self, time: u64) {
-        let mut levels = BTreeMap::new();
-        if let Some(baseline) = &self.baseline {
-            for kind in baseline.recent().kinds() {
-                let tally = baseline.recent().tally(&Group::Kind(kind.clone()));
-                let level = Level { rate: tally.rate(), latency: tally.latency() };
-                levels.insert(kind.to_string(), level);
-            }
-        }
-        self.clients.start_counting(time);
-        self.current = Some(Comparison {
-            calm: Calm::new(time, levels),
-            latest: Windows::default(),
-            unproven: Windows::default(),
-            series: BTreeMap::new(),
-            has_served: false,
-        });
-    }
-
-    /// Returns whether it was calm.
+    /// Ends the calm time, and returns whether there was one.
     fn end_calm(&mut self, time: u64) -> bool {
         if self.clients.counting_since().is_some_and(|from| from < time) {
             self.close_window(time);
         }
         self.clients.stop_counting();
-        let Some(Comparison { calm, unproven, .. }) = self.current.take() else { return false };
+        let Some(Comparison { calm, candidates, .. }) = self.current.take() else { return false };
         if calm.has_recovered() {
-            self.good.append(&unproven);
+            self.good.append(&candidates);
         }
         self.ended.push(calm);
         true
@@ -206,111 +170,14 @@ impl Tracker {
             return;
         };
 
-        comparison.compare(window, baseline, self.share);
+        comparison.compare(window, baseline);
         if comparison.calm.is_back() {
-            let proven = std::mem::take(&mut comparison.unproven);
-            self.good.append(&proven);
+            let candidates = std::mem::take(&mut comparison.candidates);
+            self.good.append(&candidates);
             if !self.is_fixed {
-                baseline.extend(&proven);
+                baseline.extend(&candidates);
                 comparison.calm.baseline_rate = baseline.recent().tally(&Group::All).rate();
             }
         }
     }
-}
-
-impl Comparison {
-    /// Adds a window for which there is no baseline. Returns whether it can be part of one: the
-    /// wait for the first success, and the errors around that, belong to the start or to a fault.
-    fn add_without_baseline(&mut self, window: &Window) -> bool {
-        let all = window.tally(&Group::All);
-        self.calm.add_window(window.to, all.served, false, None);
-        let has_settled = self.has_served || all.served > all.errors;
-        self.has_served |= all.served > 0;
-        has_settled
-    }
-
-    fn compare(&mut self, window: Arc<Window>, baseline: &Baseline, share: f64) {
-        self.latest.push(window.clone());
-        let mut all_look_worse = false;
-        let mut below_from = None;
-
-        for group in window.tallies.keys().filter(|group| is_telling(group, &window)) {
-            for measure in Measure::ALL {
-                match baseline.looks_worse(measure, group, &window, &self.latest) {
-                    None => {}
-                    Some(false) => drop(self.series.remove(&(measure, group.clone()))),
-                    Some(true) => {
-                        all_look_worse |= *group == Group::All;
-                        let from = self.extend_series(measure, group, &window, baseline, share);
-                        below_from = below_from.into_iter().chain(from).min();
-                    }
-                }
-            }
-        }
-
-        let successes = window.tally(&Group::All).served;
-        self.calm.add_window(window.to, successes, all_look_worse, below_from);
-        self.series.retain(|_, series| window.to - series.to < MEMORY);
-        // The errors in the first window with successes are the end of the outage.
-        self.calm.has_suspect = self.has_served && self.has_suspect(window.to, baseline);
-        if !self.has_served && successes > 0 {
-            self.has_served = true;
-            self.series.retain(|_, series| series.shortfall.is_some());
-        }
-
-        if below_from.is_some() {
-            self.unproven = Windows::default();
-        } else {
-            self.unproven.push(window);
-        }
-    }
-
-    /// Whether a group that always succeeded has only failed lately. More operations will decide.
-    fn has_suspect(&self, now: u64, baseline: &Baseline) -> bool {
-        self.series.iter().any(|((measure, group), series)| {
-            let has_just_failed = series.tally.served == 0 && now - series.to < RATE_PERIOD;
-            *measure == Measure::Errors && has_just_failed && baseline.is_flawless(group)
-        })
-    }
-
-    /// Adds a worse window to the series of a group. If that is a shortfall, returns its start.
-    fn extend_series(
-        &mut self,
-        measure: Measure,
-        group: &Group,
-        window: &Window,
-        baseline: &Baseline,
-        share: f64,
-    ) -> Option<u64> {
-        let new =
-            Series { from: window.from, to: window.to, tally: Tally::default(), shortfall: None };
-        let series = self.series.entry((measure, group.clone())).or_insert(new);
-        series.to = window.to;
-        series.tally += window.tally(group);
-
-        if let Some(place) = series.shortfall {
-            let shortfall = &mut self.calm.shortfalls[place];
-            shortfall.time.end = window.to;
-            shortfall.during = series.tally;
-            return Some(series.from);
-        }
-        if !baseline.is_significant(measure, group, &series.tally, window.tallies.len()) {
-            return None;
-        }
-        series.shortfall = Some(self.calm.shortfalls.len());
-        self.calm.shortfalls.push(Shortfall {
-            measure,
-            time: series.from..window.to,
-            group: group.clone(),
-            during: series.tally,
-            before: baseline.tally(measure, group),
-            share,
-        });
-        Some(series.from)
-    }
-}
-
-/// While nothing at all is served, a window says nothing about single keys.
-fn is_telling(group: &Group, window: &Window) -> bool {
-    !matches!(group, Group::Key { .. }) || window.tally(&Group::All).served > 0
 }

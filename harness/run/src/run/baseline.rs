@@ -75,7 +75,7 @@ impl TestBed {
 }
 
 fn conclude(tracker: &Tracker, limits: &Limits) -> Option<Throughput> {
-    let Some(calm) = tracker.current().filter(|_| !tracker.is_settling()) else {
+    let Some(calm) = tracker.current().filter(|_| !tracker.has_lost_baseline()) else {
         return Some(Throughput::NotComparable);
     };
     if !calm.needs_more_operations() || limits.has_deadline_passed || has_missed(calm, limits) {

@@ -1,4 +1,4 @@
-//! The descriptor through which held calls are announced and responded to.
+//! The seccomp listener, through which the kernel reports held system calls and gets responses.
 
 use std::io;
 use std::mem::size_of;
@@ -92,7 +92,7 @@ impl Listener {
         if result < 0 {
             return Err(io::Error::last_os_error());
         }
-        // `receive` and `answer` rely on this.
+        // `receive` and `reply` rely on this: the kernel must not access more than their buffers.
         if usize::from(sizes.seccomp_notif) > size_of::<seccomp_notif>()
             || usize::from(sizes.seccomp_notif_resp) > size_of::<seccomp_notif_resp>()
         {
@@ -141,7 +141,7 @@ impl Listener {
             return Ok(true);
         }
         let error = io::Error::last_os_error();
-        // The second error means that it has its response, but has not run since.
+        // EINPROGRESS means that the call has its response, but its thread has not run since.
         let is_over = matches!(error.raw_os_error(), Some(libc::ENOENT | libc::EINPROGRESS));
         if is_over { Ok(false) } else { Err(error) }
     }

@@ -88,7 +88,7 @@ pub struct Finding {
     pub seen: u64,
     /// How often the workload showed it on a new cluster.
     pub reproduced: Rate,
-    /// The same for all workloads that were tried to repeat and shrink it.
+    /// How often it appeared in all runs that tried to repeat and shrink it.
     pub confirming: Rate,
     /// Whether every smaller workload has been tried.
     pub shrunk: bool,
@@ -119,12 +119,13 @@ pub struct Note {
 pub struct Coverage {
     pub family: &'static str,
     pub scenarios: u64,
-    /// Those that were played completely, and those that only began.
+    /// The number of scenarios that were played completely at least once.
     pub played: u64,
+    /// The number of scenarios that began, but were never played completely.
     pub not_reached: u64,
     /// How often any of them was played completely.
     pub plays: u64,
-    /// Those that began, by name.
+    /// The result of each scenario that began, by name.
     pub results: BTreeMap<String, ScenarioResult>,
 }
 
@@ -194,14 +195,20 @@ impl Summary {
     /// Returns the variants of each finding. New ones come first, and then those that were shrunk.
     pub fn variants(&self) -> Vec<Vec<&Finding>> {
         let mut titles = BTreeSet::new();
-        let of = |first: &Finding| {
-            let mut all = Vec::from_iter(self.findings.iter().filter(|it| it.title == first.title));
-            all.shared_sort_by_key(|it| {
+        let mut groups = Vec::new();
+        for first in &self.findings {
+            let is_new_title = titles.insert(&first.title);
+            if !is_new_title {
+                continue;
+            }
+            let has_title = |finding: &&Finding| finding.title == first.title;
+            let mut variants = Vec::from_iter(self.findings.iter().filter(has_title));
+            variants.shared_sort_by_key(|it| {
                 (it.known, !it.shrunk, it.reproduced.hits == 0, it.needs.len())
             });
-            all
-        };
-        self.findings.iter().filter(|it| titles.insert(&it.title)).map(of).collect()
+            groups.push(variants);
+        }
+        groups
     }
 
     /// Returns every line of `--allow-known` that would accept one of the findings.
@@ -265,7 +272,7 @@ fn suspicion(group: Group) -> Note {
     Note { text, count: group.count, run: group.example.directory, command: None }
 }
 
-/// Returns what every shard has left out.
+/// Returns what all shards have left out: the intersection of their lists.
 fn skipped(state: &State) -> BTreeSet<String> {
     let each = state.endings.values().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
     each.reduce(|all, next| &all & &next).unwrap_or_default()
@@ -346,12 +353,10 @@ fn not_reached(state: &State) -> Vec<Note> {
     for (choice, uses) in state.choices.iter() {
         notes.extend(uses.failure().map(|why| line(format!("{choice}: {why}"), 1)));
     }
-    let lacking = state.unsupported.iter();
-    notes.extend(
-        lacking.map(|(name, client)| {
-            line(format!("`{name}`: the adapter for `{client}` lacks it"), 1)
-        }),
-    );
+    for (name, client) in state.unsupported.iter() {
+        notes.push(line(format!("`{name}`: the adapter for `{client}` lacks it"), 1));
+    }
+
     // No user misses a particular random combination.
     let missed = state
         .scenarios

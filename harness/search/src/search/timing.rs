@@ -51,8 +51,9 @@ impl Timing {
     /// Returns a multiple of T, the longest failover time. While none is known, a start takes its
     /// place.
     pub(super) fn t(&self, factor: f64) -> Duration {
-        let longest = self.takeovers().reduce(f64::max);
-        rounded(factor * longest.unwrap_or_else(|| self.start.min(RESTART_MAX)).clamp(0.5, 120.0))
+        let longest_failover = self.takeovers().reduce(f64::max);
+        let seconds = longest_failover.unwrap_or_else(|| self.start.min(RESTART_MAX));
+        rounded(factor * seconds.clamp(0.5, 120.0))
     }
 
     /// Returns a wait that only separates two steps, and so need not grow with a slow failover.
@@ -70,6 +71,7 @@ impl Timing {
         !self.failover.is_empty() && self.takeovers().next().is_none()
     }
 
+    /// Returns the seconds of each failover that clients or the `leader` probe saw.
     fn takeovers(&self) -> impl Iterator<Item = f64> {
         let elections = self.missed.values().filter_map(|missed| missed.election);
         self.failover.values().flatten().copied().chain(elections)
@@ -144,6 +146,8 @@ impl fmt::Display for Timing {
     }
 }
 
+/// Rounds up to a multiple of [`STEP`], between one step and one hour.
 fn rounded(seconds: f64) -> Duration {
-    STEP * (seconds / STEP.as_secs_f64()).ceil().clamp(1.0, 36_000.0) as u32
+    let steps = (seconds / STEP.as_secs_f64()).ceil();
+    STEP * steps.clamp(1.0, 36_000.0) as u32
 }

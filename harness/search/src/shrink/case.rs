@@ -34,7 +34,9 @@ impl Case {
     pub fn read(text: &str, system: Option<&Path>) -> Result<Self, Diagnostics> {
         let (mut file, _): (Value, _) = yaml::parse(Path::new(NO_FILE), text)?;
         if let Value::Object(fields) = &mut file {
-            NOT_KEPT.iter().for_each(|key| drop(fields.remove(*key)));
+            for key in NOT_KEPT {
+                fields.remove(key);
+            }
             fields.entry("faults").or_insert_with(|| "none".into());
         }
         if let Some(system) = system {
@@ -140,7 +142,8 @@ pub(crate) fn text(file: &Value) -> String {
     for (key, value) in sorted(file) {
         match (key, value) {
             ("faults", Value::Array(rules)) if !rules.is_empty() => {
-                text += &format!("faults:\n{}", rules.iter().map(rule_text).collect::<String>());
+                let lines: String = rules.iter().map(rule_text).collect();
+                text += &format!("faults:\n{lines}");
             }
             (key, value) => text += &format!("{key}: {}\n", flow(value)),
         }
@@ -162,17 +165,21 @@ fn rule_text(rule: &Value) -> String {
 fn flow(value: &Value) -> String {
     match value {
         Value::Object(_) => {
-            let fields =
-                sorted(value).into_iter().map(|(key, value)| format!("{key}: {}", flow(value)));
-            format!("{{ {} }}", fields.collect::<Vec<_>>().join(", "))
+            let mut fields = Vec::new();
+            for (key, value) in sorted(value) {
+                fields.push(format!("{key}: {}", flow(value)));
+            }
+            format!("{{ {} }}", fields.join(", "))
         }
         Value::Array(items) => {
-            format!("[{}]", items.iter().map(flow).collect::<Vec<_>>().join(", "))
+            let items: Vec<_> = items.iter().map(flow).collect();
+            format!("[{}]", items.join(", "))
         }
         scalar => in_line(scalar),
     }
 }
 
+/// Returns the fields of a mapping: [`FIRST_KEYS`] in their order, then the others by name.
 fn sorted(value: &Value) -> Vec<(&str, &Value)> {
     let fields = value.as_object().into_iter().flatten();
     let mut fields: Vec<_> = fields.map(|(key, value)| (key.as_str(), value)).collect();

@@ -20,7 +20,7 @@ use super::rate::{HITS, Rate};
 use super::simpler::{with_fewer_faults, with_less_detail};
 
 /// No comparison is decided by fewer runs, so that many of one case may run at once.
-const AT_ONCE: u32 = 2;
+const CONCURRENT_RUNS_MAX: u32 = 2;
 const ORIGINAL: CandidateId = 0;
 
 /// The position of a candidate among those of its descent.
@@ -58,8 +58,9 @@ enum Phase {
 /// A case and its runs.
 struct Candidate {
     case: Case,
-    /// The candidate that it simplifies, and how many changes separate it from the original.
+    /// The candidate that it simplifies.
     parent: CandidateId,
+    /// How many changes separate it from the original.
     depth: usize,
     phase: Phase,
     /// How it differs from its parent, in words.
@@ -175,19 +176,19 @@ impl Descent {
         if smallest != ORIGINAL && self.needs_run(smallest) {
             return Some(smallest);
         }
-        if let Some(open) = self.least_run(smallest, Phase::Faults) {
+        if let Some(open) = self.with_fewest_runs(smallest, Phase::Faults) {
             return Some(open);
         }
 
         // Runs in progress may still remove a fault, which would make work on details obsolete.
-        let may_lose_fault = self.open(smallest, Phase::Faults).next().is_some();
+        let may_lose_fault = self.undecided(smallest, Phase::Faults).next().is_some();
         if may_lose_fault {
             return None;
         }
         if let Some(untried) = self.add_untried(smallest, Phase::Details) {
             return Some(untried);
         }
-        self.least_run(smallest, Phase::Details)
+        self.with_fewest_runs(smallest, Phase::Details)
     }
 
     /// Whether the original has too few hits for a rate, even if all its runs in progress hit.
@@ -220,20 +221,22 @@ impl Descent {
         None
     }
 
-    /// Returns the open candidate with the fewest runs, among those that may start another.
-    fn least_run(&self, smallest: CandidateId, phase: Phase) -> Option<CandidateId> {
-        let open = self.open(smallest, phase).filter(|it| self.needs_run(*it));
+    /// Returns the undecided candidate with the fewest runs, among those that may start another.
+    fn with_fewest_runs(&self, smallest: CandidateId, phase: Phase) -> Option<CandidateId> {
+        let open = self.undecided(smallest, phase).filter(|it| self.needs_run(*it));
         open.min_by_key(|it| self.candidates[*it].started)
     }
 
     /// Returns the undecided candidates that would be smaller than the smallest.
-    fn open(&self, smallest: CandidateId, phase: Phase) -> impl Iterator<Item = CandidateId> {
+    fn undecided(&self, smallest: CandidateId, phase: Phase) -> impl Iterator<Item = CandidateId> {
         let family = [smallest, self.candidates[smallest].parent];
-        (1..self.candidates.len()).filter(move |it| {
-            family.contains(&self.candidates[*it].parent)
-                && self.candidates[*it].phase == phase
-                && self.size(*it) < self.size(smallest)
-                && self.decision(*it).is_none()
+        (1..self.candidates.len()).filter(move |&id| {
+            let candidate = &self.candidates[id];
+            let is_child_or_sibling = family.contains(&candidate.parent);
+            is_child_or_sibling
+                && candidate.phase == phase
+                && self.size(id) < self.size(smallest)
+                && self.decision(id).is_none()
         })
     }
 
@@ -265,6 +268,7 @@ impl Descent {
             details.append(&mut faults);
         }
 
+        // Count the runs of each change that have not shown the violation, with those in progress.
         let mut failures = BTreeMap::<&str, u32>::new();
         for candidate in &self.candidates {
             *failures.entry(&candidate.change).or_default() +=
@@ -273,7 +277,8 @@ impl Descent {
         details.shared_sort_by_key(|file| failures.get(&*change(&case.file, file)).copied());
 
         let faults = faults.into_iter().map(|file| (Phase::Faults, file));
-        self.untried = faults.chain(details.into_iter().map(|it| (Phase::Details, it))).collect();
+        let details = details.into_iter().map(|file| (Phase::Details, file));
+        self.untried = faults.chain(details).collect();
     }
 
     /// Adds the candidate of a workload, unless that is known, invalid or has more faults.
@@ -342,7 +347,7 @@ impl Descent {
     fn needs_run(&self, candidate: CandidateId) -> bool {
         let Candidate { started, .. } = self.candidates[candidate];
         self.decision(candidate).is_none()
-            && self.candidates[candidate].running() < AT_ONCE
+            && self.candidates[candidate].running() < CONCURRENT_RUNS_MAX
             && started < self.runs_max
     }
 }

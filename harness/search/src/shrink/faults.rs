@@ -11,8 +11,11 @@ pub(crate) const FAULT_KEYS: [&str; 3] = ["inject", "all_of", "one_of"];
 pub(crate) fn fewer_faults(rules: &[Value]) -> Vec<Vec<Value>> {
     let mut all: Vec<_> = shorter_lists(rules).iter().map(|rules| list(rules).to_vec()).collect();
     for (place, rule) in rules.iter().enumerate() {
-        let with = |rule| [&rules[..place], &[rule], &rules[place + 1..]].concat();
-        all.extend(smaller_rules(rule).into_iter().map(with));
+        for smaller in smaller_rules(rule) {
+            let mut changed = rules.to_vec();
+            changed[place] = smaller;
+            all.push(changed);
+        }
     }
     all
 }
@@ -32,14 +35,16 @@ pub(crate) fn with_waits(rule: &Value, kind: &str) -> Option<Value> {
     if !steps.iter().any(has_faults) {
         return None;
     }
-    Some(with(rule, "sequence", tidy(steps).into()))
+    Some(with_key(rule, "sequence", tidy(steps).into()))
 }
 
+/// Returns the items of a list. Any other value has none.
 pub(crate) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn with(rule: &Value, key: &str, value: Value) -> Value {
+/// Returns a copy of a rule in which `key` has this value.
+fn with_key(rule: &Value, key: &str, value: Value) -> Value {
     let mut rule = rule.clone();
     rule[key] = value;
     rule
@@ -48,7 +53,7 @@ fn with(rule: &Value, key: &str, value: Value) -> Value {
 /// Returns a rule without one kind of fault, without one fault, or without its crash point.
 fn smaller_rules(rule: &Value) -> Vec<Value> {
     let Some(steps) = rule["sequence"].as_array() else {
-        let with_faults = |faults| with(rule, "all_of", faults);
+        let with_faults = |faults| with_key(rule, "all_of", faults);
         return shorter_lists(list(&rule["all_of"])).into_iter().map(with_faults).collect();
     };
     let faulty: Vec<_> = (0..steps.len()).filter(|place| has_faults(&steps[*place])).collect();
@@ -72,7 +77,7 @@ fn smaller_rules(rule: &Value) -> Vec<Value> {
     }
 
     sequences.retain(|steps| steps.iter().any(has_faults));
-    sequences.into_iter().map(|steps| with(rule, "sequence", tidy(steps).into())).collect()
+    sequences.into_iter().map(|steps| with_key(rule, "sequence", tidy(steps).into())).collect()
 }
 
 pub(super) fn has_faults(step: &Value) -> bool {
@@ -88,6 +93,7 @@ pub(super) fn tidy(steps: Vec<Value>) -> Vec<Value> {
     let mut active = Vec::<Value>::new();
     for step in steps {
         if let Some(target) = step["heal"].as_str() {
+            // Counting drives the iterator, which removes the healed faults from `active`.
             let healed =
                 active.extract_if(.., |faults| target == "all" || mentions(faults, target));
             if healed.count() == 0 {

@@ -1,4 +1,4 @@
-//! What a search for a smaller workload has tried, and how it goes on.
+//! Records the smaller workloads that shrinking has tried, and shows its progress.
 
 use std::cell::RefCell;
 
@@ -31,8 +31,9 @@ struct State {
     attempts: Vec<Attempt>,
     /// What is being tried.
     current: String,
-    /// Why runs failed, the last one.
+    /// Why the latest failed run failed.
     failure: Option<String>,
+    /// The number of runs that failed.
     failed: u64,
 }
 
@@ -47,7 +48,7 @@ impl Journal {
         }))
     }
 
-    /// Says something that stays on the screen.
+    /// Prints a permanent line above the progress line, if progress is shown.
     pub(super) fn print(&self, text: &str) {
         let progress = &self.0.borrow().progress;
         if progress.is_shown {
@@ -116,8 +117,8 @@ impl Journal {
             };
             format!("\n  {result:<11}  {}", sanitize::line(&attempt.change))
         };
-        let more = attempts.len().saturating_sub(LISTED_MAX);
-        let more = if more > 0 { format!("\n  and {more} more") } else { String::new() };
+        let unlisted = attempts.len().saturating_sub(LISTED_MAX);
+        let more = if unlisted > 0 { format!("\n  and {unlisted} more") } else { String::new() };
         let lines: String = attempts.iter().take(LISTED_MAX).map(line).collect();
         format!("tried {} smaller workloads in {}{lines}{more}", attempts.len(), self.runs())
     }

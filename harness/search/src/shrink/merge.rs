@@ -74,7 +74,9 @@ fn tidy_steps(steps: Value) -> Option<Value> {
     Some(tidy(steps).into())
 }
 
-/// Returns what has become of each item of `base` in a list that has changed some, or lacks some.
+/// Returns the counterpart in `changed` of each item of `base`: `[a, b, c]` and `[a, c]` give
+/// `[Some(a), None, Some(c)]`. Lists of equal length match by position. A shorter list matches only
+/// if its remaining items are unchanged.
 fn aligned<'a>(base: &[Value], changed: &'a [Value]) -> Option<Vec<Option<&'a Value>>> {
     if base.len() == changed.len() {
         return Some(changed.iter().map(Some).collect());

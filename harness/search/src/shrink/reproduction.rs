@@ -8,7 +8,7 @@ use checker::report::{Report, WarningKind, is_named_by, status_only, without_sig
 use checker::verdict::Verdict;
 use serde::Serialize;
 
-/// These stand for the fingerprints of what violates no check.
+/// Substitute fingerprints for problems that violate no check, and so have none of their own.
 const OUTAGE: &str = "outage";
 const DEGRADATION: &str = "degradation";
 const STUCK_REPLICA: &str = "stuck replica";
@@ -71,12 +71,13 @@ pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
     if let Some(outage) = outages(verdict).next() {
         return Some(outage.into());
     }
-    let is_excused = deadlines(verdict).any(Report::is_excused);
+    let is_excused = deadline_checks(verdict).any(Report::is_excused);
     if is_excused { Some(OUTAGE.into()) } else { None }
 }
 
+/// Returns the substitute fingerprints for the warnings and missed deadlines of a run.
 fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
-    let is_late = deadlines(verdict).any(|check| check.verdict == Verdict::Invalid);
+    let is_late = deadline_checks(verdict).any(|check| check.verdict == Verdict::Invalid);
     let warned = verdict.warnings.iter().filter_map(|warning| match warning.kind {
         WarningKind::WriteOutage => Some(OUTAGE),
         WarningKind::Degraded => Some(DEGRADATION),
@@ -86,7 +87,8 @@ fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
     warned.chain(is_late.then_some(OUTAGE))
 }
 
-fn deadlines(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
+/// Returns the reports of the checks that enforce a time limit.
+fn deadline_checks(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
     [progress::NAME, recovery::NAME].into_iter().filter_map(|name| verdict.check(name))
 }
 

@@ -19,15 +19,16 @@ const AFTERMATH: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct Timeline {
     violation: Duration,
-    /// How many rules with `after` had begun, and when the last one had.
+    /// How many rules with `after` had begun.
     rules: usize,
+    /// When the last of those rules began.
     last_rule: Duration,
     /// How many faults of that rule had begun.
     faults: usize,
 }
 
 impl Timeline {
-    /// Returns that of the first wanted violation, or of the whole run if that has no time.
+    /// Returns the timeline up to the first wanted violation, or up to the heal if it has no time.
     pub fn of<'a>(
         history: &History,
         verdict: &RunVerdict,
@@ -75,7 +76,7 @@ impl Timeline {
         }
 
         let mut file = with_rules(case, kept);
-        let duration = in_seconds(end + AFTERMATH).min(case.workload.duration);
+        let duration = next_whole_second(end + AFTERMATH).min(case.workload.duration);
         file["duration"] = duration_words(duration).into();
         file
     }
@@ -93,21 +94,23 @@ impl Timeline {
         if let Some(steps) = aged["sequence"].as_array_mut()
             && !rules.is_empty()
         {
-            steps.insert(0, json!({ "wait": duration_words(in_seconds(self.last_rule)) }));
+            steps.insert(0, json!({ "wait": duration_words(next_whole_second(self.last_rule)) }));
         }
 
         rules.push(last.clone());
         vec![with_rules(case, vec![last]), with_rules(case, vec![aged]), with_rules(case, rules)]
     }
 
-    /// Removes the steps from the first fault on that had not begun.
+    /// Cuts a sequence before its first step whose faults had not begun. The first step with faults
+    /// is always kept.
     fn until_violation(&self, mut rule: Value) -> Value {
         let Some(steps) = rule["sequence"].as_array() else { return rule };
         let mut faults = 0;
         let has_begun = |step: &&Value| {
-            let before = faults;
-            faults += FAULT_KEYS.iter().map(|key| list(&step[key]).len()).sum::<usize>();
-            faults == before || before < self.faults.max(1)
+            let earlier_faults = faults;
+            let own_faults: usize = FAULT_KEYS.iter().map(|key| list(&step[key]).len()).sum();
+            faults += own_faults;
+            own_faults == 0 || earlier_faults < self.faults.max(1)
         };
         rule["sequence"] = tidy(steps.iter().take_while(has_begun).cloned().collect()).into();
         rule
@@ -138,7 +141,8 @@ fn with_rules(case: &Case, rules: Vec<Value>) -> Value {
     file
 }
 
-fn in_seconds(time: Duration) -> Duration {
+/// Returns the next whole second after `time`.
+fn next_whole_second(time: Duration) -> Duration {
     Duration::from_secs(time.as_secs() + 1)
 }
 

@@ -16,7 +16,7 @@ use super::runs::Runs;
 use crate::runner::{Progress, Runner, Variant, default_jobs};
 
 /// How long it may take to go back to a workload that shows the violation more often.
-const GOING_BACK: Duration = Duration::from_secs(120);
+const BACKTRACKING_MAX: Duration = Duration::from_secs(120);
 /// The share of runs in which a result should show the violation, if the original does. In a
 /// smaller share, too much was left out.
 const FREQUENT: f64 = 0.5;
@@ -181,22 +181,22 @@ impl<'a> Shrinker<'a> {
         Ok(Descended { steps: Vec::new(), original })
     }
 
-    /// Returns the smallest of these steps that shows the violation often. Halves the list, as if
-    /// each step showed it more rarely than the one before.
+    /// Returns the smallest of these steps that shows the violation often. The binary search
+    /// assumes that each step shows it more rarely than the one before.
     fn larger_and_frequent<'c>(&self, steps: &'c [Case]) -> anyhow::Result<Option<&'c Case>> {
-        let end = Instant::now() + GOING_BACK;
+        let end = Instant::now() + BACKTRACKING_MAX;
         let file = self.scratch.join("larger.yaml");
 
         let mut best = None;
-        let mut left = steps;
-        while !left.is_empty() && Instant::now() < end {
-            let middle = left.len() / 2;
-            let found = self.measure(&left[middle], &file)?;
+        let mut remaining = steps;
+        while !remaining.is_empty() && Instant::now() < end {
+            let middle = remaining.len() / 2;
+            let found = self.measure(&remaining[middle], &file)?;
             if is_frequent(&found) {
-                best = Some(&left[middle]);
-                left = &left[middle + 1..];
+                best = Some(&remaining[middle]);
+                remaining = &remaining[middle + 1..];
             } else {
-                left = &left[..middle];
+                remaining = &remaining[..middle];
             }
             discard(found)?;
         }

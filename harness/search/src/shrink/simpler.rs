@@ -1,5 +1,7 @@
-//! What may be left out of a workload. Knows the form of the file, not what a fault means, so a new
-//! kind of fault needs nothing here. The parser refuses what makes no sense.
+//! Generates simpler variants of a workload file.
+//!
+//! This module knows the structure of the file, but not what a fault means, so a new kind of fault
+//! needs no change here. The parser rejects the variants that make no sense.
 
 use std::time::Duration;
 
@@ -41,7 +43,7 @@ pub(super) fn with_fewer_faults(file: &Value) -> Vec<Value> {
 
 /// Returns workload files that lack one other thing, or have less of it. Not all of them are valid.
 pub(super) fn with_less_detail(file: &Value, workload: &Workload) -> Vec<Value> {
-    let mut files = [without_idle_time(file, workload), parts(file)].concat();
+    let mut files = [without_idle_time(file, workload), simpler_values(file)].concat();
     // A suite without one of its words or rules would fail for another reason.
     files.retain(|it| workload.workload.suite().is_none() || it["workload"] == file["workload"]);
     // The word `none` is the one form of a workload without faults.
@@ -80,7 +82,7 @@ fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
 }
 
 /// Returns the value with one of its parts left out, or smaller.
-fn parts(value: &Value) -> Vec<Value> {
+fn simpler_values(value: &Value) -> Vec<Value> {
     match value {
         Value::Object(fields) => simpler_mappings(fields),
         Value::Array(items) => simpler_lists(items),
@@ -95,7 +97,7 @@ fn simpler_mappings(fields: &Map<String, Value>) -> Vec<Value> {
         without.remove(key);
         mappings.push(Value::Object(without));
 
-        for simpler in smaller(key, value).into_iter().chain(parts(value)) {
+        for simpler in smaller(key, value).into_iter().chain(simpler_values(value)) {
             let mut changed = fields.clone();
             changed.insert(key.clone(), simpler);
             mappings.push(Value::Object(changed));
@@ -107,7 +109,7 @@ fn simpler_mappings(fields: &Map<String, Value>) -> Vec<Value> {
 fn simpler_lists(items: &[Value]) -> Vec<Value> {
     let mut lists = shorter_lists(items);
     for (place, item) in items.iter().enumerate() {
-        for simpler in parts(item) {
+        for simpler in simpler_values(item) {
             let mut changed = items.to_vec();
             changed[place] = simpler;
             lists.push(Value::Array(changed));
@@ -162,8 +164,9 @@ fn smaller_text(text: &str) -> Vec<Value> {
         return fractions(rate).into_iter().map(|rate| format!("{rate}/s").into()).collect();
     }
     let Ok(duration) = humantime::parse_duration(text) else { return Vec::new() };
-    let duration = fractions(duration.as_millis() as u64 / ROUND_MS).into_iter();
-    duration.map(|part| duration_words(Duration::from_millis(part * ROUND_MS)).into()).collect()
+    let units = duration.as_millis() as u64 / ROUND_MS;
+    let in_words = |units: u64| duration_words(Duration::from_millis(units * ROUND_MS)).into();
+    fractions(units).into_iter().map(in_words).collect()
 }
 
 /// Returns a half and four fifths of a number, as far as they are smaller and not 0.

@@ -129,17 +129,17 @@ impl Check {
 
     /// Returns the default checks of nodes. Every run has something to check for them.
     pub(crate) fn of_nodes() -> Vec<Self> {
-        Self::with(|check| check.checks_nodes() && check.subject() != Subject::RareTraces)
+        Self::matching(|check| check.checks_nodes() && check.subject() != Subject::RareTraces)
     }
 
     /// Returns the default checks of nodes that count only if they find something to check.
     pub(crate) fn optional() -> Vec<Self> {
-        Self::with(|check| check.subject() == Subject::RareTraces)
+        Self::matching(|check| check.subject() == Subject::RareTraces)
     }
 
     /// Returns the default checks of nodes that write no traces, by what their system file exposes.
     pub fn of_system_file(reports_terms: bool, has_digest_probe: bool) -> Vec<Self> {
-        Self::with(|check| match check.subject() {
+        Self::matching(|check| match check.subject() {
             Subject::Terms => reports_terms,
             Subject::Digests => has_digest_probe,
             _ => false,
@@ -175,7 +175,7 @@ impl Check {
         self.row().1
     }
 
-    fn with(property: impl Fn(&Self) -> bool) -> Vec<Self> {
+    fn matching(property: impl Fn(&Self) -> bool) -> Vec<Self> {
         Self::ALL.iter().copied().filter(property).collect()
     }
 }

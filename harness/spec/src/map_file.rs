@@ -62,6 +62,7 @@ struct Section {
     unknown: Option<Value>,
 }
 
+/// A unit of time. Its discriminant is its length in nanoseconds.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Unit {
@@ -78,11 +79,12 @@ impl Section {
     fn mapping(&self) -> Result<Mapping, String> {
         if let Some(questions) = &self.unknown {
             let questions = questions.as_array().into_iter().flatten().map(expression);
+            let list = String::from_iter(questions.map(|options| format!("\n  - {options}")));
             return Err(format!(
-                "this draft is unfinished: answer what is under `undecided`, then delete that section{}",
-                String::from_iter(questions.map(|options| format!("\n  - {options}")))
+                "this draft is unfinished: answer what is under `undecided`, then delete that section{list}"
             ));
         }
+
         let mut mapping = Mapping::default();
         mapping.unit = self.unit.map(|unit| unit as u64);
         if let Some(records) = &self.records {
@@ -101,6 +103,7 @@ impl Section {
         Ok(mapping)
     }
 
+    /// Compiles the expressions of this section into `mapping`, and returns `rules` with them.
     fn added_to(&self, mut rules: Rules, mapping: &mut Mapping) -> Result<Rules, String> {
         for (key, Source(source)) in &self.rules {
             rules.set(*key, term::compile(source, mapping)?);
@@ -108,7 +111,10 @@ impl Section {
         for (name, Source(source)) in &self.fields {
             rules.fields.insert(name.clone(), term::compile(source, mapping)?);
         }
-        problem(&rules).map_or(Ok(rules), |reason| Err(reason.into()))
+        match problem(&rules) {
+            Some(reason) => Err(reason.into()),
+            None => Ok(rules),
+        }
     }
 
     /// Rejects the keys that apply before the operation of a record is known.
@@ -208,7 +214,7 @@ impl<'de> Visitor<'de> for Section {
 impl<'de> Deserialize<'de> for Source {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let source = expression(&Value::deserialize(deserializer)?);
-        // An error has its position only here.
+        // Compile it once just to validate it: only here does an error get its position.
         term::compile(&source, &mut Mapping::default()).map_err(D::Error::custom)?;
         Ok(Self(source))
     }

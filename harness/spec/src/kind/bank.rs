@@ -1,4 +1,4 @@
-//! `kind: bank`
+//! `kind: bank`: transfers between accounts whose total balance must stay constant.
 
 use checker::models::Model;
 use checker::properties::Options;
@@ -70,6 +70,7 @@ impl Kind for Bank {
 fn transfer(Generator { work, random, extras, .. }: &mut Generator) -> Action {
     let accounts = u64::from(accounts(work));
     let from = random.below(accounts);
+    // An offset from 1 to `accounts - 1` reaches every account except the source.
     let to = (from + 1 + random.below(accounts - 1)) % accounts;
     let mut amount = 1 + random.below(AMOUNT_MAX) as u32;
     if extras.provokes_refusals && extras.random.chance(LARGE_TRANSFERS) {

@@ -141,6 +141,8 @@ impl Suite {
                 ..Self::default()
             };
         }
+
+        // A template excludes lists of commands, so either one replaces the other in `base`.
         let has_lists = work.first.is_some() || work.drivers.is_some() || work.eventually.is_some();
         if work.template.is_some() {
             base.first = None;
@@ -148,6 +150,8 @@ impl Suite {
             base.eventually = None;
         }
         let base_template = if has_lists { None } else { base.template };
+
+        // Relative paths begin at the file that names the commands.
         let has_own_commands = has_lists || work.template.is_some() || work.test.is_some();
         let directory = match work.directory {
             Some(directory) => here.join(directory),
@@ -216,12 +220,16 @@ impl Suite {
         refuse(self.template.is_some() && self.listed().next().is_some(), "template", message);
         // `faultline up` has a `test` without a command.
         let commands = self.listed().filter(|(key, _)| *key != "test");
-        commands.for_each(|(key, words)| refuse(words.is_empty(), key, "a command is empty"));
+        for (key, words) in commands {
+            refuse(words.is_empty(), key, "a command is empty");
+        }
+
         let has_zero = self.info_exits.iter().flatten().any(|code| *code == 0);
         refuse(has_zero, "info_exits", "exit code 0 is a success");
         let is_nowhere = self.on.as_ref().is_some_and(|on| on.as_slice().is_empty());
         refuse(is_nowhere, "on", "name at least one role or node");
         refuse(self.await_setup > Some(SETUP_MAX), "await_setup", "must be at most 1h");
+
         for (key, pattern) in [("info_output", &self.info_output), ("ok_output", &self.ok_output)] {
             match pattern.as_deref().map(regex::Regex::new) {
                 Some(Ok(regex)) => {

@@ -168,7 +168,7 @@ pub struct Profile {
     model: Model,
     /// The operations that `mix` can weigh, in the order in which they are drawn.
     mix: &'static [&'static str],
-    /// Those of them that only a `mix` turns on, because not every client has them.
+    /// The operations that run only if `mix` names them, because not every client has them.
     optional: &'static [&'static str],
     /// The default checks.
     pub(crate) checks: &'static [Check],
@@ -219,9 +219,11 @@ impl Profile {
 
 /// The values of `initial` that a kind accepts, with the operations that read and write them.
 pub(crate) enum Initial {
+    /// No value is accepted: objects always begin empty.
     Empty,
-    /// None; the message names the key to use instead.
+    /// No value is accepted. The message names the key to use instead.
     Elsewhere(&'static str),
+    /// A whole number.
     Number(Read, Write),
     /// Distinct numbers, which are written one by one.
     List(Read, Write),

@@ -228,7 +228,7 @@ impl From<SessionAction> for Operation {
 pub struct FinalStep {
     /// The operation, retried until it gets a response.
     pub operation: Operation,
-    /// How often to repeat it, until it returns nothing.
+    /// How often to execute it at most, until it returns nothing. `usize::MAX` means no limit.
     pub times: usize,
 }
 

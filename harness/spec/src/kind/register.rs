@@ -1,4 +1,4 @@
-//! `kind: register`
+//! `kind: register`: reads, writes and compare-and-set (`cas`) on independent registers.
 
 use checker::models::Model;
 use serde_json::Value;
@@ -55,8 +55,8 @@ impl Kind for Register {
     }
 
     fn weakness(&self, work: &Work) -> Option<String> {
-        let all: u32 = work.weights().iter().map(|(_, weight)| weight).sum();
-        let reads = f64::from(work.weight("read")) / f64::from(all.max(1));
+        let total_weight: u32 = work.weights().iter().map(|(_, weight)| weight).sum();
+        let reads = f64::from(work.weight("read")) / f64::from(total_weight.max(1));
         if reads == 1.0 {
             return Some(
                 "no operation changes state, so no response can be wrong; add writes".into(),

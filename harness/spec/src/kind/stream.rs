@@ -1,4 +1,4 @@
-//! `kind: stream`
+//! `kind: stream`: sends to logs whose entries have offsets, and polls that read them.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +14,9 @@ use super::{
 };
 use crate::check::Check;
 
-/// The share of polls that name further keys, and the most that they name.
+/// The share of polls that name further keys.
 const WIDE_POLLS: f64 = 0.5;
+/// The maximum number of further keys in one poll.
 const MORE_KEYS_MAX: u64 = 3;
 /// The most keys of an `assign` or a `subscribe`.
 const ASSIGNED_MAX: u64 = 4;
@@ -23,6 +24,7 @@ const ASSIGNED_MAX: u64 = 4;
 const ABORTS: f64 = 0.1;
 /// The default of `txn_length`.
 const TXN_LENGTH: u32 = 4;
+/// The operations that `mix` can weigh. All but the first two are optional.
 const MIX: &[&str] = &["send", "poll", "txn", "assign", "subscribe", "crash"];
 
 pub(super) struct Stream;
@@ -133,7 +135,8 @@ impl Work {
             && ["txn", "assign", "subscribe"].into_iter().any(|f| self.weight(f) > 0)
     }
 
-    /// Whether they also poll with it. The only step of a transaction is a send.
+    /// Whether clients have such a consumer and poll with it. A transaction of one step never
+    /// polls, because each transaction has a send.
     pub fn has_polling_sessions(&self) -> bool {
         let transactions_poll = self.weight("txn") > 0 && self.txn_length != Some(1);
         let polls = self.weight("poll") > 0 || transactions_poll;
@@ -180,9 +183,12 @@ impl Generator {
 
 /// Draws a transaction with at least one send, so that its success shows that writes work.
 fn transaction(generator: &mut Generator) -> SessionAction {
-    let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(TXN_LENGTH).into());
+    let length_max = generator.work.txn_length.unwrap_or(TXN_LENGTH);
+    let length = 1 + generator.random.below(length_max.into());
     let certain_send = generator.random.below(length);
-    let aborts = generator.random.chance(generator.work.aborts.map_or(ABORTS, |share| share.0));
+    let abort_share = generator.work.aborts.map_or(ABORTS, |share| share.0);
+    let aborts = generator.random.chance(abort_share);
+
     let step = |place| {
         if place == certain_send || generator.random.chance(0.5) {
             StreamStep::Send { key: generator.key(), value: generator.value() }

@@ -1,4 +1,4 @@
-//! What the kinds with transactions share.
+//! The generator and the validation that `list-append` and `rw-register` share.
 
 use checker::models::Model;
 
@@ -26,11 +26,15 @@ impl<T: Transactional> Kind for T {
     }
 
     fn generate(&self, generator: &mut Generator) -> Operation {
-        let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
-        let step = |_| match (active_key(generator), generator.f()) {
-            (key, "r") => Micro::Read { key },
-            (key, "scan") => Micro::Scan(Scan::around(key, generator)),
-            (key, _) => T::write(key, generator.value()),
+        let length_max = generator.work.txn_length.unwrap_or(4);
+        let length = 1 + generator.random.below(length_max.into());
+        let step = |_| {
+            let key = active_key(generator);
+            match generator.f() {
+                "r" => Micro::Read { key },
+                "scan" => Micro::Scan(Scan::around(key, generator)),
+                _ => T::write(key, generator.value()),
+            }
         };
         transaction((0..length).map(step).collect())
     }
@@ -79,6 +83,8 @@ fn transaction(steps: Vec<Micro>) -> Operation {
 fn active_key(generator: &mut Generator) -> String {
     let keys = generator.planned_keys();
     let active = u64::from(generator.work.active_keys());
-    let first = (keys - active) * generator.drawn.min(generator.expected) / generator.expected;
+    // The window of active keys slides from the first keys to the last as the run progresses.
+    let drawn = generator.drawn.min(generator.expected);
+    let first = (keys - active) * drawn / generator.expected;
     key_name(first + generator.random.below(active))
 }

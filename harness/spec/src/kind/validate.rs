@@ -15,12 +15,14 @@ const KEYS_MAX: u32 = 100_000;
 pub(crate) struct Problems(Vec<(Vec<Segment>, String)>);
 
 impl Problems {
+    /// Records an error at `path` unless the condition holds.
     pub(super) fn require(&mut self, holds: bool, path: &[&str], message: impl Into<String>) {
         if !holds {
             self.0.push((path.iter().map(|key| Segment::from(*key)).collect(), message.into()));
         }
     }
 
+    /// Records an error if `key` has a value outside the range.
     pub(super) fn within(&mut self, key: &str, value: Option<u32>, range: RangeInclusive<u32>) {
         let message = format!("must be from {} to {}", range.start(), range.end());
         self.require(value.is_none_or(|value| range.contains(&value)), &[key], message);
@@ -95,13 +97,15 @@ impl Work {
         let path = ["initial"];
         let (fits, needed): (fn(&Value) -> bool, _) = match self.kind.profile().initial {
             Initial::Number(..) => (Value::is_i64, "a whole number"),
-            Initial::List(..) => (is_list, "a list of distinct whole numbers"),
+            Initial::List(..) => (is_list_of_distinct_integers, "a list of distinct whole numbers"),
             Initial::Elsewhere(advice) => return problems.require(false, &path, advice),
             Initial::Empty => {
                 return problems.require(false, &path, self.does_not_apply(path[0]));
             }
         };
         let message = format!("the initial value of a {} must be {needed}", self.kind.name());
+
+        // `initial` is one value for all objects, or a map of values by key.
         let Some(keys) = initial.as_object() else {
             return problems.require(fits(initial), &path, message);
         };
@@ -115,7 +119,7 @@ impl Work {
     }
 }
 
-fn is_list(value: &Value) -> bool {
+fn is_list_of_distinct_integers(value: &Value) -> bool {
     let Some(elements) = value.as_array() else { return false };
     let mut numbers: Vec<_> = elements.iter().filter_map(Value::as_i64).collect();
     numbers.sort_unstable();

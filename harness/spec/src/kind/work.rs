@@ -157,7 +157,7 @@ fn consistency_models(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "enum": Consistency::all().map(Consistency::name).collect::<Vec<_>>() })
 }
 
-/// The kind of objects that are not known yet.
+/// Returns the placeholder for a section without `kind`: a custom kind with an empty name.
 pub(super) fn unknown() -> ObjectKind {
     ObjectKind::Custom("")
 }
@@ -181,8 +181,12 @@ impl Work {
 
     /// Returns the weight of an operation that `mix` can weigh.
     pub(super) fn weight(&self, name: &str) -> u32 {
-        let default = u32::from(!self.kind.profile().optional.contains(&name));
-        self.mix.as_ref().map_or(default, |mix| mix.get(name).copied().unwrap_or(0))
+        let is_optional = self.kind.profile().optional.contains(&name);
+        match &self.mix {
+            Some(mix) => mix.get(name).copied().unwrap_or(0),
+            None if is_optional => 0,
+            None => 1,
+        }
     }
 
     /// Whether transactions read ranges of keys.

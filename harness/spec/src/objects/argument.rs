@@ -85,17 +85,19 @@ impl Argument {
         }
     }
 
-    /// Fills in what depends on the client's last result. What that does not have stays null.
+    /// Fills in what depends on the client's last result. A part that the result lacks stays null.
     pub(super) fn fill_in(&self, argument: &mut Value, seen: &Value) {
         match self {
             Self::Seen(expression) => {
                 let names = context! { seen => Item::from(Serde(seen)) };
-                let value = expression.value(&names).ok();
-                *argument =
-                    value.and_then(|value| serde_json::to_value(value).ok()).unwrap_or_default();
+                let item = expression.value(&names).ok();
+                let value = item.and_then(|item| serde_json::to_value(item).ok());
+                *argument = value.unwrap_or_default();
             }
             Self::Fields(fields) => {
-                fields.iter().for_each(|(name, own)| own.fill_in(&mut argument[name], seen));
+                for (name, field) in fields {
+                    field.fill_in(&mut argument[name], seen);
+                }
             }
             _ => {}
         }

@@ -84,6 +84,8 @@ impl Bindings {
         read: impl FnOnce(Item) -> Result<T, String>,
     ) -> Result<Option<T>, String> {
         let value = expression.value(&Item::from_dyn_object(self.0.clone())).and_then(read);
+        // Reset the flag for the next evaluation. If it was set, an error is ignored as well,
+        // because the missing value may have caused it.
         let was_tainted = self.0.is_tainted.swap(false, Ordering::Relaxed);
         if was_tainted { Ok(None) } else { value.map(Some) }
     }

@@ -1,4 +1,4 @@
-//! The file as people write it.
+//! The syntax of an object file, and its compilation to [`Rules`].
 
 use std::collections::BTreeMap;
 
@@ -88,8 +88,9 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
     Value::deserialize(deserializer).map(Some)
 }
 
-/// The names that are known before an operation returns, and after it.
+/// The names that an expression may use before an operation returns.
 const BEFORE: [&str; 2] = ["state", "argument"];
+/// The names that an expression may use once the result is known.
 const AFTER: [&str; 3] = ["state", "argument", "result"];
 
 /// What users may look for in an expression, by the names that they may try, and what to do
@@ -146,7 +147,9 @@ impl ObjectForm {
     }
 }
 
+/// Compiles the operations of a file, and collects all errors with their positions.
 struct Compiler<'a> {
+    /// The positions of the file's keys.
     map: &'a Node,
     form: &'a ObjectForm,
     problems: Vec<Diagnostic>,
@@ -164,11 +167,14 @@ impl Compiler<'_> {
         let argument = form.argument.as_ref().and_then(|value| {
             Argument::parse(value).map_err(|message| self.report(&at("argument"), message)).ok()
         });
-        let mut one = |key, value: &Option<Value>, names| {
+
+        let mut condition = |key, value: &Option<Value>, names| {
             value.as_ref().and_then(|value| self.expression(&at(key), value, names))
         };
-        let when = one("when", &form.when, &BEFORE);
-        let accept = one("accept", &form.accept, &AFTER);
+        let when = condition("when", &form.when, &BEFORE);
+        let accept = condition("accept", &form.accept, &AFTER);
+
+        // A list holds alternatives. An empty list is a single result, like any other value.
         let results = match &form.result {
             Some(Value::Array(results)) if !results.is_empty() => results.as_slice(),
             one => one.as_slice(),
@@ -179,6 +185,7 @@ impl Compiler<'_> {
             [only] => only.pointer_into("state"),
             _ => None,
         };
+
         let changes = self.changes(name, form);
         let remembers_result = changes.iter().any(|change| change.uses("result"));
         let rising = accept.as_ref().and_then(Rising::of);
@@ -233,6 +240,8 @@ impl Compiler<'_> {
         Some(Change::Fields(changes))
     }
 
+    /// Compiles the expression at `path`, which begins with `operations` and the operation's name.
+    /// Reports the error if it is invalid.
     fn expression(&mut self, path: &[&str], value: &Value, names: &[&str]) -> Option<Expression> {
         let source = source(value);
         let compiled = Expression::parse_of_data(&source, names)
@@ -257,6 +266,8 @@ impl Compiler<'_> {
                 return Some(format!("the argument has no field `{unknown}`{near}"));
             }
         }
+
+        // The initial state lists all fields only if no operation replaces the whole state.
         let fields = self.form.state.as_object()?;
         let replaces = |change| self.form.changed_fields(change).is_none();
         if self.form.operations.values().flat_map(OperationForm::changes).any(replaces) {

@@ -80,7 +80,8 @@ impl ObjectFile {
         let name = if has_name { form.name.clone() } else { stem };
         let wrong = |problems| Diagnostics::new(path, text, problems);
         let operations = form.rules(&map).map_err(wrong)?;
-        let (name, text) = if has_name { (name, text.to_string()) } else { named(name, text) };
+
+        let text = if has_name { text.to_string() } else { text_with_name(&name, text) };
         let state = plain(form.state.clone());
         let consistency = form.consistency.into();
         let file = Self { name: lasting(&name), text, state, consistency, operations };
@@ -101,7 +102,7 @@ impl ObjectFile {
         let mut number = 0;
         let names: Vec<_> = self.operations().filter(|f| is_tried(&self.operations[f])).collect();
         for place in 0..TRIED.max(names.len()) {
-            // Each once, and then any.
+            // Try each operation once, and then random ones.
             let f = names.get(place).or_else(|| random.pick(&names))?;
             let mut unique = || {
                 number += 1;
@@ -154,9 +155,8 @@ impl ObjectFile {
         self.operations.keys().copied()
     }
 
-    /// Returns the operations that show something of the state and need no argument. Those that
-    /// change nothing are enough if there are any. The others take something: the second value is
-    /// true.
+    /// Returns the operations that reveal part of the state and need no argument, each with whether
+    /// it also changes the state. If any of them is a pure read, only pure reads are returned.
     pub fn readers(&self) -> impl Iterator<Item = (&'static str, bool)> {
         let shows = |rules: &Rules| rules.argument.is_none() && rules.checks_result();
         let reads = |rules: &Rules| rules.changes.is_empty();
@@ -231,16 +231,16 @@ pub fn with_object(path: &Path, options: &AnalysisOptions) -> anyhow::Result<Ana
 }
 
 /// Adds the name to a text, so that copies keep it.
-fn named(name: String, text: &str) -> (String, String) {
-    let line = Value::from(name.as_str());
+fn text_with_name(name: &str, text: &str) -> String {
+    let line = Value::from(name);
     let with_name = format!("name: {line}\n{text}");
     if yaml::parse::<ObjectForm>(Path::new(""), &with_name).is_ok() {
-        return (name, with_name);
+        return with_name;
     }
     // No line can precede `---` or `{ state: … }`. Written again, the file has neither.
     let mut file: serde_yaml::Value = serde_yaml::from_str(text).unwrap_or_default();
-    file["name"] = name.as_str().into();
-    (name, serde_yaml::to_string(&file).unwrap_or_default())
+    file["name"] = name.into();
+    serde_yaml::to_string(&file).unwrap_or_default()
 }
 
 impl Specification for ObjectFile {

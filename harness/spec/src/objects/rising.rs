@@ -40,14 +40,18 @@ impl Rising {
         self.field.as_deref()
     }
 
-    /// Whether the value of an expression is always the result or this part.
+    /// Whether the value of an expression is always the result or this part, as in
+    /// `result if argument else state.token`.
     pub(super) fn is_kept_by(&self, next: &Expression) -> bool {
         let fits =
             |part: &[&str]| part == ["result"] || field_of(part).as_ref() == Some(&self.field);
         let tokens = next.outer_tokens();
-        match tokens.split(|token| matches!(*token, "if" | "else")).collect::<Vec<_>>()[..] {
+        let pieces: Vec<_> = tokens.split(|token| matches!(*token, "if" | "else")).collect();
+        match pieces[..] {
             [only] => fits(only),
-            [then, _, otherwise] => tokens.contains(&"else") && fits(then) && fits(otherwise),
+            [then, _condition, otherwise] => {
+                tokens.contains(&"else") && fits(then) && fits(otherwise)
+            }
             _ => false,
         }
     }
@@ -77,7 +81,7 @@ impl Rising {
     }
 }
 
-/// Reads `state.field`, or `state`, which has no field.
+/// Parses `state.field` as `Some(Some(field))` and `state` as `Some(None)`. Anything else is None.
 fn field_of(tokens: &[&str]) -> Option<Option<String>> {
     match tokens {
         ["state"] => Some(None),

@@ -1,4 +1,4 @@
-//! What an operation does, by its expressions.
+//! Evaluates the compiled expressions of an operation to find the states that may follow it.
 
 use checker::specification::Call;
 use serde_json::{Map, Value};
@@ -15,11 +15,11 @@ pub(super) struct Rules {
     pub(super) argument: Option<Argument>,
     /// Whether the state allows it.
     pub(super) when: Option<Expression>,
-    /// All results that are right. None if any is.
+    /// The allowed results. Empty if any result is allowed.
     pub(super) results: Vec<Expression>,
     /// Whether a result is right.
     pub(super) accept: Option<Expression>,
-    /// All that may become of the state. None if it only reads.
+    /// The possible changes of the state. Empty if the operation only reads.
     pub(super) changes: Vec<Change>,
     /// Whether the state afterwards depends on the result.
     pub(super) remembers_result: bool,
@@ -122,6 +122,7 @@ impl Rules {
             }
             *part = seen;
         }
+
         let mut next = self.step_with(&state, call, &Bindings::widened(&state, call.argument))?;
         match (&self.rising, call.result) {
             (Some(rising), Some(result)) if rising.rejects(&state, result) => next.clear(),
@@ -181,7 +182,9 @@ impl Rules {
             (Some(false), _) | (None, true) => return Ok(Vec::new()),
             (Some(true) | None, false) => {}
         }
+
         let results = self.possible_results(call, bindings)?;
+        // If no expression reads the result, all possible results lead to the same states.
         let result_matters = self.accept.is_some() || self.remembers_result;
         if !results.is_empty() && !result_matters {
             return self.after(state, bindings);

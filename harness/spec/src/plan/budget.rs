@@ -85,12 +85,19 @@ impl Damage {
     /// several, it is the first in the order of names.
     pub fn whole(&self, nodes: &[String]) -> Vec<String> {
         let running: Vec<_> = nodes.iter().filter(|node| !self.down.contains(*node)).collect();
-        let apart_from = |a: &&String| {
-            let places = running.iter().enumerate().filter(|(_, b)| self.separates(a, b));
-            places.fold(0, |set, (place, _)| set | 1 << place)
-        };
-        let apart: Vec<u128> = running.iter().map(apart_from).collect();
-        let all = running.iter().enumerate().fold(0, |set, (place, _)| set | 1 << place);
+
+        // Sets of nodes are bit masks, in which bit `place` stands for `running[place]`.
+        let mut all: u128 = 0;
+        let mut apart: Vec<u128> = vec![0; running.len()];
+        for (place, node) in running.iter().enumerate() {
+            all |= 1 << place;
+            for (other_place, other) in running.iter().enumerate() {
+                if self.separates(node, other) {
+                    apart[place] |= 1 << other_place;
+                }
+            }
+        }
+
         let mut largest = 0;
         find_largest(&apart, 0, all, &mut largest);
         places(largest).map(|place| running[place].clone()).collect()
@@ -106,8 +113,10 @@ impl Damage {
     }
 }
 
-/// Finds the largest set of places that no pair is apart in: those in `chosen`, and some of `open`.
-/// Sets are bits; of several, the least number wins.
+/// Finds a maximum clique by branch and bound: all nodes of `chosen`, and as many of `open` as can
+/// reach each other. `apart[place]` holds the nodes that are separated from the node at `place`.
+///
+/// Updates `largest` if the clique is larger. Of two with the same size, the smaller mask wins.
 fn find_largest(apart: &[u128], chosen: u128, open: u128, largest: &mut u128) {
     let set = chosen | open;
     if set.count_ones() < largest.count_ones() {
@@ -118,6 +127,7 @@ fn find_largest(apart: &[u128], chosen: u128, open: u128, largest: &mut u128) {
         None if set.count_ones() > largest.count_ones() || set < *largest => *largest = set,
         None => {}
         Some(place) => {
+            // Branch on the node with the most conflicts: first with it, then without it.
             let others = open & !(1 << place);
             find_largest(apart, chosen | 1 << place, others & !apart[place], largest);
             find_largest(apart, chosen, others, largest);

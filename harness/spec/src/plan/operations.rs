@@ -33,7 +33,9 @@ impl OperationStream {
         } else {
             Pace::staggered(interval, clients, stream(seed, &format!("pace {client}")))
         };
-        let first = if workload.follows_writes() {
+
+        // Clients write only greater numbers, so that every value has one source.
+        let value_floor = if workload.follows_writes() {
             workload.workload.greatest_initial().max(MARKED.start)
         } else {
             workload.workload.greatest_initial()
@@ -51,7 +53,7 @@ impl OperationStream {
             },
             client,
             clients: i64::from(clients),
-            next_value: first + client as i64 + 1,
+            next_value: value_floor + client as i64 + 1,
             drawn: 0,
             expected: expected.max(1) as u64,
             held: BTreeSet::new(),

@@ -38,8 +38,8 @@ pub fn partition(partition: &Partition, view: &ClusterView<'_>) -> Result<LinkCu
     let mut links = BTreeSet::new();
     let clients = [proxies(view), vec![CLIENTS.to_string()]].concat();
     for (node, others) in between.grudges(view) {
-        let clients = clients.iter().filter(|it| partition.clients && **it != node).cloned();
-        for other in others.into_iter().chain(clients) {
+        let cut_clients = clients.iter().filter(|it| partition.clients && **it != node).cloned();
+        for other in others.into_iter().chain(cut_clients) {
             if partition.direction() != Direction::Out {
                 links.insert((other.clone(), node.clone()));
             }
@@ -126,9 +126,12 @@ fn by_shape(shape: Shape, mut nodes: Vec<String>, random: &mut Random) -> Betwee
     };
     let mut rest = nodes.split_off(size);
     let bridge = if shape == Shape::Bridge { rest.pop() } else { None };
-    let groups = [nodes, rest].map(|group| sorted(&group)).into_iter();
+    let mut groups = vec![sorted(&nodes), sorted(&rest)];
     // The bridge is the last group, and is partitioned from no node.
-    Between::Groups(shape.words(), groups.chain(bridge.map(|node| vec![node])).collect())
+    if let Some(bridge) = bridge {
+        groups.push(vec![bridge]);
+    }
+    Between::Groups(shape.words(), groups)
 }
 
 impl Between {

@@ -70,14 +70,17 @@ impl Schedule {
         let mut steps: BTreeMap<(usize, usize), Vec<FaultBegan>> = BTreeMap::new();
         let mut ends: BTreeMap<String, RunProgress> = BTreeMap::new();
         for (number, line) in text.split_inclusive('\n').enumerate() {
-            let whole = line.ends_with('\n');
+            let is_torn = !line.ends_with('\n');
             match serde_json::from_str(line) {
                 Ok(ScheduleLine::Began(began)) => steps.entry(began.step).or_default().push(*began),
-                Ok(ScheduleLine::Ended { id, moment }) => drop(ends.insert(id, moment)),
-                Err(_) if !whole => {}
+                Ok(ScheduleLine::Ended { id, moment }) => {
+                    ends.insert(id, moment);
+                }
+                Err(_) if is_torn => {}
                 Err(reason) => return Err(ScheduleError { line: number + 1, reason }),
             }
         }
+
         let mut occurrences: BTreeMap<usize, Vec<Step>> = BTreeMap::new();
         let mut steps = steps.into_iter().peekable();
         while let Some(((occurrence, _), faults)) = steps.next() {
@@ -90,6 +93,8 @@ impl Schedule {
     }
 }
 
+/// Builds the step that replays faults that began together. `following` is the first fault of the
+/// next step in the same occurrence.
 fn step(
     faults: Vec<FaultBegan>,
     following: Option<&FaultBegan>,
@@ -102,9 +107,13 @@ fn step(
     };
     let until = ends.get(&first.id).cloned();
     // The following step began either after this one had ended, or while it was active.
-    let ended =
-        |following: &FaultBegan| until.as_ref().is_some_and(|end| end.at <= following.moment.at);
-    let next = following.filter(|following| !ended(following)).map(|_| Duration::ZERO);
+    let overlaps = match (following, &until) {
+        (Some(following), Some(end)) => following.moment.at < end.at,
+        (Some(_), None) => true,
+        (None, _) => false,
+    };
+    let next = overlaps.then_some(Duration::ZERO);
+
     let lasts = if first.forever { Lasts::Ever } else { Lasts::For(LONGEST) };
     Step {
         waits_for: Some(waits_for),

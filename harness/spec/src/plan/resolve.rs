@@ -163,14 +163,15 @@ pub fn links_between(
     to: &Target,
     view: &ClusterView<'_>,
 ) -> Result<Vec<Link>, TargetError> {
+    // Resolve the fixed end first, so that the random end can avoid its node.
     let by_chance =
         |target: &Target| matches!(target.without_role(), Target::Any | Target::Follower);
     let (from, to) = if by_chance(from) && !by_chance(to) {
-        let to = end(to, &[], view)?;
-        (end(from, &to, view)?, to)
+        let to = nodes_at_end(to, &[], view)?;
+        (nodes_at_end(from, &to, view)?, to)
     } else {
-        let from = end(from, &[], view)?;
-        let to = end(to, &from, view)?;
+        let from = nodes_at_end(from, &[], view)?;
+        let to = nodes_at_end(to, &from, view)?;
         (from, to)
     };
     let mut ends = view.nodes.to_vec();
@@ -193,7 +194,7 @@ pub fn links_of_responses(
 }
 
 /// Returns the nodes at one end of the links, given those at the other end.
-fn end(
+fn nodes_at_end(
     target: &Target,
     other: &[String],
     view: &ClusterView<'_>,
@@ -206,8 +207,10 @@ fn end(
     // A minority and a majority at the two ends have no node in common.
     let is_part = matches!(target.without_role(), Target::Minority | Target::Majority);
     let excludes_other = other.len() == 1 || is_part;
-    let taken = |node: &&String| excludes_other && other.contains(node);
-    let running: Vec<_> = view.running.iter().filter(|node| !taken(node)).cloned().collect();
+    let mut running = view.running.to_vec();
+    if excludes_other {
+        running.retain(|node| !other.contains(node));
+    }
     targets(target, &ClusterView { running: &running, ..*view })
 }
 

@@ -99,6 +99,9 @@ impl Schedule {
             let mut random = stream(seed, &format!("faults {place}"));
             occurrences.extend(occurrences_of(rule, workload.duration, &mut random));
         }
+
+        // Occurrences with a time come first, then those with `after`, then the triggered ones.
+        // Faults are numbered in this order.
         occurrences
             .shared_sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
@@ -174,6 +177,7 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             vec![Occurrence { on: Some(trigger.clone()), rounds, ..Occurrence::default() }]
         }
         When::Every(period) => {
+            // All times are drawn before any round. Another order would change every schedule.
             let room = period.saturating_sub(rule.length()).as_nanos().max(1) as u64;
             let mut begin = |slot| *period * slot as u32 + Duration::from_nanos(random.below(room));
             let begins: Vec<_> = (0..count).map(&mut begin).collect();
@@ -194,6 +198,7 @@ fn round(rule: &FaultRule, occurrence: usize, random: &mut Random) -> Vec<Step> 
     rule.steps.iter().map(|step| planned(step, of, random)).collect()
 }
 
+/// Plans a step. Its faults get their ids later, once all occurrences are sorted.
 fn planned(step: &RuleStep, rule: RuleOccurrence, random: &mut Random) -> Step {
     let faults = chosen(step, random).into_iter();
     let planned = |fault| PlannedFault { id: String::new(), fault, seed: random.next_u64(), rule };
@@ -219,7 +224,11 @@ fn chosen(step: &RuleStep, random: &mut Random) -> Vec<Fault> {
 /// Draws one of several faults, in proportion to their weights.
 fn pick_weighted<'a>(faults: &'a [Weighted], random: &mut Random) -> Option<&'a Fault> {
     let sum: u64 = faults.iter().map(|fault| u64::from(fault.weight)).sum();
-    let mut drawn = if sum == 0 { return None } else { random.below(sum) };
+    if sum == 0 {
+        return None;
+    }
+
+    let mut drawn = random.below(sum);
     for Weighted { weight, fault } in faults {
         match drawn.checked_sub(u64::from(*weight)) {
             None => return Some(fault),

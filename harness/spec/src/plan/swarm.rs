@@ -53,42 +53,52 @@ pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<LeftOut>) {
     if !workload.swarm {
         return (Schedule::new(workload, seed), Vec::new());
     }
-    let mut selected = workload.clone();
-    let left_out;
-    (selected.faults, left_out) = swarm(workload, seed);
+    let (faults, left_out) = swarm(workload, seed);
+    let selected = Workload { faults, ..workload.clone() };
     (Schedule::new(&selected, seed), left_out)
+}
+
+/// A rule of the workload after the random choices of one run.
+struct VariedRule {
+    rule: FaultRule,
+    is_kept: bool,
+    /// The kinds of faults that were removed from its `one_of` steps.
+    dropped: Vec<&'static str>,
 }
 
 /// Returns the faults that this seed selects from a workload, and a description of the omitted
 /// ones.
 fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<LeftOut>) {
     let mut random = stream(seed, "swarm");
-    let mut rules: Vec<_> = workload
-        .faults
-        .iter()
-        .map(|rule| (random.chance(RULE_KEPT), vary(rule, &mut random)))
-        .collect();
-    // A swarm run needs at least one fault, and an event may never happen.
+    let mut rules = Vec::new();
+    for rule in &workload.faults {
+        let is_kept = random.chance(RULE_KEPT);
+        let (rule, dropped) = vary(rule, &mut random);
+        rules.push(VariedRule { rule, is_kept, dropped });
+    }
+
+    // A swarm run needs at least one fault. Prefer a rule with a time, because an event may never
+    // happen.
     let is_timed = |rule: &FaultRule| !matches!(rule.when, When::On(..));
-    let timed: Vec<_> = (0..rules.len()).filter(|&place| is_timed(&rules[place].1.0)).collect();
+    let timed: Vec<_> = (0..rules.len()).filter(|&place| is_timed(&rules[place].rule)).collect();
     let candidates = if timed.is_empty() { (0..rules.len()).collect() } else { timed };
     if let Some(place) = random.pick(&candidates)
-        && candidates.iter().all(|&place| !rules[place].0)
+        && candidates.iter().all(|&place| !rules[place].is_kept)
     {
-        rules[*place].0 = true;
+        rules[*place].is_kept = true;
     }
+
     let mut left_out = Vec::new();
     let mut faults = Vec::new();
-    for (number, (kept, (rule, dropped))) in rules.into_iter().enumerate() {
-        if kept {
-            left_out.extend(
-                dropped
-                    .into_iter()
-                    .map(|kind| LeftOut::Alternative { kind: kind.to_string(), rule: number + 1 }),
-            );
+    for (place, VariedRule { rule, is_kept, dropped }) in rules.into_iter().enumerate() {
+        let number = place + 1;
+        if is_kept {
+            for kind in dropped {
+                left_out.push(LeftOut::Alternative { kind: kind.to_string(), rule: number });
+            }
             faults.push(fitted(rule, workload.duration));
         } else {
-            left_out.push(LeftOut::Rule(number + 1));
+            left_out.push(LeftOut::Rule(number));
         }
     }
     (faults, left_out)
@@ -107,6 +117,7 @@ fn vary(rule: &FaultRule, random: &mut Random) -> (FaultRule, Vec<&'static str>)
             *duration = random.scaled(*duration);
         }
         if step.choice == Choice::OneOf && step.faults.len() > 1 {
+            // One alternative is always kept, so that the step still has a fault.
             let keeper = random.below(step.faults.len() as u64) as usize;
             let mut kept = Vec::new();
             for (place, fault) in step.faults.drain(..).enumerate() {

@@ -1,4 +1,4 @@
-//! Limits of a workload that have a form of their own, such as `gap_max` of `expect`.
+//! The values of the `expect` section that need a parser of their own, such as `gap_max`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -36,10 +36,8 @@ impl<'de> Deserialize<'de> for WarningName {
         let name = String::deserialize(deserializer)?;
         let known = WarningKind::all().find(|kind| kind.name() == name);
         known.map(Self).ok_or_else(|| {
-            D::Error::custom(format!(
-                "unknown warning `{name}`{}",
-                suggest(&name, &warning_names())
-            ))
+            let hint = suggest(&name, &warning_names());
+            D::Error::custom(format!("unknown warning `{name}`{hint}"))
         })
     }
 }

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::message_kind::MessageKind;
 
-/// The types of messages in the protocol.
+/// The message types of etcd's peer protocol.
 const ETCD_KINDS: [MessageKind; 13] = [
     MessageKind::PRE_VOTE,
     MessageKind::PRE_VOTE_REPLY,
@@ -22,7 +22,7 @@ const ETCD_KINDS: [MessageKind; 13] = [
     MessageKind::TRANSFER_LEADER,
 ];
 
-/// The types of messages in the protocol.
+/// The message types of hashicorp/raft.
 const HASHICORP_KINDS: [MessageKind; 10] = [
     MessageKind::PRE_VOTE,
     MessageKind::PRE_VOTE_REPLY,
@@ -36,8 +36,8 @@ const HASHICORP_KINDS: [MessageKind; 10] = [
     MessageKind::TIMEOUT_NOW,
 ];
 
-/// The messages that ask for something, and do it again if they come twice: every command that the
-/// leader gets is an entry of its own.
+/// The messages of etcd that are not idempotent. For example, the leader appends another entry for
+/// each copy of a proposal.
 const ETCD_REQUESTS: [MessageKind; 2] = [MessageKind::PROPOSE, MessageKind::INSTALL_SNAPSHOT];
 
 /// The protocols that Faultline can decode.

@@ -99,7 +99,9 @@ impl TryFrom<RawRule> for FaultRule {
         if times.is_some() && !matches!(when, When::On(..)) {
             return Err("`times` requires `on`");
         }
-        let (in_sequence, steps) = match (sequence, one_of.is_some() || all_of.is_some()) {
+
+        let has_own_faults = one_of.is_some() || all_of.is_some();
+        let (in_sequence, steps) = match (sequence, has_own_faults) {
             (None, true) => {
                 let lasts = r#for.ok_or("missing key `for`")?;
                 let step = RuleStep { lasts, until, ..RuleStep::default() };
@@ -109,6 +111,7 @@ impl TryFrom<RawRule> for FaultRule {
             (Some(_), false) => return Err("`for` and `until` belong to the steps of a sequence"),
             _ => return Err("a fault rule has exactly one of `one_of`, `all_of` and `sequence`"),
         };
+        // The parser of the list of rules fills in the number.
         Ok(Self { number: 0, when, steps, in_sequence })
     }
 }

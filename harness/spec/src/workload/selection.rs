@@ -58,7 +58,8 @@ impl Selection {
     pub fn apply(&self, defaults: &[Check]) -> Vec<Check> {
         let Self::Changes(Changes { add, skip }) = self else { return self.named().to_vec() };
         let kept = defaults.iter().filter(|check| !skip.contains(check));
-        kept.chain(add.iter().filter(|check| !defaults.contains(check))).copied().collect()
+        let added = add.iter().filter(|check| !defaults.contains(check));
+        kept.chain(added).copied().collect()
     }
 }
 

@@ -24,8 +24,7 @@ use crate::check::Check;
 use crate::kind::Work;
 use crate::yaml::{Drawn, Setting, schema};
 
-/// How long emptying queues may take, unless the workload says, without the time in which they stay
-/// empty.
+/// The default time limit for draining queues. The time for which they must stay empty is added.
 const DRAINS_WITHIN: Duration = Duration::from_secs(60);
 
 /// A workload file.
@@ -230,11 +229,10 @@ impl Workload {
     /// Returns which node a client sends its operations to.
     pub fn routing(&self) -> Routing {
         let serving = self.system.layout().serving().len();
-        self.clients.routing.unwrap_or(if (self.clients.count as usize) < serving {
-            Routing::Leader
-        } else {
-            Routing::Pinned
-        })
+        let has_few_clients = (self.clients.count as usize) < serving;
+        // With few clients, the leader may have none pinned to it, and every operation would fail.
+        let default = if has_few_clients { Routing::Leader } else { Routing::Pinned };
+        self.clients.routing.unwrap_or(default)
     }
 
     /// Returns how long emptying the queues may take.

@@ -150,8 +150,8 @@ impl TryFrom<RawStep> for RuleStep {
         let step = Self { on, within, names: name, heal, until, next, ..Self::default() };
         let has_choice = one_of.is_some() || all_of.is_some();
         let has_time = step.until.is_some() || next.is_some();
-        let acts = [wait.is_some() || r#for.is_some(), inject.is_some(), step.heal.is_some()];
-        let has_several_actions = acts.into_iter().filter(|acts| *acts).count() > 1;
+        let actions = [wait.is_some() || r#for.is_some(), inject.is_some(), step.heal.is_some()];
+        let has_several_actions = actions.into_iter().filter(|is_given| *is_given).count() > 1;
 
         match (wait, r#for) {
             (Some(_), Some(_)) => Err("a step cannot have both `wait` and `for`"),

@@ -164,10 +164,10 @@ impl Target {
             }
         };
 
-        let alone = *self == Self::Follower && voters < 2;
-        require(!alone, "a cluster of one has no follower");
-        let few = *self == Self::Minority && voters < 3;
-        require(!few, &format!("a cluster of fewer than 3 {counted} has no minority"));
+        let lacks_follower = *self == Self::Follower && voters < 2;
+        require(!lacks_follower, "a cluster of one has no follower");
+        let lacks_minority = *self == Self::Minority && voters < 3;
+        require(!lacks_minority, &format!("a cluster of fewer than 3 {counted} has no minority"));
 
         let named = self.named();
         for (place, name) in named.iter().enumerate() {

@@ -194,8 +194,11 @@ impl Trigger {
             }
             Self::CaughtUp(CaughtUp { node }) => format!("{node} having caught up"),
             Self::Served(Served { writes, without }) => {
-                let without = without.iter().map(|node| format!(" without {node}"));
-                format!("{} served{}", counted(*writes, "write"), without.collect::<String>())
+                let writes = counted(*writes, "write");
+                match without {
+                    Some(node) => format!("{writes} served without {node}"),
+                    None => format!("{writes} served"),
+                }
             }
             Self::Ready(node) => format!("{node} being ready"),
             Self::File(FileEvent { node, on, files, nth, after }) => {

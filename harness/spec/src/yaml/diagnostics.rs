@@ -52,6 +52,8 @@ impl fmt::Display for Diagnostics {
                 write!(f, "{path}: {message}")?;
                 continue;
             };
+
+            // Quote the line with the error, from the command line or from the file.
             let setting = setting.and_then(|number| self.settings.get(number - 1));
             let (margin, source) = match setting.map(Setting::flag) {
                 Some((flag, text)) => {
@@ -64,12 +66,12 @@ impl fmt::Display for Diagnostics {
                 }
             };
             if let Some(source) = source {
-                // Before it is cut, because a part of a secret is not recognised.
+                // Mask secrets before the line is cut, because a partial secret is not recognised.
                 let source = &sanitize::secrets::for_output(source);
                 let (source, caret) = excerpt(source, column.saturating_sub(1));
                 let below = match setting {
                     Some(_) => " ".repeat(margin.len()),
-                    None => format!("{:1$}|", "", margin.len() - 1),
+                    None => " ".repeat(margin.len() - 1) + "|",
                 };
                 write!(f, "\n  {margin} {source}\n  {below} {:caret$}^", "")?;
             }
@@ -88,6 +90,7 @@ fn lookalike(text: &str, line: usize) -> Option<String> {
     };
     [line, line.saturating_sub(1)].into_iter().find_map(|line| {
         let source = text.lines().nth(line.checked_sub(1)?)?;
+        // Such a character is harmless in a comment.
         let code = source.split(" #").next().filter(|code| !code.trim_start().starts_with('#'))?;
         let (before, found) = code.chars().enumerate().find(|(_, found)| is_lookalike(*found))?;
         let name = if found == '\u{a0}' { "a no-break space, " } else { "" };

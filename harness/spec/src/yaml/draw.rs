@@ -40,17 +40,19 @@ struct Drawing {
 impl Drawing {
     /// Replaces a value if it is a `draw`, and every `draw` within it. Returns whether it was one.
     fn resolve(&mut self, value: &mut Value, node: &mut Node) -> Result<bool, Problem> {
+        // The drawn value may be another `draw`.
         let mut depth = 0;
         while let Some(choices) = value.get(DRAW) {
             let name = format!("draw {depth} {}", words(&self.path));
             (*value, *node) = one_of(choices, value, node, &mut stream(self.seed, &name))?;
             depth += 1;
         }
-        let known = self.drawn.len();
+
+        let drawn_before = self.drawn.len();
         self.descend(value, node)?;
         if depth > 0 {
             // What was drawn within the value is part of it.
-            self.drawn.truncate(known);
+            self.drawn.truncate(drawn_before);
             let value =
                 serde_json::to_value(&*value).map_or_else(|_| String::new(), |v| in_line(&v));
             self.drawn.push(Drawn { path: self.path.clone(), value });
@@ -77,12 +79,17 @@ impl Drawing {
             self.path.push(segment.clone());
             let is_drawn = self.resolve(child, node)?;
             self.path.pop();
-            if let (Segment::Key(key), true, true) = (segment, is_drawn, child.is_null()) {
+            if is_drawn
+                && child.is_null()
+                && let Segment::Key(key) = segment
+            {
                 left_out.push(key);
             }
         }
         if let Value::Mapping(entries) = value {
-            left_out.iter().for_each(|key| drop(entries.remove(key.as_str())));
+            for key in &left_out {
+                entries.remove(key.as_str());
+            }
         }
         Ok(())
     }
@@ -108,6 +115,7 @@ pub fn allow_draws(schema: &mut Json) {
     });
 }
 
+/// Lets each property, list item and map value of a schema be either itself or a `draw`.
 fn wrap_values(schema: &mut Json) {
     let drawn = |value: &mut Json| {
         *value = json!({ "anyOf": [value.take(), { "$ref": "#/definitions/Drawn" }] });
@@ -119,7 +127,11 @@ fn wrap_values(schema: &mut Json) {
             let properties = fields.get_mut("properties").and_then(Json::as_object_mut);
             properties.into_iter().flat_map(|all| all.values_mut()).for_each(drawn);
             for key in ["items", "additionalProperties"] {
-                fields.get_mut(key).filter(|value| value.is_object()).into_iter().for_each(drawn);
+                if let Some(value) = fields.get_mut(key)
+                    && value.is_object()
+                {
+                    drawn(value);
+                }
             }
         }
         _ => {}
@@ -206,7 +218,8 @@ fn number(text: &str) -> Option<(u64, &str)> {
     if unit.starts_with('.') {
         return None;
     }
-    Some((digits.parse().ok().filter(|number| *number <= u64::from(u32::MAX))?, unit))
+    let number: u32 = digits.parse().ok()?;
+    Some((u64::from(number), unit))
 }
 
 #[cfg(test)]

@@ -182,6 +182,7 @@ fn parse_and_edit<T: DeserializeOwned>(
         serde_yaml::to_string(&file).unwrap_or_default()
     };
 
+    // Secrets are put back only now, so that the text to be stored has references in their place.
     let secrets = if is_workload { secret_setting::reveal(&mut file) } else { Vec::new() };
     let value = deserialise(file, &map).map_err(failed)?;
     Ok(Parsed { value, map, text, drawn, secrets })
@@ -195,6 +196,7 @@ fn deserialise<T: DeserializeOwned>(
     mut file: serde_yaml::Value,
     map: &Node,
 ) -> Result<T, (Place, String)> {
+    // Only serde knows where a number is wanted. So unquote the value that it rejects, and retry.
     let mut quoted = 0;
     loop {
         let error = match serde_path_to_error::deserialize(&file) {
@@ -219,7 +221,9 @@ fn unquote(file: &mut serde_yaml::Value, path: &[Segment]) -> bool {
     });
     let Some(value) = value else { return false };
     let number = value.as_str().and_then(|text| text.trim().parse::<serde_yaml::Number>().ok());
-    number.map(|number| *value = serde_yaml::Value::Number(number)).is_some()
+    let Some(number) = number else { return false };
+    *value = serde_yaml::Value::Number(number);
+    true
 }
 
 fn segment(segment: &PathSegment) -> Option<Segment> {
@@ -251,6 +255,7 @@ fn plain(message: &str) -> String {
 /// Converts a serde error into our own message, with the position of the wrong word and the nearest
 /// valid one.
 fn explain(message: &str, path: &[Segment], map: &Node) -> (Place, String) {
+    // Serde puts words in backticks: first the wrong one, then those that it expected.
     let words: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
     let [word, known @ ..] = words.as_slice() else {
         return (map.at(path).place, message.to_string());
@@ -258,10 +263,9 @@ fn explain(message: &str, path: &[Segment], map: &Node) -> (Place, String) {
     let within = section(path, word);
     if message.starts_with("unknown field") {
         let place = map.at(&within).key(word).unwrap_or_else(|| map.at(&within).place);
-        return (
-            place,
-            format!("unknown key `{word}`{}{}", in_section(&within), suggest(word, known)),
-        );
+        let location = in_section(&within);
+        let hint = suggest(word, known);
+        return (place, format!("unknown key `{word}`{location}{hint}"));
     }
     if message.starts_with("missing field") {
         return (map.at(path).place, format!("missing key `{word}`{}", in_section(path)));

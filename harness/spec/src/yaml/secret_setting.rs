@@ -81,6 +81,7 @@ pub(super) fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
         Value::Mapping(_) | Value::Sequence(_) => return conceal_within(path, value, which),
         _ => return false,
     };
+
     let name = path.strip_prefix("system.with.").unwrap_or(path);
     // Outside of `with`, `{{ with.password }}` only says where the password is.
     let is_template = name == path && text.starts_with("{{") && text.ends_with("}}");
@@ -117,6 +118,8 @@ fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
         }
         has_secret |= conceal(path, item, which);
     }
+
+    // A preceding flag such as `--password` joins the path, which then looks like a secret's name.
     let mut flag = String::new();
     for (index, item) in value.as_sequence_mut().into_iter().flatten().enumerate() {
         let next = secret_flag(item.as_str().unwrap_or_default()).to_string();

@@ -33,6 +33,8 @@ impl Setting {
             path.push((key.to_string(), Place::in_file(1, column)));
             column += key.chars().count() + 1;
         }
+
+        // The first line of the value follows `KEY=`, so its columns move to the right.
         let mut node = Node::map(value).map_err(|problem| problem.message)?;
         node.relocate(&|place| match place.line {
             1 => Place { column: place.column + column - 1, ..place },
@@ -83,17 +85,20 @@ impl Setting {
             return Ok(());
         };
         let place = here(*place);
+
         // A seed draws one of these mappings, so each gets the value.
-        let mappings = if key == "draw" { 0 } else { drawn_mappings(value).unwrap_or_default() };
-        for index in 0..mappings {
-            let map = map.enter(&Segment::Key("draw".into()), place);
-            let map = map.and_then(|map| map.enter(&Segment::Index(index), place));
-            let map = map.expect("the map has the shape of the file");
-            self.replace(path, parent, here, &mut value["draw"][index], map)?;
-        }
-        if key != "draw" && drawn_mappings(value).is_some() {
+        if key != "draw"
+            && let Some(mappings) = drawn_mappings(value)
+        {
+            for index in 0..mappings {
+                let map = map.enter(&Segment::Key("draw".into()), place);
+                let map = map.and_then(|map| map.enter(&Segment::Index(index), place));
+                let map = map.expect("the map has the shape of the file");
+                self.replace(path, parent, here, &mut value["draw"][index], map)?;
+            }
             return Ok(());
         }
+
         let problem = |message: String| Problem { place, message };
         let segment = match value {
             Value::Sequence(items) => {

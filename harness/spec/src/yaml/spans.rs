@@ -18,8 +18,8 @@ impl Place {
         self.setting.is_some()
     }
 
-    /// Returns the position of the code that a message quotes first, on this line of the text or
-    /// below. This position if there is none.
+    /// Finds the first text that `message` has in backticks, on this line of `text` or below.
+    /// Returns its position, or this position if it is not found.
     pub fn of_quoted(self, text: &str, message: &str) -> Self {
         if self.is_in_setting() {
             return self;
@@ -77,6 +77,7 @@ pub struct Node {
 enum Content {
     Scalar,
     Sequence(Vec<Node>),
+    /// Each key, the position of that key, and its value.
     Mapping(Vec<(String, Place, Node)>),
 }
 
@@ -212,6 +213,7 @@ impl Node {
 
 type Events<'a> = std::vec::IntoIter<(Event<'a>, Place)>;
 
+/// Builds the node that `event` begins, and consumes the events of its content.
 fn node(
     event: Event<'_>,
     place: Place,

@@ -84,6 +84,7 @@ fn parse_bytes(text: &str) -> Result<u64, String> {
     let (number, unit) = text.split_at(end);
     let unit = SIZES.iter().chain(&OTHER_SIZES).find(|(name, _)| unit.eq_ignore_ascii_case(name));
     let bytes = unit.and_then(|(_, size)| Some(decimal(number)? * *size as f64));
+    // The tolerance absorbs the rounding error of a size such as `1.1MB`.
     let whole = bytes.filter(|bytes| (bytes - bytes.round()).abs() < 1e-3 && *bytes < BYTES_MAX);
     whole
         .map(|bytes| bytes.round() as u64)

@@ -117,16 +117,19 @@ impl FaultSpec for ClockChange {
         errors.require(changes || *reset, &[], nothing);
         let message = "`reset` removes clock skew and cannot be combined with other changes";
         errors.require(!(changes && *reset), &["reset"], message);
+
         let zero = Some(Amount { least: 0, most: 0 });
         errors.require(*jump != zero, &["jump"], "a jump of 0 does nothing");
-        let possible = rate.is_none_or(|rate| Self::RATE.contains(&rate));
-        errors.require(possible, &["rate"], "must be from 0.01 to 100 times real time");
+        let is_rate_in_range = rate.is_none_or(|rate| Self::RATE.contains(&rate));
+        errors.require(is_rate_in_range, &["rate"], "must be from 0.01 to 100 times real time");
         errors.require(*rate != Some(1.0), &["rate"], "a rate of 1 causes no clock drift");
-        let slow = strobe.is_none_or(|strobe| strobe.every >= Self::STROBE_EVERY_MIN);
+        let is_strobe_slow_enough =
+            strobe.is_none_or(|strobe| strobe.every >= Self::STROBE_EVERY_MIN);
         let message = "must be at least 1ms";
-        errors.require(slow, &["strobe", "every"], message);
+        errors.require(is_strobe_slow_enough, &["strobe", "every"], message);
         let moves = strobe.is_none_or(|strobe| Some(strobe.by) != zero);
         errors.require(moves, &["strobe", "by"], "a change of 0 has no effect");
+
         if let Some(key) = self.runs_backwards() {
             let message = "a monotonic clock never runs backwards on a real kernel: add \
                  `backwards: true` to force it";
@@ -159,7 +162,7 @@ schema!(Amount, |_| json_schema!({
 const UNITS: [(&str, i64); 5] =
     [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
 /// Ten years. No clock then shows a time before 1970, or one that programs cannot represent.
-const MOST: i64 = 3_652 * 86_400_000;
+const OFFSET_MS_MAX: i64 = 3_652 * 86_400_000;
 
 impl<'de> Deserialize<'de> for Amount {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -177,7 +180,7 @@ impl FromStr for Amount {
         let most = milliseconds(most);
         let least = least.ok_or_else(wrong)?;
         let most = most.ok_or_else(wrong)?;
-        if least.abs().max(most.abs()) > MOST {
+        if least.abs().max(most.abs()) > OFFSET_MS_MAX {
             return Err(format!("`{text}` is more than ten years"));
         }
         if least > most {
@@ -187,6 +190,7 @@ impl FromStr for Amount {
     }
 }
 
+/// Parses a signed offset such as `-300s`. Rejects fractions of a millisecond.
 fn milliseconds(text: &str) -> Option<i64> {
     let text = text.trim();
     let (sign, length) = match text.strip_prefix('-') {
@@ -206,14 +210,15 @@ impl From<Amount> for String {
 
 impl fmt::Display for Amount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let one = |amount: i64| {
+        // Use the largest unit that divides the amount. Zero is written as `+0s`.
+        let in_words = |amount: i64| {
             let fits = |(_, unit): &&(&str, i64)| amount != 0 && amount % unit == 0;
             let (name, unit) = UNITS.iter().find(fits).copied().unwrap_or(("s", 1));
             format!("{:+}{name}", amount / unit)
         };
-        f.write_str(&one(self.least))?;
+        f.write_str(&in_words(self.least))?;
         if self.most != self.least {
-            write!(f, "..{}", one(self.most))?;
+            write!(f, "..{}", in_words(self.most))?;
         }
         Ok(())
     }

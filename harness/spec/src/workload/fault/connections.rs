@@ -39,13 +39,11 @@ pub struct Connections {
 }
 
 impl Connections {
-    /// Returns how many things happen to the connections. Only one can.
-    fn count(&self) -> usize {
-        let slow = !self.slow_close.is_zero();
-        [self.reset, self.half_open, slow, self.limit.is_some()]
-            .into_iter()
-            .filter(|is| *is)
-            .count()
+    /// Counts the effects that are set. A valid fault has exactly one.
+    fn effect_count(&self) -> usize {
+        let closes_slowly = !self.slow_close.is_zero();
+        let effects = [self.reset, self.half_open, closes_slowly, self.limit.is_some()];
+        effects.into_iter().filter(|is_set| *is_set).count()
     }
 
     /// Describes the fault in words: `connections reset after 64kB`.
@@ -73,7 +71,7 @@ impl FaultSpec for Connections {
 
     fn validate(&self, errors: &mut Errors<'_>) {
         let message = "expected exactly one of `reset`, `half_open`, `slow_close` and `limit`";
-        errors.require(self.count() == 1, &[], message);
+        errors.require(self.effect_count() == 1, &[], message);
         let resets = self.reset || self.half_open;
         errors.require(resets || !self.at_once, &["at_once"], "needs `reset` or `half_open`");
         let among_clients = self.from == Target::Clients && self.to == Target::Clients;

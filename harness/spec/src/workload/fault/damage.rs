@@ -64,13 +64,13 @@ pub enum CopiedAt {
 /// What happens to a file while its node is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileChange {
-    /// So many bits are flipped.
+    /// This many bits are flipped.
     FlipBits(u32),
     /// Truncates by this many bytes.
     Truncate(u64),
-    /// So many pages become zeros.
+    /// This many pages become zeros.
     ZeroPages(u32),
-    /// So many bytes are copied to another place.
+    /// This many bytes are copied to another place.
     CopyRange(u64),
 }
 
@@ -102,11 +102,11 @@ impl FileDamage {
 
     /// Returns why the fault makes no sense, with the key that is wrong.
     fn first_error(&self) -> Option<(&'static str, String)> {
-        let of = |key, message: &str| Some((key, message.to_string()));
+        let error = |key, message: &str| Some((key, message.to_string()));
         if self.changes().count() + usize::from(self.restore.is_some()) != 1 {
             let message = "expected exactly one of `bitflip`, `truncate`, `zero_page`, \
                            `copy_range`, `restore`";
-            return of("", message);
+            return error("", message);
         }
         if let Some(message) = FilePattern::problem(&self.files) {
             return Some(("files", message));
@@ -119,7 +119,7 @@ impl FileDamage {
             ("copy_range", self.copy_range),
         ] {
             if amount == Some(0) {
-                return of(key, "0 damages nothing");
+                return error(key, "0 damages nothing");
             }
         }
         for (key, places) in [("bitflip", self.bitflip), ("zero_page", self.zero_page)] {
@@ -128,10 +128,12 @@ impl FileDamage {
             }
         }
         if self.copy_range.is_some_and(|bytes| bytes > RANGE_BYTES_MAX) {
-            return of("copy_range", "at most 64MB");
+            return error("copy_range", "at most 64MB");
         }
-        let share = "a probability of 0% damages nothing";
-        if self.share <= 0.0 { of("share", share) } else { None }
+        if self.share <= 0.0 {
+            return error("share", "a probability of 0% damages nothing");
+        }
+        None
     }
 }
 

@@ -62,7 +62,7 @@ impl Messages {
 
     /// Describes the fault in words: `hold append_entries`.
     pub fn describe(&self) -> String {
-        let mut done = Vec::new();
+        let mut effects = Vec::new();
         let share = |share: f64, what: &str| match share {
             1.0 => what.to_string(),
             share => format!("{what} {}", units::share_words(share)),
@@ -71,20 +71,20 @@ impl Messages {
             [(self.drop, "drop"), (self.duplicate, "duplicate"), (self.reorder, "reorder")]
         {
             if part > 0.0 {
-                done.push(share(part, what));
+                effects.push(share(part, what));
             }
         }
         if self.hold {
-            done.push("hold".into());
+            effects.push("hold".into());
         }
         let late = self.delay + self.jitter;
         if !late.is_zero() {
-            done.push(format!("delay up to {}", units::duration_words(late)));
+            effects.push(format!("delay up to {}", units::duration_words(late)));
         }
         let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name()).collect();
         let which = if kinds.is_empty() { "messages".into() } else { kinds.join(" and ") };
         let nth = self.nth.map_or_else(String::new, |nth| format!(" number {nth}"));
-        format!("{} of {which}{nth}", done.join(", "))
+        format!("{} of {which}{nth}", effects.join(", "))
     }
 }
 
@@ -107,9 +107,10 @@ impl FaultSpec for Messages {
     }
 
     fn validate(&self, errors: &mut Errors<'_>) {
-        let is_shared = [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
+        let affects_a_share =
+            [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
         let is_late = !(self.delay + self.jitter).is_zero();
-        let has_other_effect = is_shared || is_late;
+        let has_other_effect = affects_a_share || is_late;
         let message = "expected `drop`, `hold`, `delay`, `duplicate` or `reorder`";
         errors.require(self.hold || has_other_effect, &[], message);
         errors.require(self.nth != Some(0), &[], "messages are counted from 1");

@@ -52,7 +52,7 @@ trait FaultSpec {
     /// What it needs of the machine, beyond what every run needs.
     const NEEDS: &'static [Capability] = &[];
 
-    /// A variant that needs something else.
+    /// A variant of the kind with other needs, such as a partition with `mode: reject`.
     const VARIANT: Option<Requirement> = None;
 
     /// Whether this is the variant.
@@ -95,7 +95,7 @@ pub enum Harm<'a> {
     NodesDown,
     /// The quality of the links between two targets. They can still serve.
     LinksImpaired { from: &'a Target, to: &'a Target },
-    /// The links from servers to their clients, likewise.
+    /// The quality of the links from servers to their clients. They can still serve.
     ResponsesLost(&'a Responses),
     /// The links that a partition cuts.
     LinksCut(&'a Partition),
@@ -110,7 +110,7 @@ pub struct Requirement {
 }
 
 impl Requirement {
-    /// Returns that of a fault, which may be a variant of its kind.
+    /// Returns the requirement of a fault, which may be a variant of its kind.
     fn of<F: FaultSpec>(fault: &F, name: &'static str) -> Self {
         let kind = Self { name, needs: F::NEEDS };
         match F::VARIANT {

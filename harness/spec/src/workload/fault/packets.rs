@@ -227,14 +227,15 @@ impl FaultSpec for Packets {
              combined with `rebind`";
         errors.require(!self.follow || moves, &["follow"], message);
         let message = "the packet fault has no effect: set `loss`, `delay`, …";
-        errors.require(self.touches(), &[], message);
+        errors.require(self.has_effect(), &[], message);
         let among_clients = [from, to].iter().all(|end| **end == Target::Clients);
         errors.require(!among_clients, &[], "there is no traffic between clients");
         errors.require(self.port != Some(0), &["port"], "the port must be from 1 to 65535");
         self.validate_delay(errors);
-        let corrupts = self.corrupt > 0.0 || !self.undetected;
+
+        let corrupts = self.corrupt > 0.0;
         let message = "set `corrupt` to the fraction of packets to corrupt";
-        errors.require(corrupts, &["undetected"], message);
+        errors.require(corrupts || !self.undetected, &["undetected"], message);
         let streaks = self.correlation == 0.0 || self.is_random();
         let message = "`correlation` needs a random impairment, such as `loss`";
         errors.require(streaks, &["correlation"], message);
@@ -253,7 +254,7 @@ impl Packets {
         shares.iter().any(|share| *share > 0.0) || !self.jitter.is_zero()
     }
 
-    fn touches(&self) -> bool {
+    fn has_effect(&self) -> bool {
         self.is_random()
             || !self.delay.is_zero()
             || self.rate.is_some()
@@ -265,15 +266,17 @@ impl Packets {
 
     fn validate_delay(&self, errors: &mut Errors<'_>) {
         let delays = [self.delay, self.jitter, self.reorder_by];
-        let late = delays.iter().all(|late| *late <= DELAY_MAX);
-        errors.require(late, &[], "the delay must be at most a minute");
+        let are_within_limit = delays.iter().all(|delay| *delay <= DELAY_MAX);
+        errors.require(are_within_limit, &[], "the delay must be at most a minute");
         let varies = self.distribution == Distribution::default() || !self.jitter.is_zero();
         let message = "`distribution` needs `jitter`";
         errors.require(varies, &["distribution"], message);
-        let both = (self.reorder > 0.0) != self.reorder_by.is_zero();
+
+        let has_reorder = self.reorder > 0.0;
+        let has_reorder_by = !self.reorder_by.is_zero();
         let message = "`reorder` (the fraction of packets) and `reorder_by` (their delay) must \
              be set together";
-        errors.require(both, &[], message);
+        errors.require(has_reorder == has_reorder_by, &[], message);
     }
 
     fn validate_bursts(&self, errors: &mut Errors<'_>) {
@@ -291,9 +294,9 @@ impl Packets {
         errors.require(self.rate != Some(0), &["rate"], "a rate of 0 is a partition");
         errors.require(self.mtu != Some(0), &["mtu"], "an MTU of 0 is a partition");
         let least = Self::QUEUE_BYTES_MIN;
-        let queue = self.queue.is_none_or(|queue| queue >= least);
+        let fits_packet = self.queue.is_none_or(|queue| queue >= least);
         let message = format!("a queue of less than {least}B has no room for a packet");
-        errors.require(queue, &["queue"], message);
+        errors.require(fits_packet, &["queue"], message);
         let waits = self.queue.is_none() || self.rate.is_some();
         errors.require(waits, &["queue"], "a queue needs a bandwidth limit: set `rate`");
     }

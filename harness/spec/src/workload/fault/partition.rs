@@ -134,10 +134,12 @@ impl FaultSpec for Partition {
 
     fn validate(&self, errors: &mut Errors<'_>) {
         self.validate_cut(errors);
-        let fixed = self.mode == Mode::Reject || !self.needs_leader();
+
+        let can_follow = self.mode != Mode::Reject && self.needs_leader();
         let message = "`follow` needs a target that depends on the leader, and cannot be \
              combined with `reject`";
-        errors.require(!self.follow || !fixed, &["follow"], message);
+        errors.require(!self.follow || can_follow, &["follow"], message);
+
         let Some(flapping) = self.flapping else { return };
         let takes_time = !flapping.up.is_zero() && !flapping.down.is_zero();
         let message = "`flapping` needs both `up` and `down` to be above 0";

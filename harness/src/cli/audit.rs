@@ -74,6 +74,8 @@ impl AuditArguments {
         let mut audit = Audit::open(&self.out, &inputs).map_err(usage)?;
         let stop = interrupt_in_background().map_err(run_failed)?;
         let runner = Runner::new(Some(self.jobs.into()), stop.clone());
+
+        // Show the results so far even if the audit failed.
         let result = audit.run(&series, self.until_found, &runner, &|line| out!("{line}"));
         let detection = audit.detection(&series, Conditions::now(&generic));
         show(&detection, list.is_of_reference_node());
@@ -84,7 +86,8 @@ impl AuditArguments {
         Ok(if stop.is_cancelled() { code.merge(ExitCode::Undecided) } else { code })
     }
 
-    /// Fails if this machine cannot run the workloads.
+    /// Fails if this machine cannot run the workloads. Asks for confirmation if they inject faults
+    /// into an existing cluster.
     fn ask_doctor(&self, list: &AuditList, generic: &[PathBuf]) -> Result<(), ExitCode> {
         let is_selected = |kind: Kind| self.kind.is_none_or(|only| only == kind);
         let mut files: Vec<PathBuf> = Vec::new();
@@ -104,7 +107,7 @@ impl AuditArguments {
         super::trust::ask_before_faults(workloads.iter().map(|(_, workload)| workload), false)
     }
 
-    /// Returns the general workloads.
+    /// Returns the files of the swarm workloads: those of `--generic`, or else those of the list.
     fn generic(&self, list: &AuditList) -> Result<Vec<PathBuf>, ExitCode> {
         let files = if self.generic.is_empty() { &list.generic } else { &self.generic };
         let workloads = super::run::load(files, &[], None)?;

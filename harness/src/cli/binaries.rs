@@ -69,7 +69,7 @@ impl BinaryArguments {
         if self.next_bin.is_none()
             && let Some(next) = &info.next_binary
         {
-            return Err(unnamed("--next-bin", next));
+            return Err(untrusted_binary_error("--next-bin", next));
         }
         if !self.node_bin.is_empty() {
             return Ok(None);
@@ -81,7 +81,7 @@ impl BinaryArguments {
         for (node, binary) in [(String::new(), &info.node_binary)].into_iter().chain(single) {
             let is_same = binary.get("sha256") == Some(&own_hash);
             if !is_same && !binary.get("path").is_some_and(|path| is_ourselves(path)) {
-                return Err(unnamed(&format!("--node-bin {node}"), binary));
+                return Err(untrusted_binary_error(&format!("--node-bin {node}"), binary));
             }
             is_other_build |= !is_same;
         }
@@ -117,8 +117,8 @@ fn is_ourselves(path: &str) -> bool {
         || std::fs::canonicalize(OURSELVES).is_ok_and(|ourselves| ourselves == Path::new(path))
 }
 
-/// Refuses a program that only the run directory names.
-fn unnamed(flag: &str, binary: &BTreeMap<String, String>) -> String {
+/// Returns the error for a program that the run directory names, but the command line does not.
+fn untrusted_binary_error(flag: &str, binary: &BTreeMap<String, String>) -> String {
     let known = |name: &str| binary.get(name).map_or("unknown", String::as_str);
     let flag = if flag.ends_with('=') { flag.to_string() } else { format!("{} ", flag.trim_end()) };
     format!(

@@ -132,26 +132,29 @@ impl<'a> Request<'a> {
         let violations =
             wanted(&run_verdict, &stored_run.run_verdict, arguments.violation.as_deref())?;
         let violations = violations.iter().map(|it| kind_of(it)).collect();
-        let is_known = arguments.trust || stored_run.workload.system.is_reference();
-        if !is_known && arguments.tries > 0 {
+
+        let is_trusted = arguments.trust || stored_run.workload.system.is_reference();
+        if !is_trusted && arguments.tries > 0 {
             err!(
                 "faultline: not running anything, because the run's system file names \
                  executables. If you trust it, add --trust to shrink the workload and measure \
                  how often the violation reproduces"
             );
         }
-        let exists_once = stored_run.workload.system.is_existing_cluster();
-        if exists_once && is_known && arguments.tries > 0 {
+        let is_existing_cluster = stored_run.workload.system.is_existing_cluster();
+        if is_existing_cluster && is_trusted && arguments.tries > 0 {
             err!(
                 "faultline: not running anything, because shrinking runs workloads in parallel, \
                  which an existing cluster does not allow"
             );
         }
-        let secrets = if is_known { read_secrets(&stored_run.workload) } else { Ok(()) };
-        if let (Err(error), 1..) = (&secrets, arguments.tries) {
+        let secrets = if is_trusted { read_secrets(&stored_run.workload) } else { Ok(()) };
+        if let Err(error) = &secrets
+            && arguments.tries > 0
+        {
             err!("faultline: not running anything: {}", sanitize::line(&format!("{error:#}")));
         }
-        let may_run = is_known && arguments.tries > 0 && !exists_once && secrets.is_ok();
+        let may_run = is_trusted && arguments.tries > 0 && !is_existing_cluster && secrets.is_ok();
         Ok(Self { arguments, stored_run, violations, may_run, measured: None })
     }
 
@@ -225,7 +228,7 @@ impl<'a> Request<'a> {
         written(&bundle, &file, &evidence);
 
         let is_reproduced = evidence.rate.is_none_or(|rate| rate.hits > 0);
-        let is_usable = is_reproduced && self.runs(&bundle, &repetition)?;
+        let is_usable = is_reproduced && self.try_bundle(&bundle, &repetition)?;
         Ok(if is_usable { ExitCode::Valid } else { ExitCode::Undecided })
     }
 
@@ -245,8 +248,9 @@ impl<'a> Request<'a> {
         bundle.local_system(self.may_run)
     }
 
-    /// Tries the finished bundle, if that is allowed and it depends on files.
-    fn runs(&self, bundle: &Bundle, repetition: &Repetition) -> anyhow::Result<bool> {
+    /// Runs the finished bundle in an empty directory, and returns whether that works. Assumes that
+    /// it does if nothing may be started, or if it needs only the reference node.
+    fn try_bundle(&self, bundle: &Bundle, repetition: &Repetition) -> anyhow::Result<bool> {
         if !self.may_run || self.stored_run.workload.system.is_reference() {
             return Ok(true);
         }
@@ -300,8 +304,12 @@ impl<'a> Request<'a> {
         if found.is_none() {
             err!("faultline: the violation reproduced in none of {}", journal.runs());
         }
-        let none = Rate { hits: 0, runs: u32::try_from(journal.count()).unwrap_or(u32::MAX) };
-        Ok((Some(found.as_ref().map_or(none, |found| found.rate)), found))
+        let runs = u32::try_from(journal.count()).unwrap_or(u32::MAX);
+        let rate = match &found {
+            Some(found) => found.rate,
+            None => Rate { hits: 0, runs },
+        };
+        Ok((Some(rate), found))
     }
 
     fn print(&self, bundle: &Bundle, file: &Path, evidence: &Evidence) {
@@ -358,8 +366,9 @@ fn read_secrets(workload: &Workload) -> anyhow::Result<()> {
     let Some(file) = SystemFile::of(&workload.system) else { return Ok(()) };
     let all = file.secrets(&workload.system);
     for secret in &all {
-        if let Some((name, value)) = secret.unique_variable(&all).zip(secret.read(&file.directory)?)
-        {
+        let name = secret.unique_variable(&all);
+        let value = secret.read(&file.directory)?;
+        if let Some((name, value)) = name.zip(value) {
             secrets::set_variable(name, &value);
         }
     }

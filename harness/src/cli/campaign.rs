@@ -27,7 +27,7 @@ use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
 /// The last seed if neither seeds nor time are given.
-const SEEDS: u64 = 10;
+const DEFAULT_LAST_SEED: u64 = 10;
 
 /// Arguments of a campaign.
 #[derive(Debug, Args)]
@@ -149,8 +149,10 @@ pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
 }
 
 pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
-    let prepared = arguments.plan().and_then(|it| Ok((it, arguments.known.read().map_err(usage)?)));
-    let ((plan, jobs), known) = prepared.inspect_err(|_| arguments.note_failed_start())?;
+    let (plan, jobs) = arguments.plan().inspect_err(|_| arguments.note_failed_start())?;
+    let known = arguments.known.read().map_err(usage);
+    let known = known.inspect_err(|_| arguments.note_failed_start())?;
+
     let campaign = Campaign {
         plan,
         shard: arguments.shard(),
@@ -188,12 +190,14 @@ impl CampaignArguments {
             )?;
             anyhow::Ok(summary)
         };
-        // A campaign that is killed leaves no older report in place.
+
+        // Replace any older report now, so that it does not remain if the campaign is killed.
         report(archive.results(), None)?;
         let interrupt = interrupt_in_background()?;
         let runner = Runner::new(jobs, interrupt.clone());
         let ran = campaign.run(&mut archive, runner, &|record| self.show(record));
         let summary = report(archive.results(), ran.err())?;
+
         warn_of_unmatched(known, archive.results());
         GitHub::warn(summary.warnings.iter().map(|group| group.cause.clone()));
         if !self.output.json(&summary) {
@@ -218,13 +222,15 @@ impl CampaignArguments {
         let error = "its last --resume did not start, so its results may be of an earlier build";
         let noted =
             Archive::open(directory, true).and_then(|mut it| it.set_errors(vec![error.into()]));
-        noted.unwrap_or_else(|error| err!("faultline: {}", sanitize::line(&format!("{error:#}"))));
+        if let Err(error) = noted {
+            err!("faultline: {}", sanitize::line(&format!("{error:#}")));
+        }
     }
 
     /// Whether this command would plan a case of an earlier one, if it named that workload too.
     fn is_current(&self, earlier: &Case, plan: &CampaignPlan) -> bool {
         let variant = earlier.as_named().variant;
-        let now = || {
+        let planned_now = || {
             let settings = variant.settings.iter().map(|it| Setting::from_argument(it).ok());
             let workload =
                 load_with(&earlier.workload, &settings.collect::<Option<Vec<_>>>()?, None);
@@ -232,7 +238,7 @@ impl CampaignArguments {
             Case::of_build(&earlier.workload, &workload.ok()?, variant.clone(), &mut inventory).ok()
         };
         plan.cases.iter().any(|case| case.as_named().variant == variant)
-            && now().as_ref() == Some(earlier)
+            && planned_now().as_ref() == Some(earlier)
     }
 
     fn show(&self, record: &Record) {
@@ -273,7 +279,7 @@ impl CampaignArguments {
         let (first_seed, last_seed) = match self.seeds.clone().or_else(|| file.seeds()) {
             Some(seeds) => (*seeds.start(), Some(*seeds.end())),
             None if self.time.is_some() => (1, None),
-            None => (1, Some(SEEDS)),
+            None => (1, Some(DEFAULT_LAST_SEED)),
         };
         let origin = Origin::new(&inventory, self.shard(), first_seed, last_seed, super::COMMIT);
         Ok((CampaignPlan { cases, first_seed, last_seed, origin: Some(origin) }, jobs))

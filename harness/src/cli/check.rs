@@ -181,7 +181,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         let model = checked.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_beside(arguments, &settings, checked, &verdict)
+    write_requested_files(arguments, &settings, checked, &verdict)
 }
 
 /// Offers a draft for a file in no native format.
@@ -194,7 +194,7 @@ fn with_hint(arguments: &CheckArguments, error: String) -> String {
 }
 
 /// Writes the report, the drawings and the certificate if they were requested.
-fn write_beside(
+fn write_requested_files(
     arguments: &CheckArguments,
     settings: &Settings,
     checked: &Judged,
@@ -226,15 +226,12 @@ fn write_beside(
 
 fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
     std::fs::create_dir_all(directory)?;
-    drawings.iter().try_for_each(|drawing| {
+    for drawing in drawings {
         let file = directory.join(drawing.name);
-        let write = |extension: &str, text: &str| {
-            let path = file.with_extension(extension);
-            output_file::write_text(&path, text)
-        };
-        write("svg", &drawing.svg)?;
-        write("dot", &drawing.dot)
-    })
+        output_file::write_text(&file.with_extension("svg"), &drawing.svg)?;
+        output_file::write_text(&file.with_extension("dot"), &drawing.dot)?;
+    }
+    Ok(())
 }
 
 fn show(arguments: &CheckArguments, run_verdict: &RunVerdict) {

@@ -77,6 +77,8 @@ impl ClusterArguments {
         let load = |test: &[Value], settings: &[Setting]| {
             load::from_text(NAME.as_ref(), &self.text(nodes, &prepared, test), settings)
         };
+
+        // The test depends on the loaded system, so the workload is first loaded without it.
         let test = test(&load(&[], &self.settings).map_err(diagnosed)?.system);
         let mut workload = load(&test, &self.settings).map_err(diagnosed)?;
         adapt_links(&mut workload, &self.settings, &options.assumed, |it| load(&test, it));
@@ -118,6 +120,7 @@ impl ClusterArguments {
         )
     }
 
+    /// Returns the text of the workload: a single test command, and no fault rules.
     fn text(&self, nodes: Option<u32>, prepared: &[&str], command: &[Value]) -> String {
         let key = if load::is_file(&self.system) { "file" } else { "kind" };
         let mut system = json!({ key: self.system });
@@ -133,6 +136,8 @@ impl ClusterArguments {
         )
     }
 
+    /// Returns the kinds of fault that the nodes are prepared for: those of `--prepare-for`, or
+    /// else all that this machine allows.
     fn prepared_kinds(&self, file: Option<&SystemFile>, options: &RunOptions) -> Vec<&str> {
         if let Some(kinds) = &self.prepare_for {
             return kinds.iter().map(String::as_str).filter(|kind| *kind != "none").collect();

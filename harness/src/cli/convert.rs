@@ -156,11 +156,13 @@ fn to_file(
 
 /// Writes to standard output. A closed pipe is no error.
 fn to_output(history: &History, target: Target, compression: Compression) -> anyhow::Result<()> {
-    let written = write(history, target, compression, BufWriter::new(io::stdout()));
-    written.or_else(|error| match io_error(&error).map(io::Error::kind) {
+    let Err(error) = write(history, target, compression, BufWriter::new(io::stdout())) else {
+        return Ok(());
+    };
+    match io_error(&error).map(io::Error::kind) {
         Some(io::ErrorKind::BrokenPipe) => Ok(()),
         _ => Err(error),
-    })
+    }
 }
 
 fn write(

@@ -58,6 +58,8 @@ impl Harness {
             has_responded = has_event(&self.socket, PollFlags::IN);
             self.streams.relay(|_, bytes| drop(Stream::Errors.write(bytes)));
         }
+
+        // A harness that fails closes the socket without a directory. Its exit code says why.
         serde_json::from_reader(&self.socket).map_err(|_| {
             match self.child.wait().ok().and_then(|status| status.code()) {
                 Some(code) if code == ExitCode::Usage as i32 => ExitCode::Usage,
@@ -84,17 +86,23 @@ pub(super) fn serve(owner: ProcessIdentity, run: Receiver<PathBuf>) -> io::Resul
     setsid()?;
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let to_up = socket.try_clone()?;
+
+    // Sends the run directory to `up`, and redirects further messages to the log.
     std::thread::Builder::new().name("ready".into()).spawn(move || {
         let Ok(run) = run.recv() else { return };
         let logging = log_errors_to(&run.join(LOG));
         if let Err(error) = logging.and_then(|()| Ok(serde_json::to_writer(&to_up, &run)?)) {
             err!("faultline: {}: {error}", run.display());
+            // This makes the read in `await_loss` fail, which ends the cluster.
             let _ = to_up.shutdown(Shutdown::Read);
         }
         let _ = to_up.shutdown(Shutdown::Write);
     })?;
+
+    // Interrupts the run once the cluster has no owner.
     std::thread::Builder::new().name("owner".into()).spawn(move || {
-        err!("faultline: the cluster has ended, because {}", await_loss(&owner, &socket));
+        let reason = await_loss(&owner, &socket);
+        err!("faultline: the cluster has ended, because {reason}");
         let _ = kill_process(getpid(), Signal::TERM);
     })?;
     Ok(())
@@ -132,6 +140,7 @@ fn await_loss(owner: &ProcessIdentity, mut up: &UnixStream) -> String {
     format!("its owner, {owner}, has exited (`up --owner PID` chooses another)")
 }
 
+/// Polls a descriptor without blocking.
 fn has_event(source: impl AsFd, event: PollFlags) -> bool {
     poll(&mut [PollFd::new(&source, event)], Some(&Timespec::default())) == Ok(1)
 }

@@ -106,7 +106,7 @@ pub(super) fn refuse<'a>(
 ) -> Result<(), Refused> {
     let mut refused = Vec::new();
     for (file, workload) in workloads {
-        // Any probe could fail of that, and would give the wrong advice.
+        // Check resources first. A lack of them could fail any probe, with the wrong advice.
         resources::check(out).map_err(|it| Refused::for_lack(file, workload, &it))?;
         let system = &workload.system;
         let probes = assumed.probes(out, system.node_names().len() as u32, SystemFile::of(system));

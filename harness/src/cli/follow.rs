@@ -94,6 +94,7 @@ struct Follower {
     /// The outcomes of client operations so far.
     counts: BTreeMap<String, OutcomeCounts>,
     bar: ProgressBar,
+    /// When the progress was last printed.
     shown: Instant,
 }
 
@@ -236,6 +237,7 @@ impl Lines {
             let line = &rest[..end];
             self.count += 1;
             let is_blank = line.trim_ascii().is_empty();
+            // Advance before an error is returned, so that no line is read twice.
             let event = if is_blank { Ok(None) } else { Event::parse(line).map(Some) };
             self.taken += end + 1;
             self.searched = 0;
@@ -251,6 +253,7 @@ impl Lines {
     fn read_more(&mut self) -> anyhow::Result<bool> {
         self.buffer.drain(..self.taken);
         self.taken = 0;
+        // What remains is a single incomplete line.
         if self.buffer.len() as u64 > self.line_bytes_max {
             let line = self.count + 1;
             let path = self.path.display();

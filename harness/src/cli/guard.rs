@@ -51,7 +51,8 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
         err!("faultline guard: cannot set the limit of open files: {error}");
         return ExitCode::RunFailed;
     }
-    // The kernel forgets the signal when the user changes, so that comes first.
+
+    // Change the user first, because that clears the parent-death signal.
     if let (Some(user), Some(group)) = (arguments.user, arguments.group)
         && let Err(error) = become_user(Uid::from_raw(user), Gid::from_raw(group))
     {
@@ -69,8 +70,10 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
         err!("faultline guard: the harness has exited");
         return ExitCode::RunFailed;
     }
+
     let [program, rest @ ..] = arguments.program.as_slice() else { return ExitCode::Usage };
-    // That saves an exec, but only an exec makes the files in /proc those of a new user.
+    // Run our own helpers in this process, which saves an exec. That is not possible after a change
+    // of user: only an exec makes the files in /proc those of the new user.
     if program == OURSELVES
         && arguments.user.is_none()
         && let Some(code) = super::starter::run(rest)

@@ -269,11 +269,11 @@ impl Cluster {
     /// Asks until there is a response or the time is up.
     async fn ask(&self, request: &Request, timeout: Duration) -> Reply {
         let deadline = Instant::now() + timeout;
-        let mut places: Vec<_> = self.nodes.iter().map(|(id, address)| (*id, *address)).collect();
+        let mut nodes: Vec<_> = self.nodes.iter().map(|(id, address)| (*id, *address)).collect();
         let mut reason = "no node was asked".to_string();
         while Instant::now() < deadline {
             let mut leader = None;
-            let (node, address) = places[0];
+            let (node, address) = nodes[0];
             match self.ask_one(node, address, request, deadline).await {
                 Ok(Response::NotLeader { leader: Some(known) }) => {
                     reason = format!("{} was not the leader", known.0);
@@ -286,11 +286,13 @@ impl Cluster {
                 Err(Reply::NotDone(why)) => reason = why,
                 Err(ended) => return ended,
             }
-            places.rotate_left(1);
+
+            // Ask the next node, or the leader if this node has named one.
+            nodes.rotate_left(1);
             let pause = if leader.is_some() { HINT_PAUSE } else { PAUSE };
             if let Some(leader) = leader {
-                places.retain(|(id, _)| *id != leader.0);
-                places.insert(0, leader);
+                nodes.retain(|(id, _)| *id != leader.0);
+                nodes.insert(0, leader);
             }
             tokio::time::sleep(pause).await;
         }
@@ -309,12 +311,14 @@ impl Cluster {
         let connection = tokio::time::timeout_at(deadline, connecting).await.map_err(late)?;
         let connection =
             connection.map_err(|error| Reply::NotDone(format!("{node} at {address}: {error}")))?;
-        let late = |_| unanswered(request, &format!("{node}: request timed out"));
+
+        // From here on the request may reach the node, so a timeout is no longer a sure failure.
+        let late = |_| without_response(request, &format!("{node}: request timed out"));
         let response =
             tokio::time::timeout_at(deadline, connection.call(request)).await.map_err(late)?;
         response.map_err(|error| match &error {
             CallError::NotSent(_) => Reply::NotDone(error.to_string()),
-            CallError::NoAnswer(_) => unanswered(request, &format!("{node}: {error}")),
+            CallError::NoAnswer(_) => without_response(request, &format!("{node}: {error}")),
         })
     }
 
@@ -368,7 +372,7 @@ impl Cluster {
 
 /// Classifies a request without a response. A read has no effect; anything else may have taken
 /// effect.
-fn unanswered(request: &Request, reason: &str) -> Reply {
+fn without_response(request: &Request, reason: &str) -> Reply {
     match request {
         Request::Query(_) | Request::QueryHere(_) | Request::Status => {
             Reply::NotDone(reason.into())

@@ -19,7 +19,8 @@ pub(super) fn adapt_links<E>(
     assumed: &AssumedMissing,
     load: impl Fn(&[Setting]) -> Result<Workload, E>,
 ) -> Vec<Setting> {
-    // The probe of the switch would fail for another reason, which `refuse` names.
+    // Without enough resources, the probe of the switch would fail even where the switch works.
+    // `refuse` reports the shortage.
     if resources::check_limits().is_err() {
         return settings.to_vec();
     }
@@ -37,7 +38,8 @@ pub(super) fn adapt_links<E>(
         let setting = Setting::parse(&format!("system.links={links}")).expect("it is well-formed");
         let settings = [settings, &[setting]].concat();
         let Ok(adapted) = load(&settings) else { continue };
-        // A command could reach such a server instead of a node. `loopback` checks that itself.
+        // A command could reach a server that already listens on this machine instead of a node.
+        // `loopback` checks that itself.
         if links == "proxy"
             && let Some(address) = file.shared_listener(&workload.system)
         {
@@ -58,7 +60,8 @@ pub(super) fn adapt_links<E>(
     settings.to_vec()
 }
 
-/// Many servers fail to start when they share the host's ports, and have no host names.
+/// Prints advice after a failed run whose nodes shared the host's network. Many servers fail to
+/// start when they share its ports, and have no host names.
 pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool) {
     let system = &workload.system;
     if !system.uses_host_network() {

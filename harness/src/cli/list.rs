@@ -73,6 +73,7 @@ fn workloads(arguments: &ListArguments) -> Exit {
     };
     let found = found.map_err(usage)?;
     let comment = |path: &PathBuf| {
+        // An unreadable file is still listed, without a description.
         let text = yaml::read(path, "workload").unwrap_or_default();
         (path.display().to_string(), yaml::leading_comment(&text))
     };

@@ -157,12 +157,15 @@ pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Resu
     let environment = variables.filter(|(name, _)| name == "TERM" || !is_in_image()).collect();
     let socket =
         live.send(&Request::Exec(Exec { node, words: command, directory, environment }))?;
+
+    // The command gets its standard streams through the socket. The reply is its exit code.
     let (mut streams, theirs) = Streams::open(!live.json).map_err(run_failed)?;
     theirs.into_iter().try_for_each(|it| hand_over(&socket, &it)).map_err(run_failed)?;
     let reply = std::thread::spawn(move || read_reply(&socket));
+
     let mut captured = [Vec::new(), Vec::new()];
     let mut has_ended = false;
-    let mut is_unread = false;
+    let mut is_pipe_broken = false;
     while !has_ended {
         // Output is read last, so it is complete after an exit.
         has_ended = reply.is_finished();
@@ -170,10 +173,10 @@ pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Resu
             if live.json {
                 captured[stream as usize].extend(bytes)
             } else {
-                is_unread |= stream.write(bytes).is_err()
+                is_pipe_broken |= stream.write(bytes).is_err()
             }
         });
-        if is_unread {
+        if is_pipe_broken {
             return Ok(BROKEN_PIPE);
         }
     }
@@ -211,11 +214,12 @@ pub(super) fn end_cluster(run: &Path) -> Result<(), ExitCode> {
             name_live_clusters(run);
             return Ok(());
         }
-        Err(error) => return Err(unreachable(run, &error)),
+        Err(error) => return Err(report_unreachable(run, &error)),
     };
     if let Err(Refusal::Invalid(why)) = read_reply::<()>(&stream) {
         return Err(usage(why));
     }
+    // The socket closes when the harness exits. An error ends the wait as well.
     let _ = io::copy(&mut stream, &mut io::sink());
     Ok(())
 }
@@ -229,7 +233,7 @@ impl LiveArguments {
             None => socket_of(&default_run()?),
         };
         let run = socket.ancestors().nth(2).unwrap_or(&socket);
-        send(&socket, request).map_err(|error| unreachable(run, &error))
+        send(&socket, request).map_err(|error| report_unreachable(run, &error))
     }
 }
 
@@ -240,7 +244,8 @@ fn send(socket: &Path, request: &Request) -> io::Result<UnixStream> {
     Ok(stream)
 }
 
-fn unreachable(run: &Path, error: &io::Error) -> ExitCode {
+/// Prints why the cluster of a run cannot be reached, and returns the exit code.
+fn report_unreachable(run: &Path, error: &io::Error) -> ExitCode {
     if error.kind() == ErrorKind::PermissionDenied {
         return usage(format!("only the user who started {} can control it", run.display()));
     }

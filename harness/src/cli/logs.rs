@@ -131,9 +131,9 @@ impl LogsArguments {
             (None, None) => Selection::between(0, u64::MAX),
         };
         // Times are printed to the nearest millisecond, and a line with the given time is included.
-        const ROUNDING: u64 = 500_000;
-        selection.from = self.from.map_or(selection.from, |it| it.saturating_sub(ROUNDING));
-        selection.to = self.to.map_or(selection.to, |it| it.saturating_add(ROUNDING));
+        const ROUNDING_NS: u64 = 500_000;
+        selection.from = self.from.map_or(selection.from, |it| it.saturating_sub(ROUNDING_NS));
+        selection.to = self.to.map_or(selection.to, |it| it.saturating_add(ROUNDING_NS));
         ensure!(
             selection.from <= selection.to,
             "the time to show ends before it begins: check --from and --to"
@@ -151,6 +151,7 @@ fn moment(text: &str) -> Result<Moment, String> {
     }
 }
 
+/// Parses seconds such as `15.2`, or a duration such as `1m30s`, into nanoseconds.
 fn time(text: &str) -> Result<u64, String> {
     let seconds = text.trim_end_matches(['s', ' ']).parse().ok();
     let time = seconds.and_then(|it| Duration::try_from_secs_f64(it).ok());

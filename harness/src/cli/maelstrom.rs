@@ -17,7 +17,7 @@ use super::run::{Request, RunOptions};
 use super::{Exit, diagnosed, run_failed, usage};
 
 /// The number of nodes, unless the command line says.
-const NODES: u32 = 5;
+const DEFAULT_NODES: u32 = 5;
 
 /// Arguments of a run of a program for Maelstrom.
 #[derive(Debug, Args)]
@@ -165,7 +165,7 @@ impl MaelstromArguments {
     fn draft(&self) -> anyhow::Result<MaelstromDraft> {
         let names = self.names()?;
         let named = u32::try_from(names.len()).ok().filter(|count| *count > 0);
-        let nodes = self.node_count.or(named).unwrap_or(NODES);
+        let nodes = self.node_count.or(named).unwrap_or(DEFAULT_NODES);
         let words = self.words.strip_prefix(&["test".to_string()]).unwrap_or(&self.words);
         Ok(MaelstromDraft {
             workload: self.workload,
@@ -227,12 +227,13 @@ fn program(bin: &Path) -> anyhow::Result<String> {
 fn again(arguments: impl Iterator<Item = String>, seed: u64) -> String {
     let mut words = vec!["faultline".to_string()];
     let mut arguments = arguments.peekable();
+    // The words after `--` belong to the program, and stay as they are.
     while let Some(word) = arguments.next_if(|word| word != "--") {
-        let is_other = ["--seed", "--repeat", "--test-count", "--save"]
+        let omitted_flag = ["--seed", "--repeat", "--test-count", "--save"]
             .into_iter()
             .find(|flag| word.starts_with(flag));
-        match is_other {
-            // Its value is another word.
+        match omitted_flag {
+            // Skip its value too, which is the next word.
             Some(flag) if word == flag => drop(arguments.next()),
             Some(_) => {}
             None => words.push(word),

@@ -44,7 +44,7 @@ pub(super) struct MergeArguments {
 /// the shards have found, and so that those of an earlier merge do not stay in place.
 pub(super) fn merge(arguments: &MergeArguments) -> Exit {
     let mut errors = Vec::new();
-    let known = noting(arguments.known.read(), &mut errors).unwrap_or_default();
+    let known = ok_or_record(arguments.known.read(), &mut errors).unwrap_or_default();
     if arguments.parts.iter().any(|part| is_search(part)) {
         arguments.searches(&known, errors)
     } else {
@@ -57,8 +57,11 @@ impl MergeArguments {
         let out = self.out("campaign");
         let mut archive = campaign::Archive::open(out, true)?;
         errors.extend(archive.merge(&self.parts)?);
-        errors.iter().for_each(|error| _ = usage(error));
+        for error in &errors {
+            usage(error); // Only prints it. The exit code comes from the summary.
+        }
         archive.set_errors(errors.clone())?;
+
         let results = archive.results();
         let mut summary = campaign::Summary::of(results, known, None);
         self.slow_host.apply(&mut summary);
@@ -91,9 +94,14 @@ impl MergeArguments {
         }
         let out = self.out("search");
         let mut archive = search::Archive::open(out, true).map_err(usage)?;
-        self.parts.iter().for_each(|part| _ = noting(archive.merge(part), &mut errors));
+        for part in &self.parts {
+            ok_or_record(archive.merge(part), &mut errors);
+        }
+
         let mut summary = summarize(&archive, known).map_err(run_failed)?;
-        errors.iter().for_each(|error| summary.add_error(usage(error), error));
+        for error in &errors {
+            summary.add_error(usage(error), error);
+        }
         let nights = self.compare(|| Night::of_search(out, &summary), known);
         show(summary, nights.as_ref(), out, known, self.output, self.warnings).map_err(run_failed)
     }
@@ -114,6 +122,7 @@ impl MergeArguments {
     }
 }
 
-fn noting<T>(result: anyhow::Result<T>, errors: &mut Vec<String>) -> Option<T> {
+/// Returns the value of a result, or adds its error to `errors`.
+fn ok_or_record<T>(result: anyhow::Result<T>, errors: &mut Vec<String>) -> Option<T> {
     result.map_err(|error| errors.push(format!("{error:#}"))).ok()
 }

@@ -274,7 +274,8 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Enter(arguments) => Ok(enter::enter(&arguments)),
         Command::Sleep(arguments) => sleep::sleep(&arguments),
     };
-    ProcessExitCode::from(console::exit_code(exit.unwrap_or_else(|code| code)) as u8)
+    let (Ok(code) | Err(code)) = exit;
+    ProcessExitCode::from(console::exit_code(code) as u8)
 }
 
 /// Keeps the secrets of the files on the command line out of all output, whatever the command.
@@ -317,10 +318,12 @@ fn usage_in_lines(error: String) -> ExitCode {
     ExitCode::Usage
 }
 
+/// Prints an error, and returns the exit code for bad usage.
 fn usage(error: impl std::fmt::Display) -> ExitCode {
     fail(ExitCode::Usage, &error)
 }
 
+/// Prints an error, and returns the exit code for a run that failed.
 fn run_failed(error: impl std::fmt::Display) -> ExitCode {
     fail(ExitCode::RunFailed, &error)
 }

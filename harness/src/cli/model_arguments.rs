@@ -58,7 +58,7 @@ impl ModelArguments {
         Ok(settings)
     }
 
-    /// Whether they say anything that a recorded run says itself.
+    /// Whether any argument is given whose value a run directory defines itself.
     pub(super) fn are_given(&self) -> bool {
         self.model.is_some()
             || !self.options.is_default()

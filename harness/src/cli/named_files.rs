@@ -90,7 +90,8 @@ impl<'a> NamedFiles<'a> {
         }
     }
 
-    /// Checks the workloads that a path or a pattern means, with settings that stand elsewhere.
+    /// Checks the workloads that a path or a pattern matches. Errors in a workload are reported at
+    /// `at`, and errors in the settings at `set`.
     fn workloads(&mut self, at: At<'_>, named: &PathBuf, set: At<'_>, settings: &[String]) {
         let files = match load::find(std::slice::from_ref(named), &[FileKind::Workload]) {
             Ok(files) => files,

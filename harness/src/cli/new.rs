@@ -60,7 +60,7 @@ pub(super) struct NewArguments {
     faults: Option<Vec<String>>,
 }
 
-const FAULTS: [&str; 3] = ["partition", "kill", "pause"];
+const DEFAULT_FAULTS: [&str; 3] = ["partition", "kill", "pause"];
 
 pub(super) fn new(arguments: &NewArguments) -> Exit {
     let file = arguments.file.as_deref().unwrap_or_else(|| Path::new("system.yaml"));
@@ -85,14 +85,17 @@ fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
     let directory = file.parent().unwrap_or(file);
     let mut converted = faultline_compose::convert(compose, file, Purpose::Edit).map_err(usage)?;
     let workload = directory.join("faults.yaml");
-    if converted.workload.take_if(|_| workload.exists()).is_some() {
+    if converted.workload.is_some() && workload.exists() {
+        converted.workload = None;
         err!("{} was kept; the test templates need `kind: commands`", workload.display());
     }
     write(file, &converted.text)?;
     if let Some(text) = &converted.workload {
+        // Write both files or neither.
         write(&workload, text).inspect_err(|_| drop(std::fs::remove_file(file)))?;
     }
     converted.warnings.iter().for_each(|warning| err!("{}", sanitize::line(warning)));
+
     let workload = quoted(&workload);
     let todos = converted.todos as u64;
     let name = quoted(Path::new(file.file_name().unwrap_or_default()));
@@ -123,11 +126,11 @@ fn write(file: &Path, text: &str) -> Result<(), ExitCode> {
 
 /// Fills in what the arguments leave open.
 fn draft(arguments: &NewArguments, workload: &Path) -> Result<Draft, dialoguer::Error> {
-    let asks = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    let is_interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
     let NewArguments { system, nodes, kind, rate, duration: length, faults, .. } = arguments;
     let name = |given: &Option<String>, question, group: Group, default: &str| match given {
         Some(name) => Ok(name.clone()),
-        None if asks => choose(question, group, default),
+        None if is_interactive => choose(question, group, default),
         None => Ok(default.to_string()),
     };
     let system = name(system, "System", Group::Systems, "raft")?;
@@ -136,25 +139,32 @@ fn draft(arguments: &NewArguments, workload: &Path) -> Result<Draft, dialoguer::
         None if file.as_ref().is_some_and(|it| it.has_fixed_roles() || !it.nodes.is_empty()) => {
             None
         }
-        _ => Some(nodes.map_or_else(|| ask(asks, "Nodes", 5), Ok)?),
+        None => Some(ask(is_interactive, "Nodes", 5)?),
+        Some(nodes) => Some(*nodes),
     };
     let kind = name(kind, "Kind of object", Group::Objects, default_kind(file.as_ref()))?;
-    let rate = rate.clone().map_or_else(
-        || ask(asks, "Operations per second", 200).map(|rate| format!("{rate}/s")),
-        Ok,
-    )?;
-    let seconds =
-        || ask(asks, "Duration in seconds", 30).map(|seconds| Duration::from_secs(seconds.into()));
-    let duration = length.map_or_else(seconds, Ok)?;
+    let rate = match rate {
+        Some(rate) => rate.clone(),
+        None => {
+            let rate = ask(is_interactive, "Operations per second", 200)?;
+            format!("{rate}/s")
+        }
+    };
+    let duration = match length {
+        Some(length) => *length,
+        None => Duration::from_secs(ask(is_interactive, "Duration in seconds", 30)?.into()),
+    };
     let faults = match faults {
         Some(faults) => faults.clone(),
-        None if asks => choose_faults()?,
-        None => FAULTS.map(String::from).into(),
+        None if is_interactive => choose_faults()?,
+        None => DEFAULT_FAULTS.map(String::from).into(),
     };
     let faults = faults.iter().filter(|name| *name != "none").map(|name| example(name)).collect();
     let mut draft =
         Draft { system, nodes, kind, rate, duration, faults, mix: None, has_commands: false };
-    file.iter().for_each(|file| draft.fit_to(file));
+    if let Some(file) = &file {
+        draft.fit_to(file);
+    }
     Ok(draft)
 }
 
@@ -163,11 +173,12 @@ fn default_kind(file: Option<&SystemFile>) -> &'static str {
     let kinds = file.into_iter().flat_map(|file| file.clients.keys());
     let names = kinds.filter(|kind| !kind.is_custom()).map(|kind| kind.name());
     let names = names.chain(file.filter(|file| file.has_commands()).map(|_| "commands"));
+    // `false` sorts first, so this is `register` if it is offered, and else the first name.
     names.min_by_key(|name| *name != "register").unwrap_or("register")
 }
 
-fn ask(asks: bool, question: &str, default: u32) -> Result<u32, dialoguer::Error> {
-    if !asks {
+fn ask(is_interactive: bool, question: &str, default: u32) -> Result<u32, dialoguer::Error> {
+    if !is_interactive {
         return Ok(default);
     }
     Input::new().with_prompt(question).default(default).interact_text()
@@ -182,7 +193,7 @@ fn choose(question: &str, group: Group, default: &str) -> Result<String, dialogu
 
 fn choose_faults() -> Result<Vec<String>, dialoguer::Error> {
     let names: Vec<_> = Group::Faults.entries().into_iter().map(|entry| entry.name).collect();
-    let usual = names.iter().map(|name| (name, FAULTS.contains(&name.as_str())));
+    let usual = names.iter().map(|name| (name, DEFAULT_FAULTS.contains(&name.as_str())));
     let question = "Faults (space selects, enter confirms)";
     let chosen = MultiSelect::new().with_prompt(question).items_checked(usual).interact()?;
     Ok(chosen.into_iter().map(|index| names[index].clone()).collect())

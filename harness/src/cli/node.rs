@@ -165,6 +165,7 @@ fn serve(arguments: ServeArguments) -> Exit {
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .init();
+
     let id = arguments.id;
     let nodes = arguments.peers;
     let advertise = if arguments.advertise.is_empty() { &nodes } else { &arguments.advertise };
@@ -190,6 +191,7 @@ fn serve(arguments: ServeArguments) -> Exit {
         repair: matches!(arguments.on_corruption, OnCorruption::Repair),
         plant: arguments.plant,
     };
+
     let ready = |address: SocketAddr| {
         out!("{}", serde_json::json!({ "ready": { "id": id, "addr": address } }));
     };

@@ -12,7 +12,7 @@ use faultline_search::campaign::is_campaign;
 use faultline_search::search::is_search;
 use faultline_spec::workload::Workload;
 
-/// A failed run for each such workload. The reasons have been printed.
+/// A failed run for each workload that cannot start. The reasons have been printed.
 pub(super) struct Refused(pub(super) Vec<RunRecord>);
 
 impl Refused {
@@ -29,6 +29,7 @@ impl Refused {
         Self(vec![RunRecord { shortage: Some(shortage.resource()), ..run }])
     }
 
+    /// Returns the record of a run that failed before it started. Prints nothing.
     pub(super) fn run(file: &Path, workload: &Workload, reason: &str) -> RunRecord {
         RunRecord {
             workload: workload.name.clone(),

@@ -94,7 +94,7 @@ async fn replay_all(
     let interrupt = interrupt_on_signals();
     let StoredRun { info, workload, run_verdict, .. } = stored_run;
     let mut code = ExitCode::Valid;
-    let mut same = 0;
+    let mut reproduced = 0;
     let mut others = 0;
     let mut done = 0;
     for time in 1..=arguments.times {
@@ -114,7 +114,7 @@ async fn replay_all(
         done += 1;
         if let Outcome::Checked { directory, run_verdict: now, .. } = &run.outcome {
             let is_other = matches!(run.reproduction, Some(Reproduction::Other(_)));
-            same += u64::from(is_reproduced(run_verdict, now));
+            reproduced += u64::from(is_reproduced(run_verdict, now));
             others += u64::from(is_other);
             if arguments.output.is_verbose() {
                 print_unmatched(directory);
@@ -122,13 +122,13 @@ async fn replay_all(
         }
     }
 
-    let found = sanitize::line(&named(run_verdict)).to_string();
-    let summary = json!({ "came_back": same, "other_violations": others, "runs": done, "recorded": run_verdict.verdict });
+    let found = sanitize::line(&describe_verdict(run_verdict)).to_string();
+    let summary = json!({ "came_back": reproduced, "other_violations": others, "runs": done, "recorded": run_verdict.verdict });
     let was_printed = arguments.output.json(&summary);
     if !was_printed {
         let others =
             if others > 0 { format!("; {others} had another fingerprint") } else { String::new() };
-        out!("replay: {found} reproduced in {same} of {done} runs{others}");
+        out!("replay: {found} reproduced in {reproduced} of {done} runs{others}");
     }
     code
 }
@@ -184,7 +184,7 @@ fn is_reproduced(then: &RunVerdict, now: &RunVerdict) -> bool {
 }
 
 /// Formats a verdict as `a violation (linearizable)`.
-fn named(run_verdict: &RunVerdict) -> String {
+fn describe_verdict(run_verdict: &RunVerdict) -> String {
     let name = match run_verdict.verdict {
         Verdict::Valid => "valid",
         Verdict::Unknown => "an unknown verdict",
@@ -232,6 +232,6 @@ mod tests {
             &broken("linearizable"),
             &run_verdict(&[("other", Verdict::Valid)])
         ));
-        assert_eq!(named(&broken("linearizable")), "a violation (linearizable)");
+        assert_eq!(describe_verdict(&broken("linearizable")), "a violation (linearizable)");
     }
 }

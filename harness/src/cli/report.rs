@@ -75,7 +75,7 @@ fn campaign(arguments: &ReportArguments) -> Exit {
     Ok(ExitCode::Valid)
 }
 
-/// Returns the verdict of a run as it was, and checks a history file.
+/// Returns the stored verdict of a run directory, or checks a history file to get one.
 fn run_verdict(arguments: &ReportArguments) -> Result<RunVerdict, String> {
     let ReportArguments { path, out, junit, checking, .. } = arguments;
     if let Some(reason) = checking.contradiction(path) {
@@ -115,14 +115,14 @@ fn write(arguments: &ReportArguments, run_verdict: &RunVerdict) -> anyhow::Resul
         report::write(path, &RunInfo::read(path)?, run_verdict)?;
         return Ok(path.join("report.html"));
     }
-    let file = out.clone().unwrap_or_else(|| beside(path));
+    let file = out.clone().unwrap_or_else(|| default_page(path));
     let options = arguments.checking.fields.read_options(arguments.input_limits.limits());
     report::write_page(path, run_verdict, &options.map_err(anyhow::Error::msg)?, &file)?;
     Ok(file)
 }
 
 /// Returns the page of a history file: `history.jsonl.gz` has `history.jsonl.gz.html`.
-fn beside(history: &Path) -> PathBuf {
+fn default_page(history: &Path) -> PathBuf {
     let mut name = history.as_os_str().to_owned();
     name.push(".html");
     name.into()

@@ -187,7 +187,7 @@ pub(super) fn own_namespaces<'a>(
     if local.is_empty() {
         return Ok(());
     }
-    // Registries cannot be reached from the network namespace.
+    // Fetch the images first, because registries cannot be reached from the network namespace.
     for (file, workload) in &local {
         resources::check_limits().map_err(|it| Refused::for_lack(file, workload, &it))?;
         load::images(workload)
@@ -444,6 +444,7 @@ impl RunOptions {
                 if run.shortage.is_some() {
                     interrupt.cancel();
                 }
+                // The cluster is held even if the reports could not be written.
                 let pushed = invocation.push(run);
                 if let Some(held) = held {
                     hold(held, &interrupt).await;
@@ -489,6 +490,7 @@ impl RunOptions {
         }
     }
 
+    /// Returns the number of runs of all workloads.
     fn planned(&self, request: &Request<'_>) -> u64 {
         request
             .workloads
@@ -550,16 +552,16 @@ pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
 
 fn explain_failure(error: &anyhow::Error, command: &str) {
     err!("faultline: {}", sanitize::line(&format!("{error:#}")));
-    let unready = error.chain().find_map(|cause| cause.downcast_ref::<StartError>());
-    if let Some(unready) = unready {
-        err!("{}", unready.explanation());
+    let start_error = error.chain().find_map(|cause| cause.downcast_ref::<StartError>());
+    if let Some(start_error) = start_error {
+        err!("{}", start_error.explanation());
     }
-    if let Some(log) = error.chain().find_map(|it| it.downcast_ref::<SetupFailure>()?.explanation())
-    {
+    let setup_log = error.chain().find_map(|it| it.downcast_ref::<SetupFailure>()?.explanation());
+    if let Some(log) = setup_log {
         err!("{log}");
     }
     err!("faultline: the run failed; again with: {}", sanitize::line(&command));
-    let is_of_node = unready.is_some() && !error.is::<Shortage>();
+    let is_of_node = start_error.is_some() && !error.is::<Shortage>();
     let culprit = if is_of_node { "a node did not start" } else { "the run failed" };
     err!("verdict      none: {culprit}, and nothing was checked");
 }

@@ -92,6 +92,9 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
         arguments.search(settings, BTreeMap::new())?.subject.plain_workload()
     };
     let wrong = |error| usage_in_lines(format!("{error:#}"));
+
+    // The plain workload shows which links and faults this machine offers. The search is then
+    // loaded again with those.
     let mut plain = load(&arguments.settings).map_err(wrong)?;
     let settings = adapt_links(&mut plain, &arguments.settings, &arguments.assumed, load);
     let unavailable = unavailable_faults(
@@ -136,7 +139,7 @@ impl SearchArguments {
         mut archive: Archive,
         jobs: Option<usize>,
     ) -> anyhow::Result<ExitCode> {
-        // A search that is killed leaves no older report in place.
+        // Replace any older report now, so that it does not remain if the search is killed.
         let summary = &Summary::of(&archive, &search.known);
         write_search(archive.directory(), &Compared { summary, earlier: None })?;
         let interrupt = interrupt_in_background()?;
@@ -144,11 +147,14 @@ impl SearchArguments {
             Some(jobs) => Runner::new(Some(jobs), interrupt.clone()),
             None => Runner::fitting_host(interrupt.clone()),
         };
+
         // What was found before an error is still reported.
         let error = search.run(&mut archive, runner).err().map(|error| format!("{error:#}"));
         let error = error.map(|error| (run_failed(&error), error));
         let mut summary = summarize(&archive, &search.known)?;
-        error.iter().for_each(|(code, error)| summary.add_error(*code, error));
+        if let Some((code, error)) = &error {
+            summary.add_error(*code, error);
+        }
         let code =
             show(summary, None, archive.directory(), &search.known, self.output, self.warnings)?;
         if interrupt.is_cancelled() {
@@ -218,7 +224,8 @@ fn explain_failed_start(directory: &Path, summary: &Summary) {
     }
 }
 
-/// Its run may have passed, and then has no report yet.
+/// Writes the report of a suspicion's run, which has none yet if it passed. Also stores the command
+/// that repeats the run in `suspicion`.
 fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()> {
     let run = suspicion.run.as_ref().map(|run| archive.directory().join(run));
     let Some(run) = run.filter(|run| run.is_dir()) else { return Ok(()) };
@@ -233,6 +240,8 @@ fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()
     report::write(&run, &info, &verdict)
 }
 
+/// Writes the workload and the bundle of a finding. Stores their paths and the command that runs
+/// the workload in `finding`.
 fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyhow::Result<()> {
     let directory = archive.directory();
     let file = Path::new(FINDINGS).join(format!("finding-{number}.yaml"));

@@ -106,6 +106,7 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
         Ok(failure) => failure,
         Err(error) => return Ok(usage(error)),
     };
+
     std::fs::create_dir_all(&arguments.out)
         .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
     let place = directory_for_runs(&arguments.out)?;
@@ -165,7 +166,8 @@ fn finish(
     );
     output_file::write_text(file, &text)
         .with_context(|| format!("cannot write {}", file.display()))?;
-    let directory = found.example.as_ref().and_then(|example| example.result.as_ref());
+
+    let example = found.example.as_ref().and_then(|example| example.result.as_ref());
     let result = json!({
         "workload": file,
         "command": again,
@@ -174,14 +176,14 @@ fn finish(
         "after": after.to_string(),
         "came_back": found.rate.hits,
         "runs": found.rate.runs,
-        "recording": directory.map(|result| &result.directory),
+        "recording": example.map(|result| &result.directory),
         "tried": journal.attempts(),
     });
     if !arguments.output.json(&result) {
-        if let (true, Some(result)) = (arguments.output.is_verbose(), directory) {
-            arguments.output.report(None, Some(&result.directory), &result.run_verdict);
-        }
         if arguments.output.is_verbose() {
+            if let Some(result) = example {
+                arguments.output.report(None, Some(&result.directory), &result.run_verdict);
+            }
             out!("shrink: {}", journal.summary());
         }
         out!("shrink: {before}\n     -> {after}");

@@ -241,7 +241,8 @@ impl Summary<'_> {
         self.invalid += u64::from(code == ExitCode::Violation);
         self.unknown += u64::from(code == ExitCode::Undecided);
         for check in run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
-            self.violated.entry(check.name.clone()).or_insert((0, seed)).0 += 1;
+            let (count, _first_seed) = self.violated.entry(check.name.clone()).or_insert((0, seed));
+            *count += 1;
         }
         self.virtual_time += simulated.virtual_time;
         self.recording += simulated.recording;

@@ -19,10 +19,10 @@ use faultline_systems::system_file::{Omissions, sealed};
 
 use super::check::LimitArguments;
 
-/// What a run directory may name, which can come from anybody.
+/// How far a run directory is trusted. It can come from anybody, and may name programs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// No system file.
+    /// A run with a system file is refused.
     Nothing,
     /// A system file, of which only the copy in the run directory is read. Nothing of it is
     /// started.
@@ -145,6 +145,7 @@ impl StoredRun {
     }
 }
 
+/// Whether a path is relative and has no `..`.
 fn is_below(path: &Path) -> bool {
     path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
@@ -164,6 +165,7 @@ fn workload(
     if info.directory.is_some() && trust == Trust::Nothing {
         return Err(wrong("run.json", refusal));
     }
+
     let copies = dir.join(COPIES);
     let directory = match trust {
         Trust::Copies => &copies,
@@ -183,6 +185,7 @@ fn workload(
     if !workload.system.is_reference() && trust == Trust::Nothing {
         return Err(wrong("workload.yaml", refusal));
     }
+
     workload.name.clone_from(&info.workload);
     if let Some(problem) = load::problem_with_name(&workload) {
         return Err(wrong("run.json", &problem));

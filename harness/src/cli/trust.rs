@@ -37,7 +37,7 @@ pub(super) fn ask_before_faults<'a>(
     }
     err!("faultline: these commands inject faults into nodes that Faultline did not start:");
     lines.iter().for_each(|line| err!("  {}", sanitize::line(line)));
-    if trust || is_agreed("Run them?") {
+    if trust || confirm("Run them?") {
         Ok(())
     } else {
         let reason = "nothing was started: add --trust to allow faults on this cluster";
@@ -70,7 +70,7 @@ pub(super) fn execute(repairs: &[OpenRepair], trust: bool) -> bool {
         let line = format!("{}: `{}`", repair.fault, repair.command);
         err!("  {}", sanitize::line(&line));
     }
-    if !trust && !is_agreed("Run them?") {
+    if !trust && !confirm("Run them?") {
         err!(
             "faultline: none was run: commands from a file need confirmation. If you trust them, \
              add --trust"
@@ -91,12 +91,13 @@ pub(super) fn execute(repairs: &[OpenRepair], trust: bool) -> bool {
 }
 
 /// Asks a question, if a user is there to answer.
-fn is_agreed(question: &str) -> bool {
+fn confirm(question: &str) -> bool {
     if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return false;
     }
     err!("{question} [y/N]");
     let mut response = String::new();
+    // A failed read leaves the response empty, which means no.
     let _ = std::io::stdin().lock().read_line(&mut response);
     ["y", "yes"].contains(&response.trim().to_lowercase().as_str())
 }

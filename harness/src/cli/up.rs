@@ -60,6 +60,7 @@ pub(super) fn up(arguments: &UpArguments) -> Exit {
     if arguments.detached.is_some() {
         return run_detached(arguments, owner);
     }
+
     let mut harness = Harness::start(pid).map_err(run_failed)?;
     let run = harness.await_cluster()?;
     let status = status_of(&run)?;
@@ -80,7 +81,7 @@ fn run_detached(arguments: &UpArguments, owner: ProcessIdentity) -> Exit {
     let again =
         |_: &Path, _: &Workload, seed| format!("faultline up {}", cluster.again(&options, seed));
     let request = cluster.request(workload, &again)?;
-    // There may be no other thread before this.
+    // This enters namespaces, which needs a single thread. So it comes before `serve`.
     options.prepare(&request)?;
     detached::serve(owner, run).map_err(run_failed)?;
     runtime()?.block_on(options.run_all(&request))

@@ -64,13 +64,17 @@ pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
     let history = History::read_as(&path, &options).map_err(usage)?;
     let file = Fingerprint::of(&path)
         .map_err(|error| usage(format!("cannot read {}: {error}", path.display())))?;
+
     // The certificate names a model that exists.
-    if let Ok(Err(reason)) = certificate.model.parse().map(|model| fits(&history, model)) {
+    if let Ok(model) = certificate.model.parse()
+        && let Err(reason) = fits(&history, model)
+    {
         return Err(usage(format!("{}: {reason}", path.display())));
     }
     let object =
         certificate.object.as_ref().map(|text| ObjectFile::parse(&arguments.certificate, text));
     let object = object.transpose().map_err(usage)?.map(|object| Arc::new(object).for_checker());
+
     let limits = arguments.limits(&history);
     Ok(match certificate.verify_in_detail(&history, &file, object.as_ref(), limits) {
         Ok(accepted) => {

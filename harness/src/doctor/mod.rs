@@ -51,7 +51,7 @@ pub(crate) struct ProbeSettings<'a> {
 /// What it takes to see what nodes write and sync.
 const FOLLOWED_DISKS: &[Capability] = &[Capability::LossyDisk, Capability::FileCalls];
 
-/// A test asks twice, and each probe adds to the start of its cluster.
+/// The cached probe of file calls. A test needs it twice, and each probe delays its cluster.
 static FILE_CALLS: LazyLock<Result<String, String>> =
     LazyLock::new(faultline_os::disk::try_file_calls);
 
@@ -158,6 +158,7 @@ pub(crate) fn refusal(
         if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
     };
 
+    // Report one problem of the workload as a whole, the most basic one, and one for each fault.
     let of_system = if workload.needs_switch() {
         problem("a system in network namespaces", &[Capability::Switch]).map(|why| {
             why + "; for what runs without it, see docs/faults.md#without-network-namespaces"

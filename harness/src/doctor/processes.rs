@@ -82,14 +82,15 @@ impl Drop for Sleeper {
     }
 }
 
+/// Polls a condition for a few seconds. Returns whether it came to hold.
 fn wait_for(mut holds: impl FnMut() -> bool) -> bool {
-    (0..POLLS).any(|_| {
-        let now = holds();
-        if !now {
-            std::thread::sleep(POLL);
+    for _ in 0..POLLS {
+        if holds() {
+            return true;
         }
-        now
-    })
+        std::thread::sleep(POLL);
+    }
+    false
 }
 
 fn description(error: io::Error) -> String {
@@ -102,10 +103,11 @@ pub(super) fn signals() -> Result<String, String> {
         let mut sleeper = Sleeper::start()?;
         sleeper.signal(signal)?;
         let mut status = None;
-        if !wait_for(|| {
+        let has_ended = wait_for(|| {
             status = sleeper.process.try_wait().ok().flatten();
             status.is_some()
-        }) {
+        });
+        if !has_ended {
             return Err(format!("a process survived signal {}", signal.as_raw()));
         }
         if status.and_then(|status| status.signal()) != Some(signal.as_raw()) {
@@ -192,6 +194,8 @@ pub(super) fn clocks() -> Result<String, String> {
         io::Result::Ok(seen)
     };
     let seen = attempt().map_err(description)?;
+
+    // Each clock was measured twice: after the jump, and after it was set back.
     let shown =
         |measured: &Measured, wanted: i64| (measured.offset_ns - wanted).abs() <= measured.error_ns;
     let obeys = |pair: &[Measured]| shown(&pair[0], CLOCK_JUMP_NS) && shown(&pair[1], 0);

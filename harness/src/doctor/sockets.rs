@@ -18,9 +18,9 @@ const DATAGRAM_BYTES: usize = 1_200;
 /// How often to look for another port if one was taken meanwhile.
 const BIND_TRIES: u32 = 20;
 /// Sockets for each pair of nodes: two of the packet relay, two of the message relay.
-const SOCKETS_A_LINK: usize = 4;
+const SOCKETS_PER_LINK: usize = 4;
 /// Other files and sockets of a run.
-const OTHERS: usize = 64;
+const OTHER_DESCRIPTORS: usize = 64;
 
 /// A socket with the same options as those of the relays.
 struct Port {
@@ -52,7 +52,7 @@ impl Port {
         self.state.try_send((&self.socket).into(), &transmit)
     }
 
-    /// Receives `count` datagrams, and returns the length and ECN mark of each batch.
+    /// Receives `wanted` datagrams. Returns the metadata and the number of datagrams of each batch.
     fn receive(&self, wanted: usize) -> io::Result<Vec<(RecvMeta, usize)>> {
         let deadline = Instant::now() + ARRIVAL_LIMIT;
         let mut batches = Vec::new();
@@ -87,14 +87,14 @@ impl Port {
 
 /// Checks that a datagram arrives.
 pub(super) fn udp() -> Result<String, String> {
-    marked(None)?;
+    send_marked(None)?;
     Ok("a datagram arrived".into())
 }
 
 /// Checks that datagrams keep their ECN marks.
 pub(super) fn ecn() -> Result<String, String> {
     for mark in [EcnCodepoint::Ect0, EcnCodepoint::Ce] {
-        let seen = marked(Some(mark))?;
+        let seen = send_marked(Some(mark))?;
         if seen != Some(mark) {
             return Err(format!("a datagram that was marked {mark:?} arrived with {seen:?}"));
         }
@@ -103,7 +103,7 @@ pub(super) fn ecn() -> Result<String, String> {
 }
 
 /// Sends a datagram with an ECN mark, and returns the mark that arrives.
-fn marked(mark: Option<EcnCodepoint>) -> Result<Option<EcnCodepoint>, String> {
+fn send_marked(mark: Option<EcnCodepoint>) -> Result<Option<EcnCodepoint>, String> {
     let attempt = || {
         let from = Port::open()?;
         let to = Port::open()?;
@@ -183,8 +183,8 @@ pub(super) fn batches() -> Result<String, String> {
 
 /// Checks that all sockets of a run can be open at once.
 pub(super) fn descriptors(nodes: u32) -> Result<String, String> {
-    let wanted = SOCKETS_A_LINK * (nodes as usize).pow(2) + OTHERS;
-    // To try it would leave no descriptor for other threads.
+    let wanted = SOCKETS_PER_LINK * (nodes as usize).pow(2) + OTHER_DESCRIPTORS;
+    // Check the limit first. Running into it would leave no descriptor for other threads.
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     if let Some(limit) = limit.filter(|limit| *limit < wanted as u64) {
         return Err(format!(

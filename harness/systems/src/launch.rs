@@ -74,7 +74,7 @@ impl Program {
         self.with_surroundings(guarded_as(user, Path::new(&path), arguments))
     }
 
-    /// The same in a session of its own, as after a login.
+    /// Returns the command that starts it in a session of its own, as after a login.
     pub fn session_command(&self) -> Command {
         let (user, path, arguments) = self.invocation();
         self.with_surroundings(guarded_session(user, Path::new(&path), arguments))
@@ -97,6 +97,8 @@ impl Program {
         Placement { network, memory: memory.map(|memory| (memory.clone(), place)) }
     }
 
+    /// Returns the user, the executable and the arguments. For a container and for intercepted file
+    /// operations, helper commands of this binary wrap the program.
     fn invocation(&self) -> Invocation {
         let mut path = self.path.as_path();
         let mut arguments = self.arguments.clone();

@@ -72,6 +72,7 @@ impl Draft {
         // The reference node keeps its default limit.
         let progress = if system == "raft" { "5s" } else { "10s" };
         let key = if is_file(system) { "file" } else { "kind" };
+
         if kind == "commands" {
             let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n  \
                 drivers_may_fail: during-incidents   # so check the data in `eventually`\n";
@@ -82,6 +83,7 @@ impl Draft {
                  workload:\n  kind: commands\n{drivers}duration: {duration}\n{faults}"
             );
         }
+
         let object = if is_file(kind) {
             format!("object: {kind}     # docs/objects.md")
         } else {
@@ -110,7 +112,7 @@ system:
         )
     }
 
-    /// Lets clients see bugs in objects that are read.
+    /// Returns the lines of `clients` that help reads detect bugs, for the kinds that have reads.
     fn reads(&self) -> String {
         let is_read = ["register", "counter", "set", "set-full"].contains(&self.kind.as_str());
         let near = match self.system.as_str() {

@@ -15,14 +15,15 @@ const LIN_KV_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// How many operations write to each key of transactions, roughly. Lists grow longer than this
 /// slowly, and every read of a list sends it whole.
 const OPERATIONS_BY_KEY: f64 = 50.0;
-/// The same for logs, which must grow long enough for polls to need several pages.
+/// How many operations write to each log, roughly. Logs must grow long enough for polls to need
+/// several pages.
 const OPERATIONS_BY_LOG: f64 = 500.0;
 /// The least and the most keys, unless the command line says.
 const KEYS_MIN: f64 = 8.0;
 const KEYS_MAX: f64 = 1_000.0;
-/// With a limit on the writes of a key: the keys in use at a time, unless the command line says,
-/// and the most that a workload can have.
+/// With a limit on the writes per key: the default number of keys in use at a time.
 const ACTIVE_KEYS: u32 = 4;
+/// With a limit on the writes per key: the maximum number of keys in a workload.
 const ROTATED_KEYS_MAX: f64 = 100_000.0;
 /// How long a fault lasts, unless the command line says, in seconds.
 const NEMESIS_SECONDS_MAX: f64 = 10.0;
@@ -195,8 +196,8 @@ impl MaelstromDraft {
         self.keys.unwrap_or(keys)
     }
 
-    /// Returns enough keys for a run in which each is replaced after so many writes. Half of all
-    /// steps write, and twice as many have room.
+    /// Returns enough keys for a run in which each is replaced after `writes_per_key` writes. About
+    /// half of all steps write. The estimate counts every step, which leaves a margin of two.
     fn rotated_keys(&self, writes_per_key: u32) -> Fields {
         let steps = match self.workload {
             MaelstromWorkload::Kafka => 1.0,

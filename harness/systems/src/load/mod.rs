@@ -73,7 +73,7 @@ fn missing(path: &Path) -> Diagnostic {
     Diagnostic { place: None, message }
 }
 
-/// Loads the workload of a run. Relative paths begin in `directory`, where the workload was. `system`
+/// Loads the workload of a run. Relative paths begin in `dir`, where the workload was. `system`
 /// is the copy of the system file that the run made. The workload gets the generator and the images
 /// that the run had.
 pub fn load_recorded(
@@ -103,7 +103,8 @@ pub fn load_recorded(
     let workload = parse_all(source.clone(), None)?;
     let Some(suite) = workload.workload.suite() else { return Ok(workload) };
 
-    // So does the place of the commands: the copies of the run, if the originals are gone.
+    // The directory of the commands becomes a setting too. If the originals are gone, it is that of
+    // the run's copies.
     let has_originals = suite.directory().is_dir();
     let copies = if has_originals { None } else { path.with_file_name(COPIES).canonicalize().ok() };
     let directory = json!(copies.as_deref().unwrap_or_else(|| suite.directory()).to_string_lossy());
@@ -116,7 +117,8 @@ pub fn check_text(path: &Path, text: &str) -> Result<Workload, Diagnostics> {
     parse_all(Source::new(path, text, path.parent().unwrap_or_else(|| Path::new(""))), None)
 }
 
-/// The same with values that the command line sets. Relative paths begin in the current directory.
+/// Parses the text of a workload that has no file, with values that the command line sets. Relative
+/// paths begin in the current directory.
 pub fn from_text(name: &Path, text: &str, settings: &[Setting]) -> Result<Workload, Diagnostics> {
     let source = Source { settings: settings.to_vec(), ..Source::new(name, text, Path::new("")) };
     parse_all(source, None)
@@ -210,7 +212,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     }
 
     // Read the files that the workload names.
-    workload.system.facts = describe(&workload.system, directory, system.as_deref())?;
+    workload.system.facts = read_system_file(&workload.system, directory, system.as_deref())?;
     if let Some(file) = SystemFile::of(&workload.system) {
         let known = secrets::declared();
         secrets::publish(&file.text);
@@ -218,7 +220,8 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         if !is_recorded {
             file.declare_secrets(&workload.system);
         }
-        // The secrets decide which values of the workload become references.
+        // The secrets decide which values of the workload become references. So parse it again if
+        // the system file has declared new ones.
         if secrets::declared() != known {
             return parse(source, seed);
         }
@@ -275,7 +278,7 @@ fn name_of(path: &Path) -> String {
 }
 
 /// Reads the system file. None for the reference node.
-fn describe(
+fn read_system_file(
     system: &SystemSection,
     directory: &Path,
     copy: Option<&Path>,

@@ -1,7 +1,8 @@
 //! How the messages of Maelstrom's workloads differ from those that adapters know
 //! (`system_file/clients/bodies.rs`).
 //!
-//! Keys are numbers, in logs as texts, and what exists once has none.
+//! The key `k3` is the number 3, or the text `"3"` for a log. A workload with a single object has
+//! no key.
 
 use checker::history::EventType;
 use faultline_base::sanitize::shortened;
@@ -12,6 +13,9 @@ use serde_json::{Map, Value, json};
 use super::schema::{self, Type};
 use crate::Outcome;
 use crate::system_file::clients::bodies;
+
+/// Maelstrom's error code for a key that does not exist.
+const KEY_DOES_NOT_EXIST: i32 = 20;
 
 /// The workload of Maelstrom whose messages a kind uses.
 #[derive(Clone, Copy, PartialEq)]
@@ -159,10 +163,12 @@ impl Bodies {
         }
     }
 
-    /// Classifies an error. Only of a register does code 20, "key does not exist", reveal the
-    /// state.
+    /// Classifies an error. A missing key is a valid result only for registers and for the messages
+    /// of adapters. Elsewhere the operation has failed.
     fn error(self, operation: &Operation, response: &Value) -> Outcome {
-        if response["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
+        if response["code"] == KEY_DOES_NOT_EXIST
+            && !matches!(self.api(), Api::LinKv | Api::Adapter)
+        {
             let text = shortened(response["text"].as_str().unwrap_or_default(), 200);
             return Outcome::error(EventType::Fail, operation, format!("error 20: {text}"));
         }
@@ -176,8 +182,12 @@ impl Bodies {
             let request = self.request(operation);
             return schema::check(request["type"].as_str().unwrap_or_default(), result, response);
         }
-        let missing = result.filter(|(field, _)| response.get(field).is_none());
-        missing.map_or(Ok(()), |(field, _)| Err(format!("it has no field `{field}`")))
+        match result {
+            Some((field, _)) if response.get(field).is_none() => {
+                Err(format!("it has no field `{field}`"))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the field of a response with what the operation returns.
@@ -227,7 +237,7 @@ fn steps(body: &mut Value) -> impl Iterator<Item = &mut Value> {
     steps.into_iter().flatten().filter(|step| step.is_array())
 }
 
-/// Gives other names to what a field has, if that is an object.
+/// Renames the keys of the object in `field`. Does nothing if that is no object.
 fn rename(body: &mut Value, field: &str, name: impl Fn(&str) -> String) {
     if let Some(Value::Object(fields)) = body.get_mut(field) {
         let renamed = std::mem::take(fields).into_iter().map(|(key, value)| (name(&key), value));

@@ -10,7 +10,7 @@ use super::names::STARTER;
 /// Identifies a request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CallId {
-    /// Whose counter gave the `msg_id`.
+    /// The owner of the counter that gave the `msg_id`: the client, or the node for its start.
     counter: String,
     pub(super) msg_id: u64,
 }
@@ -62,6 +62,7 @@ impl Calls {
     /// Completes a request. A late response is ignored.
     pub(super) fn complete(&mut self, id: &CallId, body: &Map<String, Value>) {
         if let Some(call) = self.open.remove(id) {
+            // The client may have stopped waiting.
             let _ = call.response.send(body.clone());
         }
     }
@@ -73,7 +74,7 @@ impl Calls {
         }
     }
 
-    /// Whether such a message arrived while this request was open.
+    /// Whether a message without `in_reply_to` arrived while this request was open.
     pub(super) fn saw_stray(&self, id: &CallId) -> bool {
         self.open.get(id).is_some_and(|call| call.saw_stray)
     }

@@ -42,9 +42,9 @@ struct State {
     kinds: MessageKinds,
     services: Services,
     inboxes: Inboxes,
-    /// Those that clients may use. The others still learn who they are.
+    /// The nodes that have finished their start, so that clients may use them.
     ready: BTreeSet<String>,
-    /// Those that take no requests of other nodes yet.
+    /// The nodes that take no requests from other nodes yet.
     secluded: BTreeSet<String>,
     calls: Calls,
 }
@@ -171,7 +171,7 @@ impl MaelstromLinks {
         Some(sent)
     }
 
-    /// Numbers a request, and waits for its response.
+    /// Numbers a request and registers it for its response. The caller sends the returned message.
     fn request(
         &self,
         state: &mut State,
@@ -184,6 +184,7 @@ impl MaelstromLinks {
         (Sent { links: self.clone(), id, response }, Message::new(client, node, body))
     }
 
+    /// Puts a message on the network, delivers what is due, and wakes the task that delivers later.
     fn post(&self, state: &mut State, message: Message) {
         let now = self.0.recorder.now();
         state.send(message, now);
@@ -252,7 +253,7 @@ impl State {
         }
     }
 
-    /// Delivers what has arrived by now, and what services answer at once.
+    /// Delivers what has arrived by now, and the immediate responses of services.
     fn deliver(&mut self, messages: &MessageLinks, now: Duration) {
         loop {
             let arrived = self.network.arrivals(now);
@@ -290,6 +291,7 @@ impl State {
         messages.note(None, &link, &self.kinds.describe(message), None);
     }
 
+    /// Hands a message to its receiver: a service, a client or a node.
     fn receive(&mut self, message: &Message, now: Duration) {
         let Message { from, to, body, .. } = message;
         if is_service(to) {

@@ -14,6 +14,19 @@ impl Validation<'_> {
         self.staleness();
         self.stable_latency();
         self.notices();
+        self.successes();
+        self.fault_floors();
+        self.copies();
+        self.split_votes();
+        self.follower_reads();
+        self.recovers_within();
+        self.recovers_to();
+        self.drains();
+        self.progress();
+    }
+
+    /// Validates `expect.ok`, the minimum number of successes of each operation.
+    fn successes(&mut self) {
         let functions = self.workload.workload.functions();
         for (operation, least) in &self.workload.expect.ok {
             let place = self.map.at(&path!["expect", "ok"]).key(operation);
@@ -28,6 +41,10 @@ impl Validation<'_> {
             };
             self.problems.push(Diagnostic { place, message });
         }
+    }
+
+    /// Validates `expect.faults`, how often each rule must take effect.
+    fn fault_floors(&mut self) {
         let idle = self.workload.faults.is_empty()
             && self.workload.expect.faults.is_some()
             && !self.workload.allows_requests_without_effect();
@@ -37,19 +54,26 @@ impl Validation<'_> {
             let message = format!("expected one number for each of the {rules} rules, in order");
             self.require(floors.len() == rules, &path!["expect", "faults"], message);
         }
-        self.copies();
+    }
+
+    fn split_votes(&mut self) {
         let split_votes = self.workload.expect.split_votes;
         let nothing = "a minimum of 0 is always met";
         self.require(split_votes != Some(0), &path!["expect", "split_votes"], nothing);
+    }
+
+    /// Requires `clients.follower_reads` wherever followers must serve reads.
+    fn follower_reads(&mut self) {
         let follower_reads = self.workload.expect.follower_reads;
         let path = path!["expect", "follower_reads"];
-        self.require(follower_reads != Some(0), &path, nothing);
+        self.require(follower_reads != Some(0), &path, "a minimum of 0 is always met");
         let asked = self.workload.clients.follower_reads || follower_reads.is_none();
         self.require(
             asked,
             &path,
             "followers serve no reads without `follower_reads` in `clients`",
         );
+
         let clients = &self.workload.clients;
         let is_refused = self.workload.system.is_reference()
             && self.workload.routing() == Routing::Near
@@ -57,12 +81,16 @@ impl Validation<'_> {
         let message =
             "with `routing: near`, followers reject reads unless `follower_reads: true` is set";
         self.require(!is_refused, &path!["clients", "routing"], message);
+
         let is_refused = self.workload.system.is_reference()
             && self.workload.workload.is_eventual()
             && !clients.follower_reads;
         let message = "the final reads go to every node, and followers reject them without \
              `follower_reads: true` in `clients`";
         self.require(!is_refused, &path!["workload", "kind"], message);
+    }
+
+    fn recovers_within(&mut self) {
         let within = self.workload.expect.recovers_within;
         let never = "the recovery time must be above 0";
         self.require(
@@ -70,8 +98,9 @@ impl Validation<'_> {
             &path!["expect", "recovers_within"],
             never,
         );
-        self.recovers_to();
-        self.drains();
+    }
+
+    fn progress(&mut self) {
         if let Progress::On { within, .. } = self.workload.expect.progress {
             let within = within.is_none_or(|within| !within.is_zero());
             let message = "the time limit must be above 0";

@@ -33,12 +33,12 @@ impl Validation<'_> {
         let key = |key: &str| extended(&rule_path, [key.into()]);
         let duration = self.workload.duration;
         let length = rule.length();
-        let long = if rule.in_sequence { key("sequence") } else { key("for") };
+        let length_key = if rule.in_sequence { key("sequence") } else { key("for") };
         match &rule.when {
             When::Every(period) => {
                 let period_words = duration_words(*period);
                 let short = format!("a fault must be shorter than its period of {period_words}");
-                self.require(length < *period, &long, short);
+                self.require(length < *period, &length_key, short);
                 let never = "the period is longer than the run: the fault would never happen";
                 self.require(*period <= duration, &key("every"), never);
             }
@@ -51,16 +51,17 @@ impl Validation<'_> {
                 let some = (1..=TIMES_MAX).contains(times);
                 self.require(some, &key("times"), format!("must be from 1 to {TIMES_MAX}"));
                 let late = "the fault must be able to end within the run";
-                self.require(length <= duration, &long, late);
+                self.require(length <= duration, &length_key, late);
             }
             When::AfterRecovery | When::AfterStart => {
                 let late = "the fault must be able to end within the run";
-                self.require(length <= duration, &long, late);
+                self.require(length <= duration, &length_key, late);
                 self.require(self.has_writes(), &key("after"), NO_WRITES);
             }
         }
-        let nothing = rule.faults().next().is_none();
-        self.require(!(rule.in_sequence && nothing), &key("sequence"), "a fault is needed");
+
+        let has_faults = rule.faults().next().is_some();
+        self.require(has_faults || !rule.in_sequence, &key("sequence"), "a fault is needed");
         for (place, step) in rule.steps.iter().enumerate() {
             self.step(&step_path(number, rule, place), step, rule.in_sequence);
         }
@@ -83,6 +84,7 @@ impl Validation<'_> {
         if let Some(trigger) = &step.until {
             self.trigger(&key("until"), trigger);
         }
+
         let waits = in_sequence && step.faults.is_empty();
         let length_key = if waits { key("wait") } else { key("for") };
         let zero = step.lasts == Lasts::For(Duration::ZERO);
@@ -91,19 +93,20 @@ impl Validation<'_> {
         let message = "eventually consistent objects can be checked only after all nodes \
              rejoin, because a node that stays down may hold the only copy of a write";
         self.require(!stays, &length_key, message);
+
         let choice = step.faults_key();
-        let chosen: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
-        self.require(chosen > 0 || waits, &key(choice), "at least one fault is needed");
+        let total_weight: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
+        self.require(total_weight > 0 || waits, &key(choice), "at least one fault is needed");
         for (index, weighted) in step.faults.iter().enumerate() {
             let kind = weighted.fault.kind();
             self.fault(
                 &extended(path, [choice.into(), index.into(), kind.into()]),
                 &weighted.fault,
             );
-            let alone = step.choice == Choice::AllOf && weighted.weight != 1;
+            let has_unused_weight = step.choice == Choice::AllOf && weighted.weight != 1;
             let weight = extended(path, [choice.into(), index.into(), "weight".into()]);
             self.require(
-                !alone,
+                !has_unused_weight,
                 &weight,
                 "weights apply only to `one_of`: `all_of` injects every fault",
             );

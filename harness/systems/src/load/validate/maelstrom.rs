@@ -23,11 +23,12 @@ impl Validation<'_> {
         self.node_names();
         let message = "`links` does not apply to Maelstrom programs";
         self.require(system.links.is_none(), &path!["system", "links"], message);
+
         let work = &self.workload.workload;
         let is_set = Api::of(work.kind) == Api::Set;
-        let exists_once = is_set || Api::of(work.kind) == Api::PnCounter;
+        let has_single_object = is_set || Api::of(work.kind) == Api::PnCounter;
         let message = "this Maelstrom workload has a single object: set `keys: 1`";
-        self.require(!exists_once || work.keys == 1, &path!["workload", "keys"], message);
+        self.require(!has_single_object || work.keys == 1, &path!["workload", "keys"], message);
         let message =
             "`workload` applies only to `set-full`, where it selects the Maelstrom workload";
         let goes_with_kind = is_set || system.workload.is_none();

@@ -89,6 +89,7 @@ fn extended<const N: usize>(path: &[Segment], more: [Segment; N]) -> Vec<Segment
 }
 
 impl Validation<'_> {
+    /// Records an error at `path` unless the condition holds.
     fn require(&mut self, holds: bool, path: &[Segment], message: impl Into<String>) {
         if !holds {
             let place = Some(self.map.at(path).place);
@@ -130,8 +131,14 @@ impl Validation<'_> {
     }
 
     fn sizes(&mut self) {
-        let Workload { system, clients, duration, .. } = self.workload;
         self.nodes();
+        self.node_settings();
+        self.client_settings();
+        self.runs_and_duration();
+    }
+
+    fn node_settings(&mut self) {
+        let system = &self.workload.system;
         for (key, timeout) in [
             ("election_timeout", system.election_timeout),
             ("first_election_timeout", system.first_election_timeout),
@@ -149,6 +156,10 @@ impl Validation<'_> {
         for (key, message) in system.limits.unwrap_or_default().problems() {
             self.require(false, &path!["system", "limits", key], message);
         }
+    }
+
+    fn client_settings(&mut self) {
+        let Workload { system, clients, .. } = self.workload;
         let count = path!["clients", "count"];
         self.require(clients.count > 0, &count, "at least one client is needed");
         self.require(
@@ -156,12 +167,14 @@ impl Validation<'_> {
             &count,
             format!("at most {CLIENTS_MAX} clients"),
         );
+
         let rate = path!["clients", "rate"];
-        // With Maelstrom, people watch an election that way.
+        // Users of Maelstrom set a rate of 0 to watch an election without clients.
         let may_idle = system.maelstrom.is_some();
         self.require(clients.rate > 0.0 || may_idle, &rate, "a rate of 0 sends no operations");
         self.require(clients.rate == 0.0 || clients.rate >= 0.01, &rate, "at least 0.01/s");
         self.require(clients.rate <= 1e6, &rate, "at most 1000000/s");
+
         let timeout = path!["clients", "timeout"];
         self.require(
             !clients.timeout.is_zero(),
@@ -173,16 +186,22 @@ impl Validation<'_> {
             .is_none_or(|retry_for| retry_for > clients.timeout && retry_for <= RETRY_FOR_MAX);
         let message = "must be longer than the timeout of one attempt, and at most 30s";
         self.require(retry_for, &path!["clients", "retry_for"], message);
+
         let is_known = (1..=latest_generator()).contains(&clients.generator);
         let message = format!("the generator version must be from 1 to {}", latest_generator());
         self.require(is_known, &path!["clients", "generator"], message);
+    }
+
+    fn runs_and_duration(&mut self) {
         let runs = self.workload.runs.is_none_or(|runs| (1..=RUNS_MAX).contains(&runs));
         self.require(runs, &path!["runs"], format!("must be from 1 to {RUNS_MAX}"));
+
+        let duration = self.workload.duration;
         let length = path!["duration"];
         self.require(!duration.is_zero(), &length, "the duration must be above 0");
-        let is_watch = self.workload.faults.is_empty();
+        let is_without_faults = self.workload.faults.is_empty();
         let message = "must be at most a day, or 31 days for a run without faults";
-        self.require(*duration <= DAY || is_watch, &length, message);
+        self.require(duration <= DAY || is_without_faults, &length, message);
     }
 
     fn work(&mut self) {

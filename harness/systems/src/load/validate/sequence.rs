@@ -52,6 +52,7 @@ impl Validation<'_> {
         }
     }
 
+    /// Requires each `$NAME` among the targets to be a name that a step has given.
     fn variables<'t>(
         &mut self,
         path: &[Segment],
@@ -92,20 +93,22 @@ impl Validation<'_> {
                        `name`, `hook`, `replace`, `members` or `transfer`";
         let holds = matches!(trigger, Trigger::File(_));
         self.require(!holds || step.is_some_and(injects_at_once), path, message);
+
         let Trigger::File(FileEvent { node, after: true, .. }) = trigger else { return };
-        let signals_it = |fault: &Fault| {
-            let may_be_it = |target: &Target| match (target, node) {
+        let signals_watched_node = |fault: &Fault| {
+            // Targets of different forms may still resolve to the same node.
+            let may_be_watched_node = |target: &Target| match (target, node) {
                 (Target::Variable(_), Target::Variable(_)) | (Target::Node(_), Target::Node(_)) => {
                     target == node
                 }
                 _ => true,
             };
             matches!(fault, Fault::Pause(_) | Fault::Terminate(_))
-                && fault.targets().into_iter().any(|(_, target)| may_be_it(target))
+                && fault.targets().into_iter().any(|(_, target)| may_be_watched_node(target))
         };
         let mut faults = step.iter().flat_map(|step| &step.faults);
         let message = "`after: true` stops and resumes the process, so `pause` and `terminate` \
                        cannot work on it: remove `after`, or use `kill`";
-        self.require(!faults.any(|weighted| signals_it(&weighted.fault)), path, message);
+        self.require(!faults.any(|weighted| signals_watched_node(&weighted.fault)), path, message);
     }
 }

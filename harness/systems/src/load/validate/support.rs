@@ -50,7 +50,7 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
         (Fault::Hook(_) | Fault::Replace(_), Simulation) => {
             "this fault needs a system file that defines it"
         }
-        (_, Existing(file)) => return of_existing(file, fault),
+        (_, Existing(file)) => return unsupported_in_existing(file, fault),
 
         (Fault::Kill(_) | Fault::Terminate(_) | Fault::Restart(_), _) => return None,
         (Fault::Pause(_) | Fault::Starve(_), _) => return None,
@@ -70,12 +70,12 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
         }
         (Fault::Partition(_), _) => return None,
 
-        (Fault::Packets(packets), _) => of_packets(packets, platform, system.links)?,
+        (Fault::Packets(packets), _) => unsupported_packets(packets, platform, system.links)?,
 
         (Fault::Connections(_) | Fault::Responses(_), _) => without_tcp(platform, system.links)?,
 
         (Fault::Messages(messages), Custom(file)) => match system.protocol() {
-            Some(protocol) => return of_protocol(protocol, messages),
+            Some(protocol) => return unsupported_in_protocol(protocol, messages),
             None => return Some(unreadable(file)),
         },
         (Fault::Messages(_), _) => return None,
@@ -256,7 +256,7 @@ fn without_tcp(platform: Platform<'_>, links: Option<LinkKind>) -> Option<&'stat
 }
 
 /// Returns why the links of a platform cannot have a packet fault, if so.
-fn of_packets(
+fn unsupported_packets(
     packets: &Packets,
     platform: Platform<'_>,
     links: Option<LinkKind>,
@@ -292,6 +292,7 @@ fn of_packets(
     })
 }
 
+/// Whether every impairment other than `delay` and `jitter` has its default.
 fn only_delays(packets: &Packets) -> bool {
     let Packets { delay, jitter, from, to, follow, .. } = packets.clone();
     *packets == Packets { delay, jitter, from, to, follow, ..Packets::default() }
@@ -306,7 +307,7 @@ fn unknown_hook(file: &SystemFile, hook: &str) -> Option<String> {
 }
 
 /// Refuses what cannot happen to the messages of a protocol.
-fn of_protocol(protocol: Protocol, messages: &Messages) -> Option<String> {
+fn unsupported_in_protocol(protocol: Protocol, messages: &Messages) -> Option<String> {
     if protocol.has_only_requests() {
         let message = if messages.duplicate > 0.0 {
             "they cannot be duplicated"
@@ -358,7 +359,7 @@ fn unobservable(trigger: &Trigger) -> Option<&'static str> {
 }
 
 /// Returns why a fault cannot be injected into an existing cluster.
-fn of_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
+fn unsupported_in_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
     let name = &file.name;
     let kind = fault.kind();
     if !BY_HOOK.contains(&kind) {
@@ -380,13 +381,13 @@ fn of_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
                  `all_of`)"
                 .into(),
         ),
-        Fault::Partition(partition) => of_partition(partition, hook.names_others()),
+        Fault::Partition(partition) => unsupported_partition(partition, hook.names_others()),
         _ => None,
     }
 }
 
 /// Refuses what a command cannot know of a partition.
-fn of_partition(partition: &Partition, names_others: bool) -> Option<String> {
+fn unsupported_partition(partition: &Partition, names_others: bool) -> Option<String> {
     let Partition { mode, flapping, follow, clients, cut, .. } = partition;
     let needs_own_links = *mode != Mode::Drop || flapping.is_some() || *follow;
     if needs_own_links {

@@ -88,7 +88,7 @@ impl Validation<'_> {
     }
 
     /// Refuses what needs nodes that the harness starts.
-    fn running(&mut self, file: &SystemFile) {
+    fn existing_cluster(&mut self, file: &SystemFile) {
         let system = &self.workload.system;
         let message = format!("the system file of {} lists {} nodes", file.name, file.nodes.len());
         let is_same = system.nodes as usize == file.nodes.len();
@@ -108,7 +108,7 @@ impl Validation<'_> {
         let system = &self.workload.system;
         self.only_for_raft(system);
         if file.is_existing_cluster() {
-            self.running(file);
+            self.existing_cluster(file);
         }
 
         let uses_proxy = system.links == Some(LinkKind::Proxy);
@@ -167,6 +167,8 @@ impl Validation<'_> {
             versions.iter().find_map(|version| file.problem(kind, with, *version))
         };
         let Some(message) = wrong(&system.with) else { return };
+
+        // Point at the first value that is wrong on its own, or else at the whole section.
         let mut alone = system.with.iter().filter(|(name, value)| {
             wrong(&BTreeMap::from([((*name).clone(), (*value).clone())])).is_some()
         });
@@ -267,6 +269,7 @@ impl Validation<'_> {
         }
     }
 
+    /// Refuses a check that needs data which the nodes of this system do not report.
     pub(super) fn traced(&mut self, path: &[Segment], check: Check) {
         let name = check.name();
         let Some(file) = SystemFile::of(&self.workload.system) else {

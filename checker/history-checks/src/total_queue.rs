@@ -36,12 +36,12 @@ pub fn check_so_far(history: &History) -> Report {
     report(history, false)
 }
 
-/// Lost elements are violations only at the `end` of the history.
-fn report(history: &History, end: bool) -> Report {
+/// Checks every queue. Missing elements are violations only if the history is complete.
+fn report(history: &History, is_complete: bool) -> Report {
     let objects = Objects::of(history);
     let mut totals = Totals::default();
     for number in 0..objects.len() {
-        Queue::of(history, &objects.get(number)).evaluate(end, &mut totals);
+        Queue::of(history, &objects.get(number)).evaluate(is_complete, &mut totals);
     }
     if objects.is_empty() {
         totals.doubts.push("no queue was used".into());
@@ -141,6 +141,7 @@ impl<'a> Queue<'a> {
         queue
     }
 
+    /// Returns the facts about an element, and adds it if it is new.
     fn element(&mut self, id: ValueId) -> &mut Element {
         let number = self.numbers.number(id);
         if number == self.elements.len() {
@@ -211,7 +212,7 @@ impl<'a> Queue<'a> {
     }
 
     /// Adds the findings on this queue.
-    fn evaluate(&self, end: bool, totals: &mut Totals) {
+    fn evaluate(&self, is_complete: bool, totals: &mut Totals) {
         let mut lost = Vec::new();
         let mut copies = 0;
         let mut unseen = 0;
@@ -234,7 +235,7 @@ impl<'a> Queue<'a> {
         let doubt = self.doubt(copies, unseen);
         // Operations of unknown outcome may have taken the missing elements.
         let may_be_taken = self.unknown_drain || copies <= self.unknown_dequeues;
-        if end && !may_be_taken {
+        if is_complete && !may_be_taken {
             totals.lost += lost.len();
             for number in lost {
                 let enqueue = self.view(self.elements[number].put);
@@ -264,6 +265,7 @@ impl<'a> Queue<'a> {
                 totals.duplicated = Some(self.duplicated(number, element));
             }
             totals.duplicates += surplus as usize;
+            // An element is recovered if it was dequeued although its enqueue was not acknowledged.
             let recovered = element.out.min(element.attempts).saturating_sub(element.acknowledged);
             totals.recovered += recovered as usize;
         }
@@ -300,8 +302,9 @@ impl<'a> Queue<'a> {
         let element = &self.elements[number];
         let words = self.numbers.words(number);
         let put = self.view(element.put);
-        let look = self
-            .view(self.found_empty.expect("an element is lost only if the queue was found empty"));
+        let found_empty =
+            self.found_empty.expect("an element is lost only if the queue was found empty");
+        let look = self.view(found_empty);
         let mut steps = vec![format!(
             "{} enqueued {words} successfully, {}.",
             describe_process(put),
@@ -362,7 +365,7 @@ impl<'a> Queue<'a> {
         violation(taker, fingerprint, &summary, steps, put.into_iter().collect())
     }
 
-    /// One line for the detail: duplicates are not violations.
+    /// Describes a duplicate in one line of the report's detail. It is not a violation.
     fn duplicated(&self, number: usize, element: &Element) -> String {
         let words = self.numbers.words(number);
         let first = self.view(element.taken);

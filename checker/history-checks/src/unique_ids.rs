@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use checker_base::history::Objects;
-use checker_base::history::{History, Outcome, ValueId};
+use checker_base::history::{History, Objects, Outcome, ValueId};
 use checker_base::report::findings::{Findings, violation};
-use checker_base::report::{Report, fingerprint};
+use checker_base::report::{Report, Violation, fingerprint};
 use checker_base::text::{counted, describe_interval, describe_process};
 use serde_json::json;
 
@@ -25,6 +24,7 @@ pub fn check(history: &History) -> Report {
     for number in 0..objects.len() {
         let object = objects.get(number);
         let mut ids = Elements::new(history.values(), object.len());
+        // Identifiers are numbered in order of appearance, so a new one is the next index here.
         let mut first_uses: Vec<u32> = Vec::new();
         for (place, operation) in object.iter().filter(|(_, o)| Some(o.function) == generate) {
             attempted += 1;
@@ -49,6 +49,7 @@ pub fn check(history: &History) -> Report {
             }
         }
     }
+
     if acknowledged == 0 {
         doubts.push("no identifier was generated".into());
     }
@@ -58,20 +59,12 @@ pub fn check(history: &History) -> Report {
         ("acknowledged".to_string(), json!(acknowledged)),
         ("duplicated".to_string(), json!(again)),
     ]);
-    findings.report(
-        NAME,
-        format!("{} generated", counted(acknowledged, "identifier")),
-        &doubts,
-        figures,
-    )
+    let scope = format!("{} generated", counted(acknowledged, "identifier"));
+    findings.report(NAME, scope, &doubts, figures)
 }
 
-fn duplicate(
-    history: &History,
-    id: &str,
-    first: u32,
-    again: u32,
-) -> checker_base::report::Violation {
+/// Describes two operations that generated the same identifier.
+fn duplicate(history: &History, id: &str, first: u32, again: u32) -> Violation {
     let a = history.view(first as usize);
     let b = history.view(again as usize);
     let later = if a.completed() > b.completed() { a } else { b };

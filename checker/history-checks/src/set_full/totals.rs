@@ -18,17 +18,19 @@ const WORST_MAX: usize = 8;
 pub(super) struct Totals {
     pub(super) findings: Findings,
     pub(super) doubts: Vec<String>,
-    /// Whether reads may be old until the end.
+    /// Whether reads may be stale until the end of the history.
     eventual: bool,
     sets: usize,
     pub(super) attempts: usize,
     pub(super) reads: usize,
     pub(super) duplicated: usize,
+    /// The number of elements of each fate, by the name of its figure.
     counts: BTreeMap<&'static str, usize>,
-    /// How long after it was known each element was in every read.
+    /// The stable latencies: the time from when an element was known until every read had it.
     stable: Vec<u64>,
+    /// The latencies of the lost elements.
     lost_after: Vec<u64>,
-    /// Latency, and which element of which key.
+    /// The latency and name of the stalest elements, in descending order of latency.
     worst_stale: Vec<(u64, String)>,
 }
 
@@ -70,10 +72,10 @@ impl Totals {
     pub(super) fn report(mut self, limits: &BTreeMap<String, u64>) -> Report {
         let stable_latency = Quantiles::of(std::mem::take(&mut self.stable));
         self.check_latency(&stable_latency, limits);
-        let of = |name: &str| self.counts.get(name).copied().unwrap_or(0);
-        let stable = of("stable");
-        let stale = of("stale");
-        let never = of("never_read");
+        let count_of = |name: &str| self.counts.get(name).copied().unwrap_or(0);
+        let stable = count_of("stable");
+        let stale = count_of("stale");
+        let never = count_of("never_read");
         let scope = format!(
             "{}, {} of {}; {} stable, {stale} stale, {never} never read{}",
             counted(self.attempts, "add"),
@@ -87,10 +89,10 @@ impl Totals {
             ("reads".to_string(), json!(self.reads)),
             ("stable".to_string(), json!(stable)),
             ("stale".to_string(), json!(stale)),
-            ("lost".to_string(), json!(of("lost"))),
+            ("lost".to_string(), json!(count_of("lost"))),
             ("never_read".to_string(), json!(never)),
-            ("unacknowledged".to_string(), json!(of("unacknowledged"))),
-            ("unexpected".to_string(), json!(of("unexpected"))),
+            ("unacknowledged".to_string(), json!(count_of("unacknowledged"))),
+            ("unexpected".to_string(), json!(count_of("unexpected"))),
             ("duplicated".to_string(), json!(self.duplicated)),
             ("stable_latency_ns".to_string(), stable_latency.json()),
             ("lost_latency_ns".to_string(), Quantiles::of(self.lost_after).json()),

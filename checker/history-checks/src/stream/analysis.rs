@@ -1,4 +1,8 @@
-//! What the rules of the check share: the logs, who sent each entry, and the words of explanations.
+//! The state that all stream rules share, and the functions that describe their violations.
+//!
+//! Everything is identified by a `u32` index. A `place` is the index of an operation in the
+//! history, and an event is the index of an invocation or completion, which serves as logical time.
+//! A `send` and an `entry` are indexes into [`Logs`]. A `rank` numbers the known offsets.
 
 use checker_base::history::{History, NEVER, Operation, Outcome, View};
 use checker_base::options::StreamOptions;
@@ -9,7 +13,7 @@ use checker_base::text::{describe_interval, describe_process};
 use super::logs::{Logs, Send};
 use super::senders::Senders;
 
-/// A violation lists at most so many operations of one sort.
+/// A violation lists at most this many operations of one kind.
 pub(super) const LISTED_MAX: usize = 32;
 
 /// The logs of a history with one match of entries and sends.
@@ -18,7 +22,7 @@ pub(super) struct Analysis<'a> {
     pub(super) logs: &'a Logs<'a>,
     pub(super) senders: Senders,
     pub(super) options: StreamOptions,
-    /// Whether the history is complete.
+    /// False while the history is still being recorded.
     pub(super) is_complete: bool,
 }
 
@@ -46,7 +50,8 @@ impl<'a> Analysis<'a> {
             || self.senders.proof_of_commit(place).is_some()
     }
 
-    /// Whether an entry must be in the log. One that a transaction of unknown outcome got need not.
+    /// Whether an entry is certainly in the log. An offset alone does not prove that: the
+    /// transaction that got it may have aborted.
     pub(super) fn exists(&self, entry: u32) -> bool {
         self.logs.entries[entry].is_polled() || self.senders.sender(entry).is_some()
     }
@@ -55,9 +60,10 @@ impl<'a> Analysis<'a> {
     pub(super) fn witness(&self, entry: u32) -> u32 {
         let entry = &self.logs.entries[entry];
         let sender = entry.send.map(|send| self.send(send).place);
-        let counts = |place: &u32| !entry.is_polled() || self.has_committed(*place);
-        let both = sender.filter(counts).into_iter().chain(entry.first_poll());
-        both.min_by_key(|place| self.end(*place)).unwrap_or_default()
+        // If the entry was polled, prefer the poll to a sender that may have aborted.
+        let is_reliable = |place: &u32| !entry.is_polled() || self.has_committed(*place);
+        let witnesses = sender.filter(is_reliable).into_iter().chain(entry.first_poll());
+        witnesses.min_by_key(|place| self.end(*place)).unwrap_or_default()
     }
 
     /// Returns the event at which an entry was first shown with its offset.
@@ -78,12 +84,17 @@ impl<'a> Analysis<'a> {
     pub(super) fn first_visible(&self) -> Vec<u32> {
         let entries = &self.logs.entries;
         let mut first = vec![0; entries.ranks() as usize];
+        // Scan each log backwards, and carry the `(event, entry)` that was visible first.
         let mut best: Option<(u32, u32)> = None;
         for entry in (0..entries.all.len() as u32).rev() {
-            let own = (self.visible(entry).0, entry);
-            let later = best.filter(|(_, later)| entries[*later].log == entries[entry].log);
-            let earliest = *best.insert(later.map_or(own, |later| later.min(own)));
-            first[entries[entry].rank as usize] = earliest.1;
+            let (visible_at, _) = self.visible(entry);
+            let own = (visible_at, entry);
+            let in_same_log = best.filter(|(_, later)| entries[*later].log == entries[entry].log);
+            let earliest = in_same_log.map_or(own, |later| later.min(own));
+            best = Some(earliest);
+
+            let (_, earliest_entry) = earliest;
+            first[entries[entry].rank as usize] = earliest_entry;
         }
         first
     }

@@ -1,5 +1,5 @@
-//! Committed offsets: where a new consumer begins. One that is too high loses entries. A lower one
-//! is permitted, because consumers then only get entries again.
+//! Checks committed offsets, which say where a new consumer begins. An offset that is too high
+//! makes it skip entries. A lower one is permitted, because it only causes redelivery.
 
 use checker_base::history::{Operation, Outcome};
 use checker_base::report::findings::Findings;
@@ -18,10 +18,11 @@ impl Analysis<'_> {
     pub(super) fn check_commits(&self, findings: &mut Findings) {
         let commits = self.highest_commits();
         for (place, log, offset) in self.offsets_of("committed", |it| it == Outcome::Ok) {
+            // The operation can have observed any commit that began before it completed.
             let of_log = commits.get(&log).map_or(&[][..], Vec::as_slice);
             let end = self.operation(place).completed;
-            let before = of_log.partition_point(|(it, _)| self.operation(*it).invoked < end);
-            let highest = of_log[..before].last().copied();
+            let begun = of_log.partition_point(|(commit, _)| self.operation(*commit).invoked < end);
+            let highest = of_log[..begun].last().copied();
             let highest_offset = highest.map(|(_, offset)| offset);
             if let Some(skipped) = self.first_between(log, highest_offset, offset) {
                 let commit = highest.map(|(place, _)| place);
@@ -30,7 +31,7 @@ impl Analysis<'_> {
         }
     }
 
-    /// By log: the commits of ever higher offsets.
+    /// Lists for each log the commits that raised its highest offset, as `(place, offset)`.
     fn highest_commits(&self) -> FxHashMap<u32, Vec<(u32, Offset)>> {
         let mut commits: FxHashMap<u32, Vec<(u32, Offset)>> = FxHashMap::default();
         for (place, log, offset) in self.offsets_of("commit", |it| it != Outcome::Fail) {
@@ -42,13 +43,14 @@ impl Analysis<'_> {
         commits
     }
 
-    /// Lists the operations with a name whose value is an offset, with their logs.
-    fn offsets_of(&self, f: &str, counts: fn(Outcome) -> bool) -> Vec<(u32, u32, Offset)> {
+    /// Lists `(place, log, offset)` for the operations named `f` that have an accepted outcome and
+    /// whose value is an offset.
+    fn offsets_of(&self, f: &str, accepts: fn(Outcome) -> bool) -> Vec<(u32, u32, Offset)> {
         let function = self.history.function(f);
         let values = self.history.values();
         let operations = (0..).zip(self.history.operations());
         let named =
-            operations.filter(|(_, it)| Some(it.function) == function && counts(it.outcome));
+            operations.filter(|(_, it)| Some(it.function) == function && accepts(it.outcome));
         let read = |(place, operation): (u32, &Operation)| {
             let log = self.logs.keys.get(values, operation.key)?;
             Some((place, log, Offset::of(values, operation.value)?))

@@ -8,6 +8,8 @@ use super::offset::Offset;
 use super::positions::{Batch, Position};
 
 /// A place in a log: a known offset, or the gap before it, which may hold unknown ones.
+///
+/// Gaps and offsets alternate: slot 0 is the gap before rank 0, slot 1 is rank 0, and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Slot(pub(super) usize);
 
@@ -25,9 +27,9 @@ impl Slot {
     }
 }
 
-/// Where consumers have been.
+/// The parts of the logs that consumers have read past.
 pub(super) struct Coverage<'a> {
-    /// By slot: a response that had to have whatever is there.
+    /// By slot: a response that covered it, and so had to contain any entry there.
     passes: Vec<Option<&'a Batch>>,
     /// The first and last slot that each response had to cover, in the order of the first.
     pub(super) spans: Vec<(Slot, Slot, &'a Batch)>,
@@ -44,7 +46,7 @@ impl<'a> Coverage<'a> {
 impl<'a> Analysis<'a> {
     /// Checks every response against the position of its consumer.
     pub(super) fn check_consumers(&self, findings: &mut Findings) -> Coverage<'a> {
-        let skippable = self.skippable();
+        let required_before = self.count_required_entries();
         let mut spans = Vec::new();
         let mut ends = Vec::new();
         for batch in &self.logs.batches {
@@ -52,9 +54,10 @@ impl<'a> Analysis<'a> {
             if batch.polled.is_empty() {
                 ends.extend(start.map(|start| (start, batch)));
             }
-            self.follow(batch, start, &skippable, &mut spans, findings);
+            self.follow(batch, start, &required_before, &mut spans, findings);
         }
 
+        // Spans overlap. Sorting them lets each fill only the slots that earlier ones left empty.
         spans.sort_by_key(|(first, _, _)| *first);
         let mut passes = vec![None; Slot::before(self.logs.entries.ranks()).0];
         let mut filled = 0;
@@ -101,6 +104,8 @@ impl<'a> Analysis<'a> {
             Position::At(from) => {
                 let from = Offset::of(self.history.values(), from)?;
                 let next = entries.rank_from(batch.log, from);
+                // A poll that begins inside a gap misses the unknown entries before `from`, so it
+                // covers the gap only if it begins at the start of it.
                 let has_whole_gap = if next == first {
                     from.is_first()
                 } else {
@@ -116,7 +121,7 @@ impl<'a> Analysis<'a> {
         &self,
         batch: &'a Batch,
         mut next: Option<Slot>,
-        skippable: &[u32],
+        required_before: &[u32],
         spans: &mut Vec<(Slot, Slot, &'a Batch)>,
         findings: &mut Findings,
     ) {
@@ -127,7 +132,7 @@ impl<'a> Analysis<'a> {
             let goes_back = rank < start.rank();
             if goes_back {
                 findings.add("nonmonotonic poll", || self.went_back(batch, previous, rank));
-            } else if skippable[start.rank() as usize] < skippable[rank as usize] {
+            } else if required_before[start.rank() as usize] < required_before[rank as usize] {
                 findings.add("poll skip", || self.skipped(batch, previous, start.rank(), rank));
             }
 
@@ -142,17 +147,19 @@ impl<'a> Analysis<'a> {
     }
 
     /// For each rank, counts the entries before it that no consumer may skip.
-    fn skippable(&self) -> Vec<u32> {
+    fn count_required_entries(&self) -> Vec<u32> {
         let entries = &self.logs.entries;
-        let count = |sum: &mut u32, rank| {
-            let own = entries.at(rank).filter(|entry| self.shows_skip(*entry)).count();
-            Some(std::mem::replace(sum, *sum + own as u32))
-        };
-        (0..entries.ranks()).scan(0, count).collect()
+        let mut counts = Vec::with_capacity(entries.ranks() as usize);
+        let mut total = 0;
+        for rank in 0..entries.ranks() {
+            counts.push(total);
+            total += entries.at(rank).filter(|entry| self.shows_skip(*entry)).count() as u32;
+        }
+        counts
     }
 
-    /// An entry that no consumer polled is lost and not skipped, but only the end of a history
-    /// shows it.
+    /// Whether a consumer that passes over this entry has skipped it. An entry that no consumer
+    /// polled is lost instead, but only a complete history shows that.
     fn shows_skip(&self, entry: u32) -> bool {
         if self.options.compacted {
             return false;

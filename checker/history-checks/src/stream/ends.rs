@@ -1,4 +1,4 @@
-//! Checks the polls that found the end of a log before an entry that was there.
+//! Checks empty polls: they claim that the log ends, although it may have more entries.
 
 use checker_base::report::findings::{Findings, at_key};
 use checker_base::report::{Violation, fingerprint};
@@ -27,21 +27,23 @@ impl Analysis<'_> {
     /// Describes the logs that ended before an entry that had been polled long before, and that no
     /// consumer got again. Either a replica lags, or the log has lost its tail.
     pub(super) fn describe_vanished(&self, coverage: &Coverage<'_>) -> Vec<String> {
-        let last_seen = self.last_seen();
+        let next_polled = self.next_polled();
         let finals = self.history.field("final");
         let mut doubts = vec![None; self.logs.keys.names.len()];
         for (start, batch) in &coverage.ends {
             let rank = start.rank();
             let has_more = self.logs.entries.ranks_of(batch.log).contains(&rank);
-            let Some(entry) = last_seen.get(rank as usize).copied().flatten() else { continue };
-            let Some([first, last]) = self.logs.entries[entry].polls else { continue };
-            if has_more && self.end(last) < self.operation(batch.place).invoked {
-                let seen = self.history.time(self.end(first) as usize);
-                let lag = self.view(batch.place).invoked_time().saturating_sub(seen);
-                if lag >= ORDINARY_LAG || finals.is_set(batch.place as usize) {
-                    doubts[batch.log as usize]
-                        .get_or_insert_with(|| self.vanished(entry, batch, lag));
-                }
+            let Some(entry) = next_polled.get(rank as usize).copied().flatten() else { continue };
+            let Some([first_poll, last_poll]) = self.logs.entries[entry].polls else { continue };
+            let may_be_polled_later = self.end(last_poll) >= self.operation(batch.place).invoked;
+            if !has_more || may_be_polled_later {
+                continue;
+            }
+
+            let seen = self.history.time(self.end(first_poll) as usize);
+            let lag = self.view(batch.place).invoked_time().saturating_sub(seen);
+            if lag >= ORDINARY_LAG || finals.is_set(batch.place as usize) {
+                doubts[batch.log as usize].get_or_insert_with(|| self.vanished(entry, batch, lag));
             }
         }
         doubts.into_iter().flatten().collect()
@@ -49,13 +51,14 @@ impl Analysis<'_> {
 
     /// For each rank, the first polled entry from there on. A compacted log keeps only its last one
     /// for certain.
-    fn last_seen(&self) -> Vec<Option<u32>> {
+    fn next_polled(&self) -> Vec<Option<u32>> {
         let entries = &self.logs.entries;
         let mut seen = vec![None; entries.ranks() as usize];
         let mut next: Option<u32> = None;
         for entry in (0..entries.all.len() as u32).rev() {
             next = next.filter(|next| entries[*next].log == entries[entry].log);
-            if entries[entry].is_polled() && !(self.options.compacted && next.is_some()) {
+            let may_be_compacted = self.options.compacted && next.is_some();
+            if entries[entry].is_polled() && !may_be_compacted {
                 next = Some(entry);
             }
             seen[entries[entry].rank as usize] = next;
@@ -63,8 +66,10 @@ impl Analysis<'_> {
         seen
     }
 
+    /// Whether an entry was certainly in the log before a poll began.
     fn was_visible(&self, entry: u32, batch: &Batch) -> bool {
-        self.visible(entry).0 < self.operation(batch.place).invoked
+        let (visible_at, _) = self.visible(entry);
+        visible_at < self.operation(batch.place).invoked
     }
 
     fn stale(&self, rank: u32, batch: &Batch) -> Violation {
@@ -72,7 +77,7 @@ impl Analysis<'_> {
         let mut missed = entries.within(rank..entries.ranks_of(batch.log).end);
         let entry = missed.rfind(|entry| self.was_visible(*entry, batch)).unwrap_or_default();
         let fingerprint = fingerprint!("stale poll: nothing at offset {N}");
-        let witness = self.visible(entry).1;
+        let (_, witness) = self.visible(entry);
         let summary = format!("stale poll: nothing at offset {}", entries[entry].offset);
         let ended = self.step(batch.place, "found the end of the log before it");
         let mut steps = vec![self.showed(witness, entry), ended];

@@ -13,7 +13,8 @@ pub(super) struct Entry {
     pub(super) offset: Offset,
     pub(super) log: u32,
     pub(super) value: u32,
-    /// The number of its offset among the known offsets of all logs, in order.
+    /// The index of its offset among the known offsets, sorted by log and offset. Offsets 3 and 7
+    /// of the first log and offset 2 of the second have the ranks 0, 1 and 2.
     pub(super) rank: u32,
     /// Whether an equal event precedes it in its revision.
     pub(super) is_repeat: bool,
@@ -36,9 +37,9 @@ impl Entry {
 /// The entries of all logs, sorted by log and offset.
 pub(super) struct Entries {
     pub(super) all: Vec<Entry>,
-    /// The first entry of each rank, and the end.
+    /// The first entry of each rank, followed by the number of entries.
     firsts: Vec<u32>,
-    /// The first rank of each log, and the end.
+    /// The first rank of each log, followed by the number of ranks.
     first_ranks: Vec<u32>,
 }
 
@@ -109,6 +110,7 @@ impl Interner {
         Some((offset, id))
     }
 
+    /// Returns the number of an entry, and adds the entry if it is new.
     pub(super) fn number(&mut self, identity: Identity, offset: Offset) -> u32 {
         *self.numbers.entry(identity).or_insert_with(|| {
             let Identity { log, value, repeats, .. } = identity;
@@ -126,24 +128,31 @@ impl Interner {
         })
     }
 
-    /// Sorts the entries. Returns the new number of each too.
+    /// Sorts the entries. Also returns a table from their old numbers to their new ones.
     pub(super) fn sort(self, logs: u32) -> (Entries, Vec<u32>) {
         let Self { all: unsorted, numbers, spellings } = self;
         drop((numbers, spellings));
+
         let mut order: Vec<_> = (0..unsorted.len()).collect();
         order.sort_by_key(|old| (unsorted[*old].log, unsorted[*old].offset));
         let mut renumbered = vec![0; order.len()];
-        (0..).zip(&order).for_each(|(new, old)| renumbered[*old] = new);
-        (ranked(order.iter().map(|old| unsorted[*old]).collect(), logs), renumbered)
+        for (new, old) in (0..).zip(&order) {
+            renumbered[*old] = new;
+        }
+        let sorted = order.iter().map(|old| unsorted[*old]).collect();
+        (assign_ranks(sorted, logs), renumbered)
     }
 }
 
-fn ranked(mut all: Vec<Entry>, logs: u32) -> Entries {
+/// Gives sorted entries their ranks, and indexes them by rank and by log.
+fn assign_ranks(mut all: Vec<Entry>, logs: u32) -> Entries {
     let mut firsts = vec![0];
-    for (rank, same) in (0..).zip(all.chunk_by_mut(|a, b| (a.log, a.offset) == (b.log, b.offset))) {
-        same.iter_mut().for_each(|entry| entry.rank = rank);
-        firsts.push(firsts[rank as usize] + same.len() as u32);
+    let by_offset = all.chunk_by_mut(|a, b| (a.log, a.offset) == (b.log, b.offset));
+    for (rank, at_offset) in (0..).zip(by_offset) {
+        at_offset.iter_mut().for_each(|entry| entry.rank = rank);
+        firsts.push(firsts[rank as usize] + at_offset.len() as u32);
     }
+
     let starts = &firsts[..firsts.len() - 1];
     let first_rank = |log| starts.partition_point(|first| all[*first as usize].log < log) as u32;
     let first_ranks = (0..=logs).map(first_rank).collect();

@@ -31,6 +31,7 @@ impl Analysis<'_> {
 
     /// Finds entries that two committed transactions of one group polled.
     fn check_consumed_once(&self, memberships: &[Option<Membership>], findings: &mut Findings) {
+        // By group and entry: the first transaction that polled it.
         let mut consumers = FxHashMap::default();
         for batch in self.logs.batches.iter().filter(|batch| self.has_committed(batch.place)) {
             let Some(Membership { group, is_transaction: true, .. }) =
@@ -51,6 +52,7 @@ impl Analysis<'_> {
     /// none, and may read them again.
     fn memberships(&self) -> Vec<Option<Membership>> {
         let field = self.history.field("group");
+        // By process: its current group and whether it is subscribed. NIL is the unnamed group.
         let mut joined = FxHashMap::default();
         let membership = |call: Call<'_>| {
             let named = field.get(call.place as usize);

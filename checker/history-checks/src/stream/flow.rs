@@ -44,7 +44,9 @@ impl Analysis<'_> {
         let mut relays = vec![false; count];
         self.logs.sends.iter().for_each(|send| sends[send.place as usize] = true);
         let batches = self.logs.batches.iter().filter(|batch| !batch.polled.is_empty());
-        batches.clone().for_each(|it| relays[it.place as usize] = sends[it.place as usize]);
+        for batch in batches.clone() {
+            relays[batch.place as usize] = sends[batch.place as usize];
+        }
 
         let mut reads = Vec::new();
         for batch in batches {
@@ -61,22 +63,24 @@ impl Analysis<'_> {
         reads
     }
 
-    /// Visits writers before their readers, and finds readers that ended before an operation began
-    /// on which they depend. Returns for each operation how many of its writers were not visited,
-    /// which is none unless it depends on a cycle.
+    /// Finds readers that ended before the start of an operation on which they depend.
+    ///
+    /// Visits operations in topological order (Kahn's algorithm). Returns for each operation the
+    /// number of its writers that were not visited, which is zero unless it depends on a cycle.
     fn check_chains(&self, reads: &[Read], findings: &mut Findings) -> Vec<u32> {
         let count = self.history.operations().len();
         let mut waiting = vec![0_u32; count];
         reads.iter().for_each(|read| waiting[read.reader as usize] += 1);
 
-        // Of the operations on which each depends, the one that began last, and the way from it.
+        // The origin of an operation is its transitive dependency that began last, or itself.
+        // `ways` has the last read on the path from there.
         let mut origins: Vec<_> = (0..count as u32).collect();
         let mut ways: Vec<Option<&Read>> = vec![None; count];
         let mut ready: Vec<_> = (0..count as u32).filter(|it| waiting[*it as usize] == 0).collect();
         while let Some(writer) = ready.pop() {
             let origin = origins[writer as usize];
-            let own = &reads[reads.partition_point(|read| read.writer < writer)..];
-            for read in own.iter().take_while(|read| read.writer == writer) {
+            let first = reads.partition_point(|read| read.writer < writer);
+            for read in reads[first..].iter().take_while(|read| read.writer == writer) {
                 let reader = read.reader as usize;
                 if self.operation(origin).invoked > self.end(read.reader) {
                     // Without a transaction between them, it was read before it was sent.
@@ -96,7 +100,8 @@ impl Analysis<'_> {
         waiting
     }
 
-    /// Walks from each operation that still waits to a writer that it waits for, until one repeats.
+    /// Finds cycles among the operations that the topological sort left. Each of them has an
+    /// unvisited writer, so a walk from reader to writer ends in a cycle or at an earlier walk.
     fn check_cycles(&self, reads: &[Read], waiting: &[u32], findings: &mut Findings) {
         let mut awaited: Vec<Option<&Read>> = vec![None; waiting.len()];
         for read in reads.iter().filter(|read| waiting[read.writer as usize] > 0) {
@@ -129,8 +134,8 @@ impl Analysis<'_> {
         )
     }
 
-    /// Each read is of what the reader before it sent. Unless the last reader is the first writer,
-    /// it ended before that began.
+    /// Describes a chain of reads in which each reader is the writer of the next. Either the last
+    /// reader is the first writer, or a real-time edge between them closes the cycle.
     fn cycle(&self, reads: Vec<Read>) -> Violation {
         let log = |read: &Read| self.logs.entries[read.entry].log;
         let key = |read: &Read| name(&self.logs.keys.names[log(read) as usize]);
@@ -165,7 +170,7 @@ impl Analysis<'_> {
     }
 }
 
-/// Returns the reads that lead to one, and that one.
+/// Returns the path of reads from the origin up to and including `last`.
 fn way_to(last: &Read, ways: &[Option<&Read>]) -> Vec<Read> {
     let before = |read: &Read| ways[read.writer as usize].copied();
     let mut way: Vec<_> = std::iter::successors(Some(*last), before).collect();

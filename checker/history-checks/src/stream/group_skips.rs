@@ -63,8 +63,8 @@ impl Analysis<'_> {
         }
     }
 
-    /// Whether the group cannot have got an entry before a transaction went past it. One that no
-    /// consumer at all has got is a lost write instead.
+    /// Whether the group certainly did not receive an entry before the transaction `past` moved
+    /// beyond it. An entry that no consumer at all received is a lost write instead.
     fn is_skipped(&self, group: &Group, entry: u32, past: u32) -> bool {
         let sender = self.senders.sender(entry).map(|send| self.send(send).place);
         let sent = sender.map_or(0, |place| self.operation(place).invoked);
@@ -73,6 +73,7 @@ impl Analysis<'_> {
             && !group.may_have_polled(sent, self.end(past))
     }
 
+    /// Collects what each consumer group received and processed.
     fn groups(&self, members: &[Option<Membership>]) -> FxHashMap<ValueId, Group> {
         let mut groups: FxHashMap<ValueId, Group> = FxHashMap::default();
         let with_own_start = self.processes_with_own_start();
@@ -107,7 +108,8 @@ impl Analysis<'_> {
         groups
     }
 
-    /// Readers that choose where they start, as the final ones do, do not move the group.
+    /// Returns the processes that choose where they start, as the final readers do. Their polls do
+    /// not advance the group.
     fn processes_with_own_start(&self) -> FxHashSet<u32> {
         let is_chosen = |position| matches!(position, Position::At(_) | Position::Beginning);
         let names_start = |step| match step {
@@ -140,6 +142,7 @@ impl Analysis<'_> {
     }
 }
 
+/// Whether an operation may have polled entries that the history does not show.
 fn has_unknown_poll(call: &Call<'_>) -> bool {
     call.steps().any(|step| match step {
         Step::Poll { entries, .. } | Step::PollAll { entries } => {

@@ -48,7 +48,7 @@ pub(super) struct Send {
 impl<'a> Logs<'a> {
     pub(super) fn of(history: &'a History, has_revisions: bool, hints: Hints) -> Self {
         let mut reader = Reader::new(history, has_revisions);
-        Call::all(history, hints).for_each(|call| reader.take(call));
+        Call::all(history, hints).for_each(|call| reader.add_call(call));
         reader.finish()
     }
 
@@ -80,6 +80,7 @@ impl Keys {
         self.by_id.get(&key).or_else(|| self.by_name.get(&name(values, key))).copied()
     }
 
+    /// Returns the number of a key's log, and adds the log if it is new.
     fn number(&mut self, values: &Values, key: ValueId) -> u32 {
         *self.by_id.entry(key).or_insert_with(|| {
             *self.by_name.entry(name(values, key)).or_insert_with_key(|name| {
@@ -94,6 +95,7 @@ fn name(values: &Values, key: ValueId) -> String {
     if key == ValueId::NIL { String::new() } else { values.words(key) }
 }
 
+/// Builds [`Logs`] from the operations of a history, one at a time.
 struct Reader<'a> {
     history: &'a History,
     keys: Keys,
@@ -110,6 +112,7 @@ struct Reader<'a> {
     /// Whether the results of polls are recorded, so that null is an empty one.
     has_results: bool,
     doubts: Vec<String>,
+    /// By process.
     consumers: FxHashMap<u32, Consumer>,
     seeks: Field,
     rebalances: Field,
@@ -139,7 +142,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn take(&mut self, call: Call<'a>) {
+    /// Records the sends and polls of an operation, and moves its consumer.
+    fn add_call(&mut self, call: Call<'a>) {
         let has_failed = call.operation.outcome == Outcome::Fail;
         if matches!(call.role, Role::Assign | Role::Restart | Role::Subscribe) && !has_failed {
             return self.assign(call);
@@ -190,6 +194,8 @@ impl<'a> Reader<'a> {
         if !seeks {
             return;
         }
+
+        // The logs to rewind may be named in any of these places. If none is, rewind all.
         let named = [call.operation.key, call.argument, call.operation.value];
         let Some(named) = named.iter().find(|named| **named != ValueId::NIL) else {
             return consumer.rewind(call.place);
@@ -213,7 +219,7 @@ impl<'a> Reader<'a> {
         if let Some(position) = start(values, from) {
             self.consumer(call).seek(log, position, call.place);
         }
-        let is_read = match entries {
+        let is_readable = match entries {
             ValueId::NIL if self.has_results && call.returned_null() => {
                 let consumer = self.consumers.entry(call.operation.process).or_default();
                 consumer.take(call.place, log, 0..0, &mut self.batches);
@@ -223,7 +229,7 @@ impl<'a> Reader<'a> {
             _ => self.batch(call, log, entries),
         };
         // A failed poll may have moved the consumer, and no transaction takes that back.
-        if !is_read || !call.is_ok() {
+        if !is_readable || !call.is_ok() {
             self.reset(call);
         }
     }
@@ -285,7 +291,8 @@ impl<'a> Reader<'a> {
         is_read
     }
 
-    /// Adds entries up to the first one that is not `[offset, value]`.
+    /// Adds entries up to the first one that is not `[offset, value]`, and updates the first and
+    /// last poll of each.
     fn add_polled(&mut self, place: u32, log: u32, entries: &[ValueId]) {
         let values = self.history.values();
         let mut revision = Revision::default();
@@ -293,7 +300,7 @@ impl<'a> Reader<'a> {
             let Some((offset, id)) = self.entries.offset(values, offset) else { return };
             let value = self.values.number(value) as u32;
             let may_repeat = self.has_revisions && !offset.is_id();
-            let repeats = if may_repeat { revision.repeats(id, value) } else { 0 };
+            let repeats = if may_repeat { revision.add_event(id, value) } else { 0 };
             let entry = self.entries.number(Identity { log, offset: id, value, repeats }, offset);
             let [first, last] = self.entries.all[entry as usize].polls.get_or_insert([place; 2]);
             let end = |place: u32| self.ends[place as usize];
@@ -307,13 +314,17 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Kafka returns a negative offset if it does not know the real one.
+    /// Treats the negative offsets of sends as unknown, unless a poll returned one too. Kafka
+    /// returns a negative offset if it does not know the real one.
     fn forget_negative_offsets(&mut self) {
+        if self.entries.all.iter().any(|polled| polled.offset.is_negative()) {
+            return;
+        }
         let values = self.history.values();
-        if !self.entries.all.iter().any(|polled| polled.offset.is_negative()) {
-            let is_negative =
-                |id: &&mut ValueId| Offset::of(values, **id).is_some_and(Offset::is_negative);
-            self.offsets.iter_mut().filter(is_negative).for_each(|id| *id = ValueId::NIL);
+        for id in &mut self.offsets {
+            if Offset::of(values, *id).is_some_and(Offset::is_negative) {
+                *id = ValueId::NIL;
+            }
         }
     }
 
@@ -372,6 +383,8 @@ impl<'a> Reader<'a> {
                 let Some((offset, id)) = self.entries.offset(values, *offset) else { continue };
                 let first = Identity { log: send.log, offset: id, value: send.value, repeats: 0 };
                 let mut entry = self.entries.number(first, offset);
+
+                // One revision may have equal events, so a second send gets an entry of its own.
                 let is_taken = self.entries.all[entry as usize].send.is_some();
                 let may_repeat = self.has_revisions && !offset.is_id();
                 if is_taken && may_repeat {
@@ -392,6 +405,7 @@ impl<'a> Reader<'a> {
         self.remove_duplicates();
         self.add_sent();
 
+        // Sorting renumbers the entries, so update every reference to them.
         let Self { keys, values, mut sends, batches, mut polled, ends, doubts, .. } = self;
         let (entries, renumbered) = self.entries.sort(keys.names.len() as u32);
         let sent = sends.iter_mut().filter_map(|send| send.entry.as_mut());
@@ -416,6 +430,7 @@ impl<'a> Reader<'a> {
         self.consumers.entry(call.operation.process).or_default()
     }
 
+    /// Forgets the positions of an operation's consumer, so that it may continue anywhere.
     fn reset(&mut self, call: Call<'a>) {
         self.consumers.entry(call.operation.process).or_default().reset(&mut self.batches);
     }
@@ -448,7 +463,7 @@ struct Revision {
 
 impl Revision {
     /// Adds an event, and returns how many equal ones precede it.
-    fn repeats(&mut self, revision: ValueId, value: u32) -> u32 {
+    fn add_event(&mut self, revision: ValueId, value: u32) -> u32 {
         let Some((_, first)) = self.first.filter(|(current, _)| *current == revision) else {
             *self = Self { first: Some((revision, value)), others: FxHashMap::default() };
             return 0;

@@ -54,6 +54,7 @@ impl Analysis<'_> {
         unseen: &[Unseen],
         coverage: &Coverage<'_>,
     ) -> Vec<String> {
+        // By log: the line of an empty poll that could have returned the first unseen entry.
         let mut looked = vec![None; unseen.len()];
         for (start, batch) in &coverage.ends {
             let Some(first) = unseen[batch.log as usize].first else { continue };
@@ -62,9 +63,15 @@ impl Analysis<'_> {
                 looked[batch.log as usize].get_or_insert_with(|| self.view(batch.place).line());
             }
         }
-        let logs = self.logs.keys.names.iter().zip(unseen).zip(looked);
-        let logs = logs.filter(|((_, unseen), _)| unseen.count > 0);
-        logs.map(|((key, unseen), line)| describe(key, unseen.count, line)).collect()
+
+        let mut descriptions = Vec::new();
+        for (log, key) in self.logs.keys.names.iter().enumerate() {
+            let count = unseen[log].count;
+            if count > 0 {
+                descriptions.push(describe(key, count, looked[log]));
+            }
+        }
+        descriptions
     }
 
     /// Returns the greatest polled rank of each log.
@@ -90,7 +97,7 @@ impl Analysis<'_> {
     }
 }
 
-/// `line` is that of a poll that looked for the first of them.
+/// Describes the unseen entries of a log. `line` is that of a poll that looked for the first one.
 fn describe(key: &str, count: usize, line: Option<usize>) -> String {
     let entries = if count == 1 { "1 entry".into() } else { format!("{count} entries") };
     let why = match line {

@@ -71,8 +71,9 @@ fn depends_on_hints(history: &History, options: StreamOptions) -> bool {
     verdict(Hints::Ignored) != verdict(Hints::Read)
 }
 
-/// Violations follow from what is certain. A pass needs a send for every entry, which may take
-/// guesses.
+/// Checks a history, first with only the certain matches of entries and sends. A violation must
+/// follow from those alone. A pass needs a send for every entry, so it may take a second analysis
+/// that guesses. A violation in that one only makes the verdict unknown.
 fn report(history: &History, options: StreamOptions, is_complete: bool, hints: Hints) -> Report {
     let logs = Logs::of(history, has_revisions(history, is_complete), hints);
     let analyze = |guesses| {
@@ -123,7 +124,7 @@ const KINDS: [(&str, &str); 13] = [
 ];
 
 impl Analysis<'_> {
-    /// Applies all rules.
+    /// Applies all rules. A `doubt` turns a pass into an unknown verdict.
     fn report(&self, doubt: Option<String>) -> Report {
         let mut findings = Findings::default();
         let mut doubts: Vec<_> = doubt.into_iter().chain(self.logs.doubts.clone()).collect();
@@ -150,7 +151,8 @@ impl Analysis<'_> {
         let has_lost = findings.count("lost write") + findings.count("inconsistent offset") > 0;
         let counts_loss = has_lost && !self.options.compacted;
         let lost = if counts_loss { self.count_lost_entries(&coverage) } else { 0 };
-        self.summarize(findings, doubts, unseen.iter().map(|unseen| unseen.count).sum(), lost)
+        let unseen_count = unseen.iter().map(|of_log| of_log.count).sum();
+        self.summarize(findings, doubts, unseen_count, lost)
     }
 
     fn summarize(
@@ -177,6 +179,7 @@ impl Analysis<'_> {
         let scope = format!(
             "{acknowledged} acknowledged of {attempted} sent{loss}, {polled} polled from {logs}"
         );
+
         let counts = [
             ("attempted", attempted),
             ("acknowledged", acknowledged),

@@ -5,12 +5,16 @@ use std::fmt;
 use checker_base::history::{Shape, ValueId, Values};
 
 /// A whole number, or an ID of Redis Streams such as `1526919030474-55`.
+///
+/// The derived order compares the fields from top to bottom, so negative numbers come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Offset {
+    /// Whether the number is zero or positive.
     is_natural: bool,
-    /// Two's complement for a negative number.
+    /// The number, or the milliseconds of an ID. Two's complement for a negative number.
     number: u64,
     is_id: bool,
+    /// The part of an ID after the dash. Zero for a number.
     sequence: u64,
 }
 

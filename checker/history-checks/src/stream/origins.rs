@@ -16,6 +16,8 @@ impl Analysis<'_> {
             let mut same: Vec<_> = entries.at(rank).filter(|entry| self.exists(*entry)).collect();
             same.sort_by_key(|entry| (self.known(*entry), entries[*entry].value));
             let [first, .., last] = same[..] else { continue };
+            // Entries may share an offset only as the events of one atomic revision. They are not
+            // atomic if a poll got only some of them, or if their sends did not overlap.
             let conflict = match (self.logs.share_revision(first, last), partial[rank as usize]) {
                 (false, _) => Some(([first, last], vec![])),
                 (true, Some(poll)) => Some(([first, last], vec![poll])),
@@ -42,6 +44,8 @@ impl Analysis<'_> {
         if unsent.is_empty() {
             return;
         }
+
+        // Report each value once, at the entry that was known first.
         let value = |entry: &u32| (entries[*entry].log, entries[*entry].value);
         unsent.sort_by_key(|entry| (value(entry), self.known(*entry)));
         unsent.dedup_by_key(|entry| value(entry));
@@ -85,7 +89,8 @@ impl Analysis<'_> {
         Some(([first, last], vec![first_send, last_send]))
     }
 
-    /// `reason` is a poll that got only a part of a revision, or two sends that did not overlap.
+    /// Describes two entries at one offset. `reason` is empty unless they may share a revision.
+    /// Then it has a poll that got only a part of it, or two sends that did not overlap.
     fn inconsistent(&self, two: [u32; 2], all: &[u32], reason: &[u32]) -> Violation {
         let entry = &self.logs.entries[two[0]];
         let [one, other] = two.map(|entry| self.value(entry));
@@ -106,7 +111,7 @@ impl Analysis<'_> {
         self.violation(entry.log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 
-    /// Two sends of the same value got the same offset.
+    /// Describes two sends of the same value that got the same offset.
     fn collision(&self, send: u32) -> Violation {
         let entry = self.send(send).entry.unwrap_or_default();
         let other = self.senders.sender(entry).unwrap_or(send);
@@ -121,7 +126,8 @@ impl Analysis<'_> {
         self.violation(self.send(send).log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 
-    /// Adds an entry for which no send is left, unless the sends were not recorded.
+    /// Classifies and reports an entry for which no send is left: it was polled twice, seen before
+    /// any send of its value, or duplicated. It is no violation if the sends were not recorded.
     fn add_unsent(&self, entry: u32, index: &ByValue, findings: &mut Findings) {
         let (sends, same) = index.of_value(self, entry);
         let places = || sends.iter().map(|send| self.send(*send).place);
@@ -131,6 +137,7 @@ impl Analysis<'_> {
             possible().next().is_some_and(|it| self.operation(it).invoked < self.known(entry))
         };
         let first = same.iter().copied().find(|entry| self.exists(*entry)).unwrap_or(entry);
+
         let is_null = self.logs.values.is_null(self.logs.entries[entry].value as usize);
         // A change feed has null where something was deleted or expired.
         let may_lack_send = || is_null || !index.has_producers(self, entry);
@@ -140,7 +147,7 @@ impl Analysis<'_> {
 
         if is_unrecorded || is_polled_again {
             if let Some(repeat) = repeat {
-                findings.add("nonmonotonic poll", || self.again(repeat));
+                findings.add("nonmonotonic poll", || self.polled_again(repeat));
             }
         } else if !began_before(first) {
             self.add_unsent_value(first, places().find(has_failed), possible().next(), findings);
@@ -152,8 +159,9 @@ impl Analysis<'_> {
         }
     }
 
-    /// Returns the send that got an entry only after it was polled, unless the sends until then
-    /// are too few for the entries in any case.
+    /// Returns the send that added an entry after it had been polled. Returns `None` if more copies
+    /// of the value had been seen by then than sent. That is a duplicate, unless delivery is
+    /// at least once.
     fn late_sender(
         &self,
         entry: u32,
@@ -197,10 +205,12 @@ impl Analysis<'_> {
         });
     }
 
-    /// `same` are the entries of the value, in the order in which they were known.
+    /// Describes a duplicate. `same` has the entries of its value, in the order in which they were
+    /// known, and `sent` the operations that may have sent it.
     fn duplicate(&self, entry: u32, same: &[u32], sent: &[u32]) -> Violation {
         let order = |entry: &u32| (self.known(*entry), *entry);
         let others = same.iter().copied().filter(|other| *other != entry);
+        // As the other copy, prefer one that certainly exists, and then one that was known earlier.
         let fitness = |other: &u32| (self.exists(*other), order(other) < order(&entry));
         let mut two = [others.max_by_key(fitness).unwrap_or(entry), entry];
         two.sort_by_key(order);
@@ -225,8 +235,8 @@ impl Analysis<'_> {
         )
     }
 
-    /// A watch got an event twice in one response.
-    fn again(&self, entry: u32) -> Violation {
+    /// Describes an event that a watch got twice in one response.
+    fn polled_again(&self, entry: u32) -> Violation {
         let poll = self.witness(entry);
         let event = &self.logs.entries[entry];
         let fingerprint = fingerprint!("nonmonotonic poll: back to offset {N}");

@@ -22,13 +22,14 @@ pub(super) struct Batch {
 /// Where a consumer is in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
+    /// Unknown, so the next poll may begin at any offset.
     Anywhere,
     Beginning,
     /// At an offset that the client named.
     At(ValueId),
-    /// Behind an entry, by its index among the polled ones.
+    /// Directly after an entry, given by its index among the polled ones.
     After(u32),
-    /// Not behind an entry that it got later.
+    /// At or before an entry that the consumer got in a later poll.
     Before(u32),
 }
 
@@ -37,19 +38,23 @@ pub(super) enum Position {
 pub(super) struct Consumer {
     /// The system may move a subscribed consumer between any two of its operations.
     pub(super) is_subscribed: bool,
+    /// By log.
     cursors: FxHashMap<u32, Cursor>,
     /// The operation that moved it to the beginning of all logs.
     rewound_by: Option<u32>,
     /// The last poll of all logs that succeeded, and its number.
     last_poll: Option<(u32, u32)>,
+    /// How many polls of all logs have begun.
     polls: u32,
     /// The cursors as they were before the current operation, if that failed.
     undo: Vec<(u32, Option<Cursor>)>,
 }
 
+/// The state of a consumer in one log.
 #[derive(Clone, Copy)]
 struct Cursor {
     position: Position,
+    /// The operation that shows the position.
     cause: u32,
     /// The number of the last poll of all logs that had this log in its response.
     poll: u32,
@@ -64,7 +69,8 @@ impl Cursor {
 }
 
 impl Consumer {
-    /// Lets the consumer continue anywhere.
+    /// Lets the consumer continue anywhere. First adds an empty batch for each log that its last
+    /// poll left out.
     pub(super) fn reset(&mut self, batches: &mut Vec<Batch>) {
         let mut cursors: Vec<_> = std::mem::take(&mut self.cursors).into_iter().collect();
         cursors.sort_unstable_by_key(|(log, _)| *log);
@@ -76,10 +82,12 @@ impl Consumer {
 
     /// Lets the consumer continue anywhere, except in these logs.
     pub(super) fn reassign(&mut self, kept: &[u32], batches: &mut Vec<Batch>) {
-        let cursors = kept.iter().filter_map(|log| Some((*log, *self.cursors.get(log)?)));
-        let cursors: Vec<_> = cursors.collect();
+        let cursor_of = |log: &u32| Some((*log, *self.cursors.get(log)?));
+        let kept_cursors: Vec<_> = kept.iter().filter_map(cursor_of).collect();
         self.reset(batches);
-        cursors.into_iter().for_each(|(log, it)| self.seek(log, it.position, it.cause));
+        for (log, cursor) in kept_cursors {
+            self.seek(log, cursor.position, cursor.cause);
+        }
     }
 
     /// Moves the consumer to the beginning of all logs.
@@ -101,7 +109,8 @@ impl Consumer {
         self.last_poll = if self.is_subscribed { None } else { Some((place, self.polls)) };
     }
 
-    /// Adds a response, and moves the consumer behind it.
+    /// Adds a response to `all`, preceded by any empty poll that it implies, and moves the consumer
+    /// past it.
     pub(super) fn take(&mut self, place: u32, log: u32, polled: Range<u32>, all: &mut Vec<Batch>) {
         let cursor = self.cursor(log);
         let batch = Batch { place, log, position: cursor.position, cause: cursor.cause, polled };
@@ -154,7 +163,8 @@ impl Consumer {
         Some(Batch { place, log, position: cursor.position, cause: cursor.cause, polled: 0..0 })
     }
 
-    /// The first entries of a consumer show where it was when it got nothing.
+    /// Returns a batch for an earlier empty poll at an unknown position. The first entry that the
+    /// consumer gets afterwards shows where it was.
     fn revealed(&self, batch: &Batch, cursor: &Cursor) -> Option<Batch> {
         if cursor.position != Position::Anywhere {
             return None;

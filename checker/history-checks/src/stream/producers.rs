@@ -1,4 +1,4 @@
-//! Checks the order of sends: what a producer sends later stands behind what it sent before.
+//! Checks the order of sends: a later send of a producer must not get a lower offset.
 
 use checker_base::history::{Outcome, ValueId};
 use checker_base::report::findings::Findings;
@@ -17,11 +17,12 @@ enum Producer {
 
 impl Analysis<'_> {
     /// Checks that the offsets of each producer grow, also within a transaction. In a linearizable
-    /// log, a send also stands behind all that was acknowledged or polled before it began.
+    /// log, a send also follows every entry that was acknowledged or polled before it began.
     pub(super) fn check_order_of_sends(&self, findings: &mut Findings) {
         let entries = &self.logs.entries;
         let first_visible =
             if self.options.linearizable { Some(self.first_visible()) } else { None };
+        // By log and producer: the operation and the entry of its latest send.
         let mut last: FxHashMap<(u32, Producer), (u32, u32)> = FxHashMap::default();
         let pipelines = self.history.field("pipeline");
         for (number, send) in (0..).zip(&self.logs.sends) {
@@ -56,6 +57,8 @@ impl Analysis<'_> {
         }
     }
 
+    /// Lists the producers whose order applies to a send: its process, and possibly its pipeline.
+    ///
     /// A pipeline orders only its acknowledged sends, because any other may take effect much later.
     /// It orders none if sends are retried without idempotence, since the next may overtake one.
     fn producers(&self, place: u32, pipeline: ValueId) -> impl Iterator<Item = Producer> + use<> {
@@ -88,7 +91,7 @@ impl Analysis<'_> {
         Some((witness, greater))
     }
 
-    /// Each argument is an operation and its entry.
+    /// Describes two sends whose offsets are out of order. Each argument is `(place, entry)`.
     fn nonmonotonic_send(&self, before: (u32, u32), after: (u32, u32)) -> Violation {
         let entries = &self.logs.entries;
         let (before_place, before_entry) = before;

@@ -14,7 +14,7 @@ use super::logs::Logs;
 
 /// Which send added which entry.
 pub(super) struct Senders {
-    /// By entry.
+    /// By entry: the send that added it.
     senders: Vec<Option<u32>>,
     /// By send: its entry, if it took effect.
     entries: Vec<Option<u32>>,
@@ -47,6 +47,7 @@ impl Senders {
             collisions: Vec::new(),
         };
         let mut matcher = Matcher { history, logs, rules, found: senders };
+        // Sends of unknown outcome come last, because matching by value shows which committed.
         matcher.place_by_offset(Outcome::Ok);
         matcher.match_by_value();
         matcher.place_by_offset(Outcome::Info);
@@ -120,10 +121,12 @@ impl Matcher<'_> {
         let mut possible: Vec<_> = (0..sends.len() as u32).filter(is_possible).collect();
         possible.sort_by_cached_key(of_send);
 
+        // Both lists are sorted by log and value, so one pass pairs their groups.
         let mut rest = possible.as_slice();
         for same in free.chunk_by(|a, b| of_entry(a) == of_entry(b)) {
             let value = of_entry(&same[0]);
-            rest = &rest[rest.iter().take_while(|send| of_send(send) < value).count()..];
+            let smaller = rest.iter().take_while(|send| of_send(send) < value).count();
+            rest = &rest[smaller..];
             let count = rest.iter().take_while(|send| of_send(send) == value).count();
             self.match_value(same, &rest[..count]);
         }
@@ -159,6 +162,7 @@ impl Matcher<'_> {
             // Of the copies of a retried send, any may be the one that its order applies to.
             is_ambiguous |= may_retry || choices > 1;
             let may_match = self.rules.guesses || !is_ambiguous;
+            // If only one send has begun, it is the sender even if its entry is ambiguous.
             if may_match || begun == 1 {
                 self.attribute(entry, send);
             }
@@ -173,6 +177,7 @@ impl Matcher<'_> {
         }
     }
 
+    /// Adds a send to the candidates, unless it has an acknowledged offset already.
     fn add(&self, pool: &mut Pool, send: u32) {
         let is_ok = self.operation(send).outcome == Outcome::Ok;
         if is_ok {
@@ -220,9 +225,9 @@ impl Matcher<'_> {
 /// The sends of one value that have begun and have no entry yet.
 #[derive(Default)]
 struct Pool {
-    /// Those of unknown outcome that got an offset, by its entry.
+    /// The sends of unknown outcome that got an offset, by the entry at that offset.
     with_offset: FxHashMap<u32, Vec<u32>>,
-    /// The best guess first.
+    /// The sends without an offset, as `(has_committed, is_alone, send)`. The best guess is on top.
     others: BinaryHeap<(bool, bool, Reverse<u32>)>,
     /// An acknowledged send, which may explain any number of copies.
     retried: Option<u32>,

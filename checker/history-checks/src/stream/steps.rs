@@ -57,7 +57,7 @@ pub(super) enum Step {
     },
 }
 
-/// Whether to take for offsets what may be something else: the `id` that a send returned, and a
+/// Whether to read ambiguous values as offsets. These are the `id` that a send returned, and a
 /// field of a poll, which may say where it began or where it ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Hints {
@@ -65,7 +65,7 @@ pub(super) enum Hints {
     Read,
 }
 
-/// An operation with the values of its two lines.
+/// An operation with the values of its invocation (`argument`) and completion (`response`).
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
     pub(super) place: u32,
@@ -163,9 +163,11 @@ impl<'a> Call<'a> {
         let entries = if is_echo { ValueId::NIL } else { self.response };
         let is_in_argument = is_result && self.is_ok() && entries == ValueId::NIL;
         let entries = if is_in_argument { self.argument } else { entries };
-        Step::Poll { key, from: if from == ValueId::NIL { self.field } else { from }, entries }
+        let from = if from == ValueId::NIL { self.field } else { from };
+        Step::Poll { key, from, entries }
     }
 
+    /// Reads a step in Jepsen's form from its invocation and its completion, if it has one.
     fn step(self, begun: ValueId, ended: Option<ValueId>) -> Step {
         let ended = if ended.is_none() && self.is_ok() { Some(begun) } else { ended };
         let ended = ended.and_then(|ended| self.values.list(ended)).unwrap_or_default();
@@ -187,6 +189,7 @@ impl<'a> Call<'a> {
         // An invocation without a value leaves it to the completion.
         let named = self.values.pair(result).map_or(result, |(_, sent)| sent);
         let value = if value == ValueId::NIL && self.is_ok() { named } else { value };
+        // A pair is `[offset, value]` only if it ends with the value that was sent.
         let placed = self.values.pair(result).filter(|(_, sent)| self.values.same(*sent, value));
         let (offset, _) = placed.unwrap_or_default();
         Step::Send { key, value, receipt: Receipt::of(self.values, offset) }

@@ -58,11 +58,13 @@ fn decisive_hint(history: &History, options: &CheckOptions) -> Option<Problem> {
 
 /// Finds the first value that may or may not be an offset.
 fn first_hint(history: &History) -> Option<Problem> {
+    // Read the history with and without hints, and find the first step that differs.
     let steps = |hints| {
         let calls = Call::all(history, hints).filter(|call| !call.has_steps());
         calls.flat_map(|call| call.steps().map(move |step| (call.place, step)))
     };
-    steps(Hints::Ignored).zip(steps(Hints::Read)).find_map(|((place, plain), (_, hinted))| {
+    let mut readings = steps(Hints::Ignored).zip(steps(Hints::Read));
+    readings.find_map(|((place, plain), (_, hinted))| {
         let reason = match (plain, hinted) {
             (Step::Send { receipt: a, .. }, Step::Send { receipt: b, .. }) if a != b => {
                 "the ID that this send returned may be its offset, and the verdict depends on it; \
@@ -146,7 +148,8 @@ fn complete(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
     }
 }
 
-/// Reads an offset, or a map about the entry. A map that says more than the offset takes its place.
+/// Converts the response of a send to `[offset, value]`. The response is an offset or a map about
+/// the entry. A map that has more than the offset is kept whole, in the place of the offset.
 fn of_send(values: &mut Values, argument: ValueId, response: ValueId) -> Option<Completion> {
     let receipt = Receipt::of(values, response);
     let says_more = receipt != Receipt { offset: receipt.offset, ..Receipt::default() };

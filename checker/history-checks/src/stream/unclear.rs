@@ -1,4 +1,4 @@
-//! Finds histories whose sends and polls do not mean what the model would take them for.
+//! Finds histories that the stream model would misread, such as one key for several partitions.
 
 use checker_base::history::{History, Outcome, Shape, ValueId, Values};
 use checker_base::text::describe_value;
@@ -45,8 +45,8 @@ pub(super) fn several_logs(history: &History) -> Option<Problem> {
     None
 }
 
-/// Finds a value that only sends have, or only polls, and of which the other side has a part: a
-/// batch, or an entry in an envelope.
+/// Finds a value that sends and polls record in different formats. For example, a send has the
+/// batch `[1, 2]` and polls return `1` and `2`, or a poll returns a sent value in an envelope.
 pub(super) fn values_in_parts(history: &History) -> Option<Problem> {
     let values = history.values();
     let mut has_structures = false;
@@ -54,9 +54,15 @@ pub(super) fn values_in_parts(history: &History) -> Option<Problem> {
     if !has_structures {
         return None;
     }
+
+    // Collect the values of each side, indexed by `SENT` and `POLLED`.
     let mut elements = Elements::new(values, 0);
     let mut sides = [FxHashSet::default(), FxHashSet::default()];
-    for_each_value(history, |_, side, value| _ = sides[side].insert(elements.number(value)));
+    for_each_value(history, |_, side, value| {
+        sides[side].insert(elements.number(value));
+    });
+
+    // Find a value that the other side lacks, with a part that only the other side has.
     let mut found = None;
     for_each_value(history, |call, side, value| {
         let own = &sides[side];
@@ -92,13 +98,15 @@ fn describe_parts(values: &Values, side: usize, value: ValueId) -> String {
     }
 }
 
-fn has_part(values: &Values, value: ValueId, is_it: &mut impl FnMut(ValueId) -> bool) -> bool {
-    let (parts, step) = match values.shape(value) {
+/// Whether a list element or map value, at any depth, satisfies `matches`.
+fn has_part(values: &Values, value: ValueId, matches: &mut impl FnMut(ValueId) -> bool) -> bool {
+    let (parts, stride) = match values.shape(value) {
         Shape::List(parts) => (parts, 1),
+        // The keys and values of a map alternate.
         Shape::Map([_, parts @ ..]) => (parts, 2),
         _ => return false,
     };
-    parts.iter().step_by(step).any(|part| is_it(*part) || has_part(values, *part, is_it))
+    parts.iter().step_by(stride).any(|part| matches(*part) || has_part(values, *part, matches))
 }
 
 /// Visits the values that were [`SENT`] or [`POLLED`].
@@ -117,6 +125,7 @@ fn for_each_value(history: &History, mut visit: impl FnMut(Call<'_>, usize, Valu
                     _ => &[],
                 },
             };
+            // In the map of a `PollAll`, every second item is a key.
             let entries = lists.iter().step_by(2).filter_map(|list| values.list(*list)).flatten();
             let pairs = entries.filter_map(|entry| values.pair(*entry));
             pairs.for_each(|(_, value)| visit(call, POLLED, value));

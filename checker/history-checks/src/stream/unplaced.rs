@@ -43,8 +43,11 @@ impl Analysis<'_> {
                 continue;
             }
 
+            // Equal counts of open slots mean that consumers covered all of `first..end`.
             let is_passed = |end: &Slot| first <= *end && open[first.0] == open[end.0];
             let passes = |end: Slot| (first.0..end.0).filter_map(|slot| coverage.pass(Slot(slot)));
+
+            // The entry lies before the producer's next entry, or before the end that a poll found.
             let behind = self.slot(bounded.after).map(|Slot(last)| Slot(last + 1));
             let stale = self.end_after(bounded.send, &ends).filter(|(end, _)| is_passed(end));
             match (behind.filter(is_passed), stale) {
@@ -74,6 +77,9 @@ impl Analysis<'_> {
             (send.log, self.operation(send.place).process)
         };
         sends.sort_by_cached_key(producer);
+
+        // Split each producer's sends after every send with an entry. That one bounds the sends
+        // before it from above, and those after it from below.
         let mut missing = Vec::new();
         for own in sends.chunk_by(|a, b| producer(a) == producer(b)) {
             let is_ordered = !self.view(self.send(own[0]).place).is_initial();
@@ -102,8 +108,8 @@ impl Analysis<'_> {
         [0].into_iter().chain(slots.scan(0, count)).collect()
     }
 
-    /// Lists the ends of linearizable logs by log and time, without those that a later poll
-    /// undercuts.
+    /// Lists the ends that polls found in linearizable logs, sorted by log and time. An end is left
+    /// out if a later poll found one that is no further, since that is the tighter bound.
     fn shortest_ends<'b>(&self, coverage: &Coverage<'b>) -> Vec<End<'b>> {
         if !self.options.linearizable {
             return Vec::new();
@@ -127,8 +133,8 @@ impl Analysis<'_> {
         let place = self.send(send).place;
         let acknowledged = (log, self.operation(place).completed);
         let began = |poll: &Batch| (poll.log, self.operation(poll.place).invoked);
-        let (end, poll) =
-            *ends.get(ends.partition_point(|(_, poll)| began(poll) < acknowledged))?;
+        let first_later = ends.partition_point(|(_, poll)| began(poll) < acknowledged);
+        let (end, poll) = *ends.get(first_later)?;
         if poll.log != log || self.view(place).is_initial() {
             return None;
         }

@@ -6,8 +6,8 @@ use checker_base::text::{describe_process, describe_value, seconds};
 use super::{Access, Kind, NONE, Order, Versions};
 
 impl<'a> Versions<'a> {
-    /// Why the version of one access is older than that of another, in a sentence, with the
-    /// operations that show it. Accesses are given by number.
+    /// Explains in a sentence why the version of one access is older than that of another, and
+    /// returns the operations that show it. Accesses are given by number.
     pub(crate) fn why_older(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
         let key = self.accesses[older].key;
         match self.orders[key as usize] {
@@ -72,6 +72,7 @@ impl<'a> Versions<'a> {
                 format!("{a} is from before the first write; {writer} wrote {b} from {begun} on.");
             return (step, vec![then]);
         }
+
         let wrote = self.view(first.writer);
         let proof = self.view(first.proof);
         let end = seconds(proof.completed_time().unwrap_or_else(|| proof.invoked_time()));

@@ -115,6 +115,7 @@ struct Written {
     /// The operation whose completion proves that the write had taken effect.
     proof: u32,
     version: Version,
+    /// Whether the value occurs more than once, so that its version is ambiguous.
     again: bool,
 }
 
@@ -152,7 +153,7 @@ impl<'a> Versions<'a> {
         };
         for (place, operation) in history.operations().iter().enumerate() {
             if operation.outcome != Outcome::Fail {
-                versions.take(place as u32, operation);
+                versions.add_accesses(place as u32, operation);
             }
         }
         versions.orders = versions.find_orders();
@@ -197,7 +198,8 @@ impl<'a> Versions<'a> {
         if id == ValueId::NIL { None } else { Some(self.history.values().words(id)) }
     }
 
-    fn take(&mut self, place: u32, operation: &'a Operation) {
+    /// Adds the accesses of an operation. Its reads count only if it succeeded.
+    fn add_accesses(&mut self, place: u32, operation: &'a Operation) {
         let values = self.history.values();
         let f = self.history.view(place as usize).f();
         let succeeded = operation.outcome == Outcome::Ok;
@@ -214,10 +216,8 @@ impl<'a> Versions<'a> {
             }
             "txn" => {
                 for step in values.list(operation.value).unwrap_or_default() {
-                    let step = self::step(values, *step);
-                    if let Some((kind, key, value)) =
-                        step.filter(|of| succeeded || of.0 != Kind::Read)
-                    {
+                    let Some((kind, key, value)) = self::step(values, *step) else { continue };
+                    if succeeded || kind != Kind::Read {
                         self.push(place, key, kind, value);
                     }
                 }
@@ -283,6 +283,8 @@ impl<'a> Versions<'a> {
     fn number_values(&mut self) {
         let mut numbers =
             FxHashMap::with_capacity_and_hasher(self.accesses.len(), Default::default());
+
+        // The elements of the longest lists come first. Their positions are their versions.
         for key in 0..self.longest.len() {
             for (place, element) in self.longest[key].iter().enumerate() {
                 let version = Version::at(place as u64 + 1);
@@ -291,6 +293,7 @@ impl<'a> Versions<'a> {
                 self.written.push(Written { writer: NONE, proof: NONE, version, again });
             }
         }
+
         self.slots.reserve_exact(self.accesses.len());
         for access in &self.accesses {
             let is_listed = match self.orders[access.key as usize] {
@@ -298,25 +301,28 @@ impl<'a> Versions<'a> {
                 Order::RealTime => true,
                 Order::Growth | Order::Mixed => false,
             };
-            self.slots.push(if is_listed {
-                let next = self.written.len() as u32;
-                let entry = pair(access.key, self.values.number(access.value));
-                let number = *numbers.entry(entry).or_insert(next);
-                if number == next {
-                    // No read returned it: it comes after all others, or was lost.
-                    let from = self.longest[access.key as usize].len() as u64 + 1;
-                    let version = Version { from, by: u64::MAX };
-                    self.written.push(Written { writer: NONE, proof: NONE, version, again: false });
-                }
-                number
-            } else {
-                NONE
-            });
+            if !is_listed {
+                self.slots.push(NONE);
+                continue;
+            }
+
+            let next = self.written.len() as u32;
+            let entry = pair(access.key, self.values.number(access.value));
+            let number = *numbers.entry(entry).or_insert(next);
+            if number == next {
+                // No read returned it: it comes after all others, or was lost.
+                let from = self.longest[access.key as usize].len() as u64 + 1;
+                let version = Version { from, by: u64::MAX };
+                self.written.push(Written { writer: NONE, proof: NONE, version, again: false });
+            }
+            self.slots.push(number);
         }
     }
 
     /// Finds when each value of a register took effect.
     fn order_writes(&mut self) {
+        // The first pass gives each value the interval of its write. The second narrows it,
+        // because a value had taken effect by the time that a read returned it.
         for is_read in [false, true] {
             for (access, slot) in self.accesses.iter().zip(&self.slots) {
                 if self.orders[access.key as usize] != Order::RealTime
@@ -326,7 +332,7 @@ impl<'a> Versions<'a> {
                 }
                 let operation = &self.history.operations()[access.place as usize];
                 let written = &mut self.written[*slot as usize];
-                let by = over(operation);
+                let by = completion_bound(operation);
                 if is_read && written.writer != NONE && by < written.version.by {
                     written.version.by = by;
                     written.proof = access.place;
@@ -336,6 +342,7 @@ impl<'a> Versions<'a> {
                     let version = Version { from: u64::from(operation.invoked) + 1, by };
                     let writer = access.place;
                     let proof = access.place;
+                    // A written null cannot be told from the initial one.
                     let again = access.value == ValueId::NIL;
                     *written = Written { writer, proof, version, again };
                 }
@@ -348,7 +355,8 @@ impl<'a> Versions<'a> {
         for (access, slot) in self.accesses.iter().zip(&self.slots) {
             if self.orders[access.key as usize] == Order::List && access.kind == Kind::Append {
                 let written = &mut self.written[*slot as usize];
-                written.again |= std::mem::replace(&mut written.writer, access.place) != NONE;
+                written.again |= written.writer != NONE;
+                written.writer = access.place;
             }
         }
     }
@@ -400,7 +408,7 @@ impl<'a> Versions<'a> {
                 written => Ok(written.version),
             },
             Order::Growth => Ok(match self.history.values().as_integer(access.value) {
-                // Integers in order, above nothing.
+                // Flipping the sign bit keeps the order of signed integers. Version 0 is null.
                 Some(number) => Version::at((number as u64 ^ (1 << 63)).saturating_add(1)),
                 None => Version::at(0),
             }),
@@ -444,11 +452,13 @@ pub(super) fn unreadable_step(history: &History) -> Option<String> {
     })
 }
 
-/// When an operation was over.
-fn over(operation: &Operation) -> u64 {
+/// Returns the event by which an operation had taken effect. It is shifted by one, because version
+/// 0 is the initial value.
+fn completion_bound(operation: &Operation) -> u64 {
     if operation.completed == NEVER { u64::MAX } else { u64::from(operation.completed) + 1 }
 }
 
+/// Packs a key and the number of a value into one hash key.
 fn pair(key: u32, value: usize) -> u64 {
     u64::from(key) << 32 | value as u64
 }

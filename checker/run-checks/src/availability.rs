@@ -48,7 +48,7 @@ pub fn check(history: &History, options: &Options) -> Report {
     if let Some(limit) = options.recovery_max {
         recoveries.iter().for_each(|recovery| limits.check_recovery(history, recovery, limit));
     }
-    let share = successes(history);
+    let share = success_share(history);
     if let Some(least) = options.success_share_min {
         limits.check_successes(history, share, least);
     }
@@ -77,7 +77,7 @@ fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String 
 }
 
 /// Returns the fraction of operations that succeeded, or 1 if there are none.
-fn successes(history: &History) -> f64 {
+fn success_share(history: &History) -> f64 {
     let operations = attempts(history).count();
     let succeeded = attempts(history).filter(|it| it.outcome() == Outcome::Ok).count();
     if operations == 0 { 1.0 } else { succeeded as f64 / operations as f64 }
@@ -94,6 +94,7 @@ struct Limits {
     host: Host,
     findings: Findings,
     doubts: Vec<String>,
+    /// The slowness of the host that last excused an exceeded limit.
     excuse: Option<Excuse>,
 }
 
@@ -114,6 +115,7 @@ impl Limits {
         }
     }
 
+    /// Reports a success share below `least`, unless a slow host explains the excess failures.
     fn check_successes(&mut self, history: &History, share: f64, least: f64) {
         if share >= least {
             return;
@@ -178,7 +180,7 @@ impl Limits {
     }
 }
 
-/// `name` is the kind of operation that did not succeed, or `operation` for all.
+/// Describes a gap over its limit. `name` is the kind of operation, or `operation` for all.
 fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violation {
     let before = gap.before.map(|place| history.view(place as usize));
     let attempt = history.view(gap.attempt as usize);
@@ -271,6 +273,8 @@ impl<'a> Gaps<'a> {
         [("operation", &self.all)].into_iter().chain(by_function)
     }
 
+    /// Returns the trackers for an operation: overall, of its kind and of its node. Adds any that
+    /// are missing.
     fn trackers(
         &mut self,
         operation: View<'a>,
@@ -344,7 +348,7 @@ struct Recovery {
     fault: FaultReport,
     /// When the fault ended.
     ended: u64,
-    /// How long after that an operation succeeded that began later; nothing if none did.
+    /// The time until the first success of an operation that began after the fault, if any.
     after: Option<u64>,
     /// Whether any operation began after it.
     asked: bool,

@@ -69,11 +69,16 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
         host.mostly_slow(started, line.time)
             .map_or_else(|| unknown(what), |it| it.report(NAME, what))
     };
-    let leads = leader.and_then(|leader| Some((nodes.get(&leader).copied().flatten()?, leader)));
-    let Some((whole, leader)) = leads else {
+    let leader_with_log = leader.and_then(|leader| {
+        let log = nodes.get(&leader).copied().flatten()?;
+        Some((leader, log))
+    });
+    let Some((leader, leader_log)) = leader_with_log else {
         return silent("no leader reported its last log index");
     };
-    let whole = LogEnds { commit: whole.last, ..whole };
+
+    // Every member, the leader included, must have committed the leader's whole log.
+    let whole = LogEnds { last: leader_log.last, commit: leader_log.last };
     let active = conditions_at(history, line.time).unwrap_or_default();
     let behind = nodes.iter().filter(|(_, log)| **log != Some(whole));
     let (kept_behind, behind): (Vec<_>, Vec<_>) =
@@ -81,6 +86,8 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
     if behind.is_empty() {
         return converged(nodes.len(), &kept_behind);
     }
+
+    // Some member is behind. That is a violation only if none of these excuses applies.
     if active.may_keep_from_committing(&leader) {
         return unknown(&format!("faults that are still active may keep {leader} from committing"));
     }
@@ -104,9 +111,11 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
     if let Some(excuse) = host.excuse(started, line.time, LIMIT) {
         return excuse.report(NAME, "in the end not every member had the whole log");
     }
-    let whole = format!("{leader} leads, and its log goes up to index {}.", whole.last);
-    let behind = behind.into_iter().map(|(node, log)| describe(node, *log));
-    violation(line, waited_ns, std::iter::once(whole).chain(behind).collect())
+
+    let mut explanation =
+        vec![format!("{leader} leads, and its log goes up to index {}.", whole.last)];
+    explanation.extend(behind.into_iter().map(|(node, log)| describe(node, *log)));
+    violation(line, waited_ns, explanation)
 }
 
 /// The report if every member has the whole log that no fault may keep from it.
@@ -122,6 +131,8 @@ fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> Rep
     Report::new(NAME, verdict, detail)
 }
 
+/// Reports the members that are behind. `explanation` has a line for the leader, and one for each
+/// of them.
 fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> Report {
     let waited = waited_ns as f64 / 1e9;
     let who = if explanation.len() == 2 { "a member did" } else { "some members did" };

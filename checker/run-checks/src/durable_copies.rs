@@ -1,4 +1,4 @@
-//! On how many disks was a write when it was acknowledged?
+//! Counts the disks on which each write was durable when it was acknowledged.
 //!
 //! Clients write numbers that can be recognised in the files of any system ([`MARKED`]). The
 //! harness sees what nodes write and sync, and records which of these numbers have become durable:
@@ -74,7 +74,7 @@ impl CopiesOverTime {
 /// What the disks of a run show of a number.
 #[derive(Debug, Default)]
 struct Sightings {
-    /// When it became durable on each node, in the order of time.
+    /// When it became durable on each node, in order of time. A node is an index of `Disks::nodes`.
     durable: Vec<(usize, u64)>,
     /// Nodes that wrote it and never synced it.
     unsynced: Vec<usize>,
@@ -83,7 +83,9 @@ struct Sightings {
 /// What all disks of a run show.
 #[derive(Debug, Default)]
 struct Disks<'a> {
+    /// The voters whose disks were followed, sorted.
     nodes: Vec<&'a str>,
+    /// By marked number.
     seen: HashMap<i64, Sightings>,
 }
 
@@ -146,13 +148,12 @@ fn written(operation: View<'_>) -> Option<i64> {
         "cas" => marked(value.get(1)?),
         "send" => value.as_array()?.iter().find_map(marked),
         "txn" => {
-            let steps = value.as_array()?.iter();
-            let written = |step: &Value| match step[0].as_str()? {
+            let marked_in_step = |step: &Value| match step[0].as_str()? {
                 "w" | "append" => marked(&step[2]),
                 "send" => marked(&step[2][1]),
                 _ => None,
             };
-            steps.filter_map(written).next()
+            value.as_array()?.iter().find_map(marked_in_step)
         }
         _ => None,
     }

@@ -1,4 +1,5 @@
-//! What a run must show beside the absence of violations (`docs/verdicts.md`).
+//! Checks the evidence that a pass needs besides the absence of violations (`docs/verdicts.md`):
+//! the system serves after the heal, power losses reach its state, and its responses can be read.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -40,12 +41,14 @@ fn not_serving(history: &History) -> Option<String> {
     let drive = history.phase("drive")?.time;
     let heal = history.phase("heal")?.time;
     let after = || history.views().filter(|operation| operation.invoked_time() >= heal);
-    let mut kinds: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
+    let mut unserved: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
     for operation in after().filter(is_served) {
-        kinds.remove(operation.kind());
+        unserved.remove(operation.kind());
     }
+
+    // A kind that was never served says nothing about recovery.
     let served = history.views().filter(|it| it.invoked_time() >= drive && is_served(it));
-    let lost: BTreeSet<_> = served.map(|it| it.kind()).filter(|f| kinds.contains(f)).collect();
+    let lost: BTreeSet<_> = served.map(|it| it.kind()).filter(|f| unserved.contains(f)).collect();
     if lost.is_empty() || !recovery::could_recover(history, heal, RECOVERY_WAIT) {
         return None;
     }
@@ -54,7 +57,7 @@ fn not_serving(history: &History) -> Option<String> {
     Some(format!("the system served {} after the heal{}", kinds.join(" and "), last_error(&last)))
 }
 
-/// Says so if the disks that faults act on do not hold the state of the system.
+/// Returns a doubt if the disks that faults act on do not hold the state of the system.
 fn state_elsewhere(history: &History) -> Option<String> {
     let line = FaultLine::of(Note::StateElsewhere.lines(history).next()?);
     let files = line.files().map(name).collect::<Vec<_>>().join(", ");

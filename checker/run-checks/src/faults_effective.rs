@@ -48,10 +48,15 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
 /// Returns the files that each power loss damaged, as `on n1, vote is missing`.
 fn damaged_files(history: &History) -> BTreeMap<String, String> {
     let of_fault = |event: &Event| {
-        let nodes = FaultLine::of(event).nodes();
-        let nodes =
-            nodes.filter_map(|it| Some(format!("on {}, {}", it.node()?, it.damaged_files()?)));
-        let words = Vec::from_iter(nodes).join("; ");
+        let mut by_node = Vec::new();
+        for line in FaultLine::of(event).nodes() {
+            if let Some(node) = line.node()
+                && let Some(files) = line.damaged_files()
+            {
+                by_node.push(format!("on {node}, {files}"));
+            }
+        }
+        let words = by_node.join("; ");
         if words.is_empty() {
             return None;
         }
@@ -64,6 +69,7 @@ fn damaged_files(history: &History) -> BTreeMap<String, String> {
 fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let faults = faults(history);
     let may_miss = may_miss(history, rules);
+    // Of the faults without effect, the `missed` ones are allowed and the `vacuous` ones are not.
     let (missed, vacuous): (Vec<_>, Vec<_>) = faults
         .iter()
         .filter(|fault| !fault.effective)
@@ -186,7 +192,7 @@ fn unclean(history: &History) -> Vec<String> {
     doubts
 }
 
-/// `all healed`, unless some were to stay or a node did not restart.
+/// Describes the faults as `all healed`, unless some were permanent or a node did not restart.
 fn healed(history: &History, count: usize) -> String {
     let missing: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
     if !missing.is_empty() {
@@ -210,7 +216,7 @@ struct Injections {
     skipped: BTreeMap<usize, u64>,
     /// Faults that the budget withheld, by rule.
     withheld: BTreeMap<usize, u64>,
-    /// Those that fell into a quiet period of a command.
+    /// Faults that fell into a quiet period of a command, by rule.
     suspended: BTreeMap<usize, u64>,
     /// Rules that a swarm left out.
     left_out: BTreeSet<usize>,
@@ -318,7 +324,7 @@ fn warnings(history: &History) -> Vec<String> {
     faults_of.into_iter().map(line).collect()
 }
 
-/// What a swarm has `left_out` of this run, or `adapted`: a pass says nothing of that.
+/// Returns the line, if any, that lists the rules that a swarm left out of this run or adapted.
 fn swarm(history: &History) -> impl Iterator<Item = FaultLine<&Value>> {
     Note::Swarm.lines(history).take(1).map(FaultLine::of)
 }

@@ -14,7 +14,8 @@ pub fn check(history: &History, keys: &[String]) -> Report {
     check_by(history, keys, reveals)
 }
 
-/// The same for custom objects. Only operations that reveal something are sent then.
+/// Checks that each custom object of `keys` was read after the heal. Any operation on it counts,
+/// because clients then send only those that reveal its state.
 pub fn check_custom(history: &History, keys: &[String]) -> Report {
     check_by(history, keys, |view, key| view.key().is_some_and(|name| name == key))
 }

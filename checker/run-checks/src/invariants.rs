@@ -72,15 +72,15 @@ pub struct Totals {
 
 /// Checks a history, if its system has invariants.
 pub fn check(history: &History) -> Option<Report> {
-    let totals = Note::Invariants.lines(history).next_back();
+    let last_totals = Note::Invariants.lines(history).next_back();
     let has_violation = Note::InvariantViolated.lines(history).next().is_some();
-    let totals = match totals {
+    let totals = match last_totals {
         Some(line) => BTreeMap::deserialize(&line.value),
         None if has_violation => Ok(BTreeMap::new()),
         None => return None,
     };
-    let found = Note::InvariantViolated.lines(history);
-    let found = found.map(|line| Counterexample::deserialize(&line.value)).collect();
+    let violation_lines = Note::InvariantViolated.lines(history);
+    let found = violation_lines.map(|line| Counterexample::deserialize(&line.value)).collect();
     Some(match (found, totals) {
         (Ok(found), Ok(totals)) => report(history, found, &totals),
         (Err(error), _) | (_, Err(error)) => {
@@ -112,11 +112,18 @@ fn report(
     } else {
         (Verdict::Invalid, format!("violated: {}", names.join(", ")))
     };
-    let gaps = totals.iter().filter_map(|(key, it)| Some(format!("{} {}", name(key), it.gap()?)));
-    let excused = excused.iter().map(|it| {
-        format!("{} was not checked{} after it lost its data", name(&it.name), it.for_peer())
-    });
-    let detail = Vec::from_iter([first].into_iter().chain(gaps).chain(excused)).join("; ");
+    let mut remarks = vec![first];
+    for (invariant, total) in totals {
+        if let Some(gap) = total.gap() {
+            remarks.push(format!("{} {gap}", name(invariant)));
+        }
+    }
+    for counterexample in &excused {
+        let invariant = name(&counterexample.name);
+        let for_peer = counterexample.for_peer();
+        remarks.push(format!("{invariant} was not checked{for_peer} after it lost its data"));
+    }
+    let detail = remarks.join("; ");
 
     let evaluations: BTreeMap<_, _> =
         totals.iter().map(|(key, it)| (key, it.evaluations)).collect();

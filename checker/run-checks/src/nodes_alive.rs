@@ -39,6 +39,7 @@ pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Con
     let exits = exits(history, &excuses);
     let (failed_starts, late_starts) = starts(history, &excuses);
     if let Some(report) = failure(&exits, &failed_starts) {
+        // `node-logs` may report the same crash by its message, so link the two fingerprints.
         let logged = excuses.processes.all_exits(history).flat_map(|it| logged(&it, history));
         let fingerprints = report.fingerprints();
         let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
@@ -175,7 +176,8 @@ fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
     }
 }
 
-/// The signature of a crash is its signal or exit code, what its crash message says, and a detail.
+/// Describes an exit or a failed start. Its fingerprint has a signature, which consists of the
+/// signal or exit code, the crash message, and a detail.
 fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     let Symptom { node, time, evidence, .. } = symptom;
     let status = evidence.status().unwrap_or("for an unknown reason");
@@ -188,7 +190,8 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
 
     // The status has the exit code already, but only the number of a signal.
     let repeats_status = end.is_some_and(|end| end.signal().is_none());
-    let headline = signature[usize::from(repeats_status)..].join(", ");
+    let headline_parts = if repeats_status { &signature[1..] } else { &signature[..] };
+    let headline = headline_parts.join(", ");
     let summary = if headline.is_empty() {
         format!("{node} {what} ({status}){detail}")
     } else {

@@ -16,34 +16,30 @@ pub const NAME: &str = "operations";
 pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> Report {
     let counts = history.counts();
     let ok = |f: &str| counts.get(f).map_or(0, |count| count.ok);
-    let missed: Vec<_> = expected
-        .iter()
-        .filter(|(f, least)| ok(f) < **least)
-        .map(|(f, least)| format!("{f}: {} ok, at least {least} expected", ok(f)))
-        .collect();
-    let all: u64 = counts.values().map(|count| count.ok).sum();
+    let mut missed = Vec::new();
+    for (f, &least) in expected {
+        let succeeded = ok(f);
+        if succeeded < least {
+            missed.push(format!("{f}: {succeeded} ok, at least {least} expected"));
+        }
+    }
     if !missed.is_empty() {
-        Report::new(
-            NAME,
-            Verdict::Unknown,
-            format!(
-                "too few operations succeeded for a verdict: {}{}",
-                missed.join("; "),
-                commonest_error(history)
-            ),
-        )
-    } else if all == 0 {
+        let missed = missed.join("; ");
+        let error = commonest_error(history);
+        let detail = format!("too few operations succeeded for a verdict: {missed}{error}");
+        return Report::new(NAME, Verdict::Unknown, detail);
+    }
+
+    let all: u64 = counts.values().map(|count| count.ok).sum();
+    if all == 0 {
         let error = commonest_error(history);
         let detail = format!("no operation succeeded, so the result is unknown{error}");
-        Report::new(NAME, Verdict::Unknown, detail)
-    } else {
-        let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
-        Report::new(
-            NAME,
-            Verdict::Valid,
-            format!("{all} operations succeeded: {}", each.join(", ")),
-        )
+        return Report::new(NAME, Verdict::Unknown, detail);
     }
+
+    let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
+    let detail = format!("{all} operations succeeded: {}", each.join(", "));
+    Report::new(NAME, Verdict::Valid, detail)
 }
 
 /// Like [`check`], and at least one write must have succeeded if any was tried.
@@ -71,7 +67,7 @@ fn commonest_error(history: &History) -> String {
     for operation in history.views().filter(|it| !it.failed_as_planned()) {
         *counts.entry(operation.error().unwrap_or_default()).or_default() += 1;
     }
-    counts.remove("");
+    counts.remove(""); // These operations had no error.
     match counts.into_iter().max_by_key(|(_, count)| *count) {
         Some((error, count)) => format!("; the most common error, {count} times: {}", name(error)),
         None => String::new(),

@@ -59,12 +59,15 @@ pub fn check(
     if periods.is_empty() {
         return Err("the history does not record which nodes and links were healthy".into());
     }
+
+    // Only a stretch that is longer than the limit can hold a violation.
     let mut stretches = healthy_stretches(&periods, premise, end);
     stretches.iter_mut().for_each(|stretch| stretch.to = stretch.to.min(end));
     stretches.retain(|stretch| stretch.to.saturating_sub(stretch.from) > within);
     if stretches.is_empty() {
         return Err(format!("no majority was healthy for more than {}", duration(within)));
     }
+
     let stalls = stalls(history, &goal, &periods, &stretches, within);
     let longest = stalls.first().map_or(0, Stall::length);
     let healthy = healthy_time(&stretches);
@@ -84,6 +87,8 @@ pub fn check(
     Ok(conclude(history, too_long, within, host, scope, figures))
 }
 
+/// Builds the report. A stall over the limit is a violation, unless a slow host or the wait for an
+/// operator explains it.
 fn conclude(
     history: &History,
     too_long: Vec<Stall<'_>>,
@@ -139,6 +144,7 @@ impl Goal {
         }
     }
 
+    /// Returns the subject of "… succeeded" in a message.
     fn none(&self) -> &'static str {
         if self.needs_writes() { "no write" } else { "nothing" }
     }
@@ -162,6 +168,7 @@ fn stalls<'a>(
     within: u64,
 ) -> Vec<Stall<'a>> {
     let mut times = success_times(history, |operation| goal.includes(operation));
+    // These bounds make the times before the first success and after the last one count too.
     times.extend([0, u64::MAX]);
     if goal.needs_writes() {
         let held = writes_held(history);
@@ -169,6 +176,7 @@ fn stalls<'a>(
     }
     times.sort_unstable();
     times.dedup();
+
     let overlap = |pair: &[u64], stretch: &'a HealthyStretch| Stall {
         from: stretch.from.max(pair[0]),
         to: stretch.to.min(pair[1]),
@@ -180,6 +188,7 @@ fn stalls<'a>(
         stretches.iter().map(|stretch| overlap(pair, stretch))
     });
     let mut stalls: Vec<_> = all.filter(|stall| stall.from < stall.to).collect();
+
     let asked = Asked::of(history, goal);
     // Silence begins when a client asks, not with the last success.
     for stall in stalls.iter_mut().filter(|stall| stall.length() > within) {
@@ -189,6 +198,8 @@ fn stalls<'a>(
         }
         stall.from = since.clamp(stall.from, stall.to);
     }
+
+    // Stretches overlap, so one outage can give several stalls. Keep the longest of them.
     stalls.shared_sort_by_key(|stall| (Reverse(stall.length()), stall.from));
     let mut reported: Vec<(u64, u64)> = Vec::new();
     stalls.retain(|stall| {
@@ -196,7 +207,7 @@ fn stalls<'a>(
             return true;
         }
         let is_new = !reported.iter().any(|(from, to)| stall.from < *to && *from < stall.to);
-        let is_kept = is_new && asked.all(periods, stall);
+        let is_kept = is_new && asked.reached_leaders(periods, stall);
         if is_kept {
             reported.push((stall.from, stall.to));
         }
@@ -219,10 +230,10 @@ fn covering(stretches: &[HealthyStretch], from: u64, to: u64, within: u64) -> &[
     &stretches[overlapping.start.max(next.saturating_sub(1))..overlapping.end.min(next + 1)]
 }
 
-/// When which node was asked.
+/// The times at which clients sent requests, in ascending order.
 struct Asked<'a> {
     by_node: BTreeMap<&'a str, Vec<u64>>,
-    /// By operations that do not name a node.
+    /// The times of the operations that do not name a node.
     any: Vec<u64>,
     leaders: Leaders<'a>,
     shards: ShardLeaders<'a>,
@@ -246,8 +257,7 @@ impl<'a> Asked<'a> {
     /// When each node that may lead had been asked at least once since a stall began; the beginning
     /// where one never was.
     fn since(&self, periods: &[Period], stall: &Stall<'_>) -> u64 {
-        let first =
-            |times: &Vec<u64>| times.get(times.partition_point(|time| *time < stall.from)).copied();
+        let first = |times: &Vec<u64>| first_since(times, stall.from);
         let place = periods.partition_point(|period| period.from <= stall.from).saturating_sub(1);
         let leaders = periods[place].conditions.entry_points().into_iter();
         let asked = leaders.filter_map(|node| self.by_node.get(node.as_str()).and_then(first));
@@ -266,9 +276,9 @@ impl<'a> Asked<'a> {
         while from < stall.to {
             let to = self.leaders.next_change(from).unwrap_or(stall.to).min(stall.to);
             let own = self.leaders_at(from).into_iter().filter_map(|node| self.by_node.get(node));
-            let first =
-                |times: &Vec<u64>| times.get(times.partition_point(|it| *it < from)).copied();
-            waited += own.chain([&self.any]).filter_map(first).fold(to, u64::min) - from;
+            let first = |times: &Vec<u64>| first_since(times, from);
+            let first_request = own.chain([&self.any]).filter_map(first).fold(to, u64::min);
+            waited += first_request - from;
             from = to;
         }
         waited
@@ -276,13 +286,10 @@ impl<'a> Asked<'a> {
 
     /// Whether each node that may have led in the second half of a stall was asked then, or the one
     /// that did.
-    fn all(&self, periods: &[Period], stall: &Stall<'_>) -> bool {
+    fn reached_leaders(&self, periods: &[Period], stall: &Stall<'_>) -> bool {
         let from = stall.from + stall.length() / 2;
-        let is_asked = |times: &Vec<u64>| {
-            times
-                .get(times.partition_point(|time| *time < from))
-                .is_some_and(|time| *time < stall.to)
-        };
+        let is_asked =
+            |times: &Vec<u64>| first_since(times, from).is_some_and(|time| time < stall.to);
         let first = periods.partition_point(|period| period.from <= from).saturating_sub(1);
         let mut during = periods[first..].iter().take_while(|period| period.from < stall.to);
         let leaders = self.leaders_at(stall.to - 1);
@@ -295,6 +302,11 @@ impl<'a> Asked<'a> {
                 leaders.all(|node| self.by_node.get(node.as_str()).is_some_and(is_asked))
             })
     }
+}
+
+/// Returns the first of the sorted times that is not before `from`.
+fn first_since(times: &[u64], from: u64) -> Option<u64> {
+    times.get(times.partition_point(|time| *time < from)).copied()
 }
 
 impl Stall<'_> {

@@ -43,22 +43,26 @@ pub fn check(history: &History, within: Duration, host: &Host) -> Report {
     report
 }
 
+/// Checks the wait for each kind of operation, and then looks for a key that stayed unreadable.
 fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> Report {
     let waits = Wait::of_each_kind(history, heal);
-    let is_served = waits.iter().any(|wait| wait.served.is_some());
-    let (waits, not_awaited): (Vec<_>, Vec<_>) = if is_served && stopped_early(history, within) {
+    let any_served = waits.iter().any(|wait| wait.served.is_some());
+    let (waits, not_awaited): (Vec<_>, Vec<_>) = if any_served && stopped_early(history, within) {
         waits.into_iter().partition(|wait| wait.served.is_some() || wait.asked.is_none())
     } else {
         (waits, vec![])
     };
     let checked: Vec<_> = waits.iter().map(|wait| wait.evaluate(history, within, host)).collect();
     let worst = checked.into_iter().max_by_key(|report| report.verdict);
-    match worst {
-        Some(report) if report.verdict != Verdict::Valid => report,
-        _ => match Wait::of_unreadable_key(history, heal, within) {
-            Some(wait) => wait.evaluate(history, within, host),
-            None => recovered(&waits, &not_awaited),
-        },
+    if let Some(report) = worst
+        && report.verdict != Verdict::Valid
+    {
+        return report;
+    }
+
+    match Wait::of_unreadable_key(history, heal, within) {
+        Some(wait) => wait.evaluate(history, within, host),
+        None => recovered(&waits, &not_awaited),
     }
 }
 
@@ -145,6 +149,7 @@ impl<'a> Wait<'a> {
         let limit = heal.saturating_add(within.as_nanos() as u64);
         let late = tries.iter().filter(|it| it.invoked_time() >= limit).count();
         let is_failure = |it: &View<'_>| !is_served(it) && it.cause() != Some(Cause::NotUnderstood);
+        // At least two reads began after the limit, and at least one before it.
         let is_unreadable = (2..tries.len()).contains(&late) && tries.iter().all(is_failure);
         // Otherwise the client may just be unable to read, or to read a key that does not exist.
         let has_worked = || {
@@ -295,15 +300,14 @@ pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
         return Some(format!("{fault} is still active and leaves no majority"));
     }
     // A membership change can do that, although no single fault exceeds the budget.
-    let is_none_left = conditions.is_some_and(|conditions| conditions.leaves_no_leader());
-    if !is_none_left {
-        return None;
+    if conditions.is_some_and(|conditions| conditions.leaves_no_leader()) {
+        return Some("no majority of the voters is running after the heal".to_string());
     }
-    Some("no majority of the voters is running after the heal".to_string())
+    None
 }
 
-/// Says so if faults that stay active touch every majority or a node that may lead. Whether a
-/// system serves over links that lose packets is then a matter of luck.
+/// Returns a reason if faults that stay active touch every majority or a node that may lead.
+/// Whether a system serves over links that lose packets is then a matter of luck.
 fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
     let faults = not_healed(history, heal);
     let conditions = conditions_at(history, heal)?;

@@ -45,7 +45,8 @@ struct Digest<'a> {
     applied: Option<u64>,
     digest: Cow<'a, str>,
     time: u64,
-    /// Whether it is recorded again while it stays the same. 2852b448 recorded only changes.
+    /// Whether it is recorded again while it stays the same. Version 2852b448 recorded only
+    /// changes.
     is_periodic: bool,
 }
 
@@ -54,8 +55,8 @@ pub fn check(history: &History, traces: &[Trace]) -> Report {
     compare(history, traces, true)
 }
 
-/// The same on a host that may be slow. That excuses a node that is still behind in its last
-/// digest, and no difference at an index.
+/// Compares the digests of a run on a host that may be slow. Slowness excuses a node that is still
+/// behind in its last digest, but never a difference at the same index.
 pub fn check_on(history: &History, traces: &[Trace], host: &Host) -> Report {
     let excuse = host.mostly_slow_end(history);
     Excuse::apply(excuse, check(history, traces), |_| compare(history, traces, false))
@@ -203,13 +204,13 @@ pub(crate) fn whole_number(index: &Value) -> Option<u64> {
 /// The nodes whose last digest has no index and differs from that of an untouched node, while a
 /// fault touches them.
 fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
-    let last = digests.iter().filter(|digest| digest.applied.is_none()).map(|digest| digest.time);
-    let active = last.max().and_then(|last| conditions_at(history, last));
-    let active = active.unwrap_or_default();
+    let without_index = || digests.iter().filter(|digest| digest.applied.is_none());
+    let last_time = without_index().map(|digest| digest.time).max();
+    let active = last_time.and_then(|time| conditions_at(history, time)).unwrap_or_default();
     let Some(majority) = active.untouched_majority() else { return BTreeSet::new() };
     if active.touches_auxiliary(&majority) {
         // The nodes may replicate through it, so any of them may be behind.
-        let last: Vec<_> = digests.iter().filter(|digest| digest.applied.is_none()).collect();
+        let last: Vec<_> = without_index().collect();
         let differ = last.iter().any(|digest| digest.digest != last[0].digest);
         if !differ {
             return BTreeSet::new();
@@ -221,8 +222,7 @@ fn kept_behind(history: &History, digests: &[Digest<'_>]) -> BTreeSet<String> {
         !majority.iter().any(|node| node == digest.node)
             && !active.is_untouched_non_voter(digest.node, &majority)
     };
-    let (touched, untouched): (Vec<_>, Vec<_>) =
-        digests.iter().filter(|digest| digest.applied.is_none()).partition(is_touched);
+    let (touched, untouched): (Vec<_>, Vec<_>) = without_index().partition(is_touched);
     let is_behind = |digest: &&&Digest<'_>| untouched.iter().any(|own| own.digest != digest.digest);
     touched.iter().filter(is_behind).map(|digest| digest.node.to_string()).collect()
 }

@@ -21,6 +21,7 @@ impl Writes<'_> {
             Some(object) => !object.specification.is_reader(f),
             None => Access::of(f).is_write(),
         });
+        // A transaction is a write if one of its steps is. Otherwise the function decides.
         let is_write = |operation: &&Operation| {
             let mut steps = steps(self.history.values(), operation.value).peekable();
             let is_transaction = steps.peek().is_some() && self.object.is_none();
@@ -47,7 +48,8 @@ impl Writes<'_> {
         if count == 0 || is_seen { None } else { Some(count) }
     }
 
-    /// Whether a read returned something that its object did not begin with.
+    /// Whether a read returned something that its object did not begin with. `first` is the first
+    /// successful operation, which stands in for the unknown initial balances of a bank.
     fn shows_a_change(&self, read: &Operation, first: &Operation) -> bool {
         let values = self.history.values();
         if let Some(CustomObject { specification, .. }) = self.object {
@@ -59,6 +61,7 @@ impl Writes<'_> {
             let result = values.json(recorded.response);
             let call =
                 Call { f: view.f(), argument: &argument, result: Some(&result), is_refused: false };
+            // A result that the initial state cannot give shows a change.
             return specification
                 .try_step(&specification.initial(), &call)
                 .is_ok_and(|next| next.is_empty());

@@ -1,4 +1,5 @@
-//! Explains what a suite claims, with what may have misled it.
+//! Describes the violations that a test suite reports: failed commands and violated assertions.
+//! Faultline cannot verify them, so each description also lists what may have misled the suite.
 
 use checker_base::report::findings::evidence;
 use checker_base::report::{Fingerprint, Violation, fingerprint};
@@ -17,9 +18,13 @@ impl Suite<'_> {
         let Assertion { message, kind, location, details, source, .. } = assertion;
         let what = if kind == "Unreachable" { "was reached" } else { "was false" };
         let summary = format!("{} {} {what}", printable(kind), quoted(message));
-        let facts = [("Reported by", source), ("Location:", location), ("Details:", details)];
-        let facts = facts.iter().filter(|(_, text)| !text.is_empty());
-        let facts = facts.map(|(label, text)| format!("{label} {}", escaped(text))).collect();
+        let labeled = [("Reported by", source), ("Location:", location), ("Details:", details)];
+        let mut facts = Vec::new();
+        for (label, text) in labeled {
+            if !text.is_empty() {
+                facts.push(format!("{label} {}", escaped(text)));
+            }
+        }
         let fingerprint = fingerprint!("{} {} {what}", printable(kind), quoted(message));
         self.claim(fingerprint, &summary, time, facts, self.execution_of(assertion))
     }
@@ -37,6 +42,7 @@ impl Suite<'_> {
         if first.f == "test" {
             return self.claim(fingerprint, &summary, first.ended, Vec::new(), Some(first));
         }
+
         let mut facts = vec![format!("It failed {} in this run:", counted(failures.len(), "time"))];
         let errors = distinct_errors(failures.iter().copied(), ERRORS_MAX);
         facts.extend(errors.iter().map(|error| format!("  {error}")));

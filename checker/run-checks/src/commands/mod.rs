@@ -85,7 +85,7 @@ impl Withheld {
     }
 }
 
-/// What a history says about its suite. Numbers are times.
+/// What a history records about its test suite. Every `u64` is a time in nanoseconds.
 pub(crate) struct Suite<'a> {
     history: &'a History,
     outline: Outline,
@@ -211,7 +211,7 @@ impl<'a> Suite<'a> {
         reasons
     }
 
-    /// Names an execution for which the successes of others cannot make up.
+    /// Names an execution that has no result, and that other executions cannot replace.
     fn missing_result(&self) -> Option<String> {
         let execution = self.executions.iter().find(|it| match it.end {
             End::Ok => false,
@@ -222,7 +222,7 @@ impl<'a> Suite<'a> {
         Some(format!("a command has no result: {}", describe(execution)))
     }
 
-    /// Says so unless the commands succeeded after the heal, and needed the system for that.
+    /// Returns a reason unless the commands succeeded after the heal, and needed the system for it.
     fn missing_work(&self) -> Option<String> {
         let Some(work) = self.work() else { return Some("the run ended before the heal".into()) };
         match work.missing() {
@@ -260,7 +260,8 @@ impl<'a> Suite<'a> {
         }
         // A silent command has only its exit code.
         let mut with_output = self.finals().filter(|it| it.end == End::Ok && !it.is_silent());
-        let unmatched = describe(with_output.find(|it| !it.has_ok_output)?);
+        let execution = with_output.find(|it| !it.has_ok_output)?;
+        let unmatched = describe(execution);
         Some(format!("the final command's output does not match `ok_output`: {unmatched}"))
     }
 
@@ -327,7 +328,9 @@ impl<'a> Suite<'a> {
         } else if self.assertions.is_empty() {
             scope += "; no SDK assertion was seen";
         }
-        scope.extend(unreached(reached, |_| true).map(|names| format!(", not {names}")));
+        if let Some(names) = unreached(reached, |_| true) {
+            scope += &format!(", not {names}");
+        }
         scope
     }
 

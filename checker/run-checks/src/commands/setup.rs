@@ -91,8 +91,8 @@ impl Suite<'_> {
         shared_disks::lost_between(self.history, node?.split(' ').next(), from, to)
     }
 
-    /// Says so if nothing shows that the suite can work at all. A command that always fails, for
-    /// example because it cannot find its file, has not tested the system.
+    /// Returns a cause if nothing shows that the suite can work at all. A command that always
+    /// fails, for example because it cannot find its file, has not tested the system.
     fn broken_command(&self, failed: &Execution) -> Option<String> {
         if failed.f == "test" || failed.requested_fault {
             return None; // Each of its executions is a whole test.

@@ -1,4 +1,5 @@
-//! The messages of warnings about a pass of test commands that shows less than it seems to.
+//! Warnings for a test suite that passed on weak evidence. Each function returns its message, or
+//! `None` if the warning does not apply.
 
 use std::collections::BTreeSet;
 
@@ -104,6 +105,7 @@ pub(crate) fn only_exit_code(suite: &Suite<'_>) -> Option<String> {
     Some(message.into())
 }
 
+/// Returns the line in which the harness summarized the responses to the commands.
 fn responses<'a>(suite: &Suite<'a>) -> Option<&'a Event> {
     suite.history.nemesis().iter().find(|line| line.f == RESPONSES)
 }

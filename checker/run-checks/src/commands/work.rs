@@ -38,8 +38,9 @@ impl Work<'_> {
         commands.into_iter().find_map(|command| self.unsuccessful_command(command))
     }
 
-    /// Says so if the commands did as well in their controls as after the heal. One difference is
-    /// enough, because many suites have one command that only writes and another that checks.
+    /// Returns a reason if the commands did as well in their controls as after the heal. One
+    /// difference is enough, because many suites have one command that only writes and another that
+    /// checks.
     pub fn same_as_controls(&self, controls: &[Execution]) -> Option<String> {
         let succeeded = controls.iter().filter(|control| self.may_have_succeeded(control));
         let succeeded = BTreeSet::from_iter(succeeded.map(|control| &control.command));
@@ -51,7 +52,9 @@ impl Work<'_> {
                 return None;
             }
         }
-        let command = quoted(succeeded.first().copied().unwrap_or(&controls.first()?.command));
+
+        let first_control = controls.first()?;
+        let command = quoted(succeeded.first().copied().unwrap_or(&first_control.command));
         let does = if self.outline.is_singleton { "does not fail" } else { "also succeeds" };
         Some(format!(
             "{command} {does} while the cluster is down or corrupt: let it fail on errors, or set \
@@ -86,7 +89,7 @@ impl Work<'_> {
         execution.satisfied().any(|message| !vacuous.contains(message))
     }
 
-    /// Says so unless the one `test` ran to its end and succeeded.
+    /// Returns a reason unless the one `test` ran to its end and succeeded.
     fn unfinished_test(&self) -> Option<String> {
         let Some(test) = self.executions.iter().find(|it| it.f == "test") else {
             return Some("the test did not run".into());
@@ -98,7 +101,7 @@ impl Work<'_> {
         Some(format!("the test did not succeed: {}", describe(test)))
     }
 
-    /// Says so unless a singleton succeeded. It is not restarted, so it has to outlast the faults.
+    /// Returns a reason unless a singleton succeeded. It runs once, so it must outlast the faults.
     fn unsuccessful_singleton(&self) -> Option<String> {
         if !self.outline.is_singleton {
             return None;
@@ -116,7 +119,7 @@ impl Work<'_> {
         Some(format!("{missing}: {}", describe(driver)))
     }
 
-    /// Says so if no driver at all succeeded after the heal.
+    /// Returns a reason if no driver at all succeeded after the heal.
     fn unsuccessful_drivers(&self) -> Option<String> {
         let drivers = || self.after_heal().filter(|it| self.outline.is_driver(it));
         // An early success of a driver that requests faults does not show that the system is back.
@@ -133,7 +136,7 @@ impl Work<'_> {
         Some(format!("no driver {what} after the heal{}", last.unwrap_or_default()))
     }
 
-    /// Says so if a command has not succeeded since the heal, at all or on a node.
+    /// Returns a reason if a command has not succeeded since the heal, at all or on a node.
     fn unsuccessful_command(&self, command: &str) -> Option<String> {
         let all = Vec::from_iter(self.repeated().filter(|it| it.command == command));
         // A suite has only one `ok_output`, which need not apply to each of its commands.

@@ -28,12 +28,17 @@ pub(super) fn first_decrease(history: &History) -> Option<Violation> {
         |line: &&Event| !Effect::LosesDurableData.starts_with(&line.f) && line.f != "nodes-found";
     // A response can overtake a log line, so each source has its own order.
     let mut last_by_source = BTreeMap::new();
+    // The claims that raised the highest term, in order of time.
     let mut highest: Vec<Claim<'_>> = Vec::new();
     for claim in history.nemesis().iter().take_while(keeps_data).filter_map(Claim::of) {
-        let own = last_by_source.insert((claim.node, claim.line.value["source"].as_str()), claim);
+        let source = (claim.node, claim.line.value["source"].as_str());
+        let previous = last_by_source.insert(source, claim);
         let started = NodeLine::of(claim.line).started_ns().unwrap_or_default();
-        let before_start = highest[..highest.partition_point(|it| it.line.time < started)].last();
-        if let Some(earlier) = own.iter().chain(before_start).find(|it| it.term > claim.term) {
+        let count_before_start = highest.partition_point(|it| it.line.time < started);
+        let before_start = highest[..count_before_start].last();
+
+        let mut earlier_claims = previous.iter().chain(before_start);
+        if let Some(earlier) = earlier_claims.find(|it| it.term > claim.term) {
             let was_bootstrapped = operator::was_needed(history, 0, claim.line.time);
             if was_bootstrapped {
                 return None;

@@ -24,40 +24,44 @@ pub fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     if terms.is_empty() {
         return None;
     }
-    let elected = elected(traces);
-    let several = terms.iter().filter_map(|(term, leaders)| several(*term, leaders));
-    let unreported = terms.iter().flat_map(|(term, leaders)| {
-        leaders.iter().filter_map(|leader| unreported(*term, leader, &elected))
-    });
-    let mut violations: Vec<_> = several.collect();
-    if !traces.is_empty() {
-        violations.extend(unreported);
+
+    let mut violations: Vec<Violation> = Vec::new();
+    for (term, leaders) in &terms {
+        violations.extend(several(*term, leaders));
     }
-    Some(match violations.first() {
-        None => {
-            let detail = format!(
-                "one leader in each of {} observed on the wire",
-                counted(terms.len(), "term")
-            );
-            Report::new(NAME, Verdict::Valid, detail)
+    // Without traces, every election would look unreported.
+    if !traces.is_empty() {
+        let elected = elected(traces);
+        for (term, leaders) in &terms {
+            for leader in leaders {
+                violations.extend(unreported(*term, leader, &elected));
+            }
         }
-        Some(first) => {
-            let detail = first.summary.clone();
-            Report::invalid(NAME, detail, violations)
-        }
-    })
+    }
+
+    if let Some(first) = violations.first() {
+        let detail = first.summary.clone();
+        return Some(Report::invalid(NAME, detail, violations));
+    }
+    let observed = counted(terms.len(), "term");
+    let detail = format!("one leader in each of {observed} observed on the wire");
+    Some(Report::new(NAME, Verdict::Valid, detail))
 }
 
 /// The nodes that became leader by their own traces, with the term.
 fn elected(traces: &[Trace]) -> BTreeSet<(&str, u64)> {
-    let lines =
-        traces.iter().flat_map(|trace| trace.lines.iter().map(|line| (trace.node.as_str(), line)));
-    lines
-        .filter(|(_, line)| matches!(line.event, trace::Event::BecameLeader { .. }))
-        .map(|(node, line)| (node, line.term))
-        .collect()
+    let mut elected = BTreeSet::new();
+    for trace in traces {
+        for line in &trace.lines {
+            if matches!(line.event, trace::Event::BecameLeader { .. }) {
+                elected.insert((trace.node.as_str(), line.term));
+            }
+        }
+    }
+    elected
 }
 
+/// Returns a violation if more than one node sent messages as the leader of a term.
 fn several(term: u64, leaders: &[&Event]) -> Option<Violation> {
     let nodes: BTreeSet<_> = leaders.iter().filter_map(|leader| leader.node.as_deref()).collect();
     if nodes.len() < 2 {
@@ -65,26 +69,23 @@ fn several(term: u64, leaders: &[&Event]) -> Option<Violation> {
     }
     let names = nodes.into_iter().collect::<Vec<_>>().join(" and ");
     let time = leaders.iter().map(|leader| leader.time).max();
+    let mut explanation = Vec::new();
+    for leader in leaders {
+        let line = leader.index + 1;
+        explanation.push(format!("{} first did so in line {line} of the history.", name(leader)));
+    }
     Some(Violation {
         fingerprint: fingerprint!("{names} sent messages as leaders of term {N}"),
         summary: format!("{names} sent messages as leaders of term {term}"),
         time,
         key: None,
-        explanation: leaders
-            .iter()
-            .map(|leader| {
-                format!(
-                    "{} first did so in line {} of the history.",
-                    name(leader),
-                    leader.index + 1
-                )
-            })
-            .collect(),
+        explanation,
         operations: vec![],
         cycle: vec![],
     })
 }
 
+/// Returns a violation if the trace of a leader on the wire lacks its election.
 fn unreported(term: u64, leader: &Event, elected: &BTreeSet<(&str, u64)>) -> Option<Violation> {
     let node = leader.node.as_deref()?;
     if elected.contains(&(node, term)) {

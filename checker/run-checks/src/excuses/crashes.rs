@@ -131,7 +131,8 @@ impl<'a> Excuses<'a> {
 
     /// Names what in the test setup can have made a node crash.
     fn cause_in_setup(&self, symptom: &Symptom<'_>) -> Option<String> {
-        let node = Some(symptom.process().0);
+        let (node_name, _) = symptom.process();
+        let node = Some(node_name);
         let is_own = |refusal: &Event| refusal.node.as_deref() == node;
         if let Some(refused) = refusals::open_at(self.history, symptom.time, is_own) {
             return Some(refused);
@@ -148,9 +149,10 @@ impl<'a> Excuses<'a> {
 
     /// Whether a fault began between a time and a symptom.
     fn had_fault_since(&self, time: u64, symptom: &Symptom<'_>) -> bool {
-        let until = |time| self.fault_starts.partition_point(|start| *start <= time);
+        let faults_until = |time| self.fault_starts.partition_point(|start| *start <= time);
         // An exit may be recorded much later than it happened, such as at the end of another fault.
-        until(time) < until(symptom.evidence.ended_ns().unwrap_or(symptom.time))
+        let happened = symptom.evidence.ended_ns().unwrap_or(symptom.time);
+        faults_until(time) < faults_until(happened)
     }
 
     /// Returns when a restarted process became ready. Each process meets damaged files anew, and
@@ -175,7 +177,7 @@ impl<'a> Excuses<'a> {
 
     /// Lists the operations that a node completed between a time and its symptom.
     fn responses(&self, symptom: &Symptom<'_>, since: u64) -> impl Iterator<Item = View<'a>> {
-        let node = symptom.process().0;
+        let (node, _) = symptom.process();
         let is_alone = has_one_voter(self.history);
         let completed = completed_between(self.history, since, symptom.time);
         completed.filter(move |operation| match operation.last_node() {
@@ -189,11 +191,11 @@ impl<'a> Excuses<'a> {
 /// Symptoms by who is to blame.
 #[derive(Default)]
 pub(crate) struct Blamed {
-    /// Those of the system.
+    /// The symptoms for which the system is to blame.
     pub(crate) violations: Vec<Violation>,
-    /// The first of unknown blame, with the reason.
+    /// The first symptom whose blame is unknown, with the reason.
     doubt: Option<(Violation, String)>,
-    /// The number of those that faults explain.
+    /// The number of symptoms that faults explain.
     pub(crate) excused: usize,
 }
 

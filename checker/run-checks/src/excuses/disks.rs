@@ -38,8 +38,10 @@ pub(super) struct Damage<'a> {
 /// The disk faults of a run.
 #[derive(Default)]
 pub(super) struct Disks<'a> {
+    /// By node.
     disturbances: BTreeMap<&'a str, Vec<Disturbance<'a>>>,
-    /// By the last process before it. None if the node then became a new member.
+    /// By the last process that ran before the damage. `None` marks a node that was replaced by a
+    /// new member, which ends the effect of earlier damage.
     damage: BTreeMap<Process<'a>, Option<Damage<'a>>>,
 }
 
@@ -143,6 +145,7 @@ impl<'a> Faults<'a> {
         }
     }
 
+    /// Returns when a fault ended, or `u64::MAX` if it never did.
     fn healed(&self, fault: &str) -> u64 {
         self.ends.get(&Some(fault)).map_or(u64::MAX, |end| end.time)
     }

@@ -9,7 +9,7 @@ use checker_timeline::responses::is_served;
 
 use super::{refusals, shared_disks};
 
-/// What a report that is not valid may only mean.
+/// The kind of unavailability that a check reports.
 #[derive(Clone, Copy, Debug)]
 pub enum Unavailability {
     /// The system did not serve.
@@ -56,6 +56,8 @@ fn first_violation(report: &Report, history: &History) -> u64 {
     first
 }
 
+/// Names a cause in the test setup before `until`: a refused call, a lost shared disk, or requests
+/// that never worked.
 fn cause(
     shown: Unavailability,
     saw_violation: bool,
@@ -82,7 +84,7 @@ fn cause(
     }
 }
 
-/// Says so if nothing shows that the requests can succeed at all.
+/// Returns a cause if nothing shows that the requests can succeed at all.
 fn never_served(history: &History) -> Option<String> {
     if history.views().any(|operation| is_served(&operation)) {
         return None;

@@ -1,4 +1,4 @@
-//! What Faultline refused a node. A failure that follows is unknown, never a pass.
+//! Finds unsupported calls that can explain a failure. Such a failure is unknown, never a pass.
 //!
 //! For example, a node makes a system call that Faultline does not support, gets an error, and
 //! stops serving. On a real machine the call would have worked. The history has a line for each
@@ -31,7 +31,7 @@ pub(super) fn cause_of_outage(history: &History, demands: &Demands, until: u64) 
     describe(&open)
 }
 
-/// Names the refusals before a time that count, unless their nodes have served since.
+/// Names the refusals that are still open at a time, among those that `counts` selects.
 pub(crate) fn open_at(
     history: &History,
     time: u64,

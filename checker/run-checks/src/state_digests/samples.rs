@@ -14,16 +14,17 @@ type Comparison<'a> = [&'a Digest<'a>; 2];
 /// The comparisons in which two replicas differed.
 #[derive(Default)]
 pub(super) struct Differences<'a> {
-    /// Those that the previous or the next comparison of these replicas confirms, by index and
-    /// node.
+    /// The differences that the previous or next comparison of the same replicas confirms, by index
+    /// and node.
     pub(super) confirmed: BTreeMap<(Option<u64>, &'a str), Comparison<'a>>,
-    /// The number of the others.
+    /// The number of differences that were seen only once.
     pub(super) unconfirmed: usize,
 }
 
 impl<'a> Differences<'a> {
-    /// Takes digests with an index, in the order of time.
+    /// Compares every pair of replicas. The digests must have an index, and be in order of time.
     pub(super) fn among(digests: &[&'a Digest<'a>]) -> Self {
+        // By index and hash: the nodes that ever reported it.
         let mut reporters: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
         for digest in digests {
             reporters.entry((digest.applied, &*digest.digest)).or_default().insert(digest.node);
@@ -65,6 +66,7 @@ impl<'a> Differences<'a> {
 /// Whether the run shows that this system changes its hash at one index: the replicas agreed, and
 /// then several changed to the same new hash. A repair differs in that they did not agree before.
 pub(super) fn show_compaction(digests: &[Digest<'_>]) -> bool {
+    // By index and node: the hashes in order of time.
     let mut hashes: BTreeMap<_, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
     for Digest { node, applied, digest, .. } in digests {
         hashes.entry(applied).or_default().entry(node).or_default().push(digest);

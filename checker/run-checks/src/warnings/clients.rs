@@ -26,16 +26,19 @@ pub(super) fn degraded(run: &Run<'_>) -> Vec<String> {
     Vec::from_iter(run.degradation.warning())
 }
 
+/// Warns of a long write outage in a run that sets no limit on those.
 pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {
     if limits_write_outages(run) { None } else { write_outage(run) }
 }
 
-/// `progress` counts only the time in which clients tried every node that may lead.
+/// Warns of a long write outage in a run that limits those. `progress` can miss it, because it
+/// counts only the time in which clients tried every node that may lead.
 pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
     if limits_write_outages(run) { write_outage(run) } else { None }
 }
 
-/// While the harness holds back writes, no client sees whether the system would accept them.
+/// Warns if the harness held back writes for longer than their limit. No client could see then
+/// whether the system would accept them.
 pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     let held = writes_held(run.history);
     let length = held.end.saturating_sub(held.start);
@@ -57,6 +60,7 @@ pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
     ))
 }
 
+/// Warns if no write was acknowledged before the last fault, so that there was no data to lose.
 pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
     let last_fault = faults(run.history).iter().filter_map(|fault| fault.began).max()?;
     let mut has_writes = false;
@@ -140,6 +144,8 @@ fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
 
 /// Lists the operations of the workload's `duration`, without preparation and final reads.
 fn driven(history: &History) -> Option<impl Iterator<Item = View<'_>>> {
-    let during = history.phase("drive")?.time..history.phase("heal").map_or(u64::MAX, |it| it.time);
+    let start = history.phase("drive")?.time;
+    let end = history.phase("heal").map_or(u64::MAX, |heal| heal.time);
+    let during = start..end;
     Some(history.views().filter(move |operation| during.contains(&operation.invoked_time())))
 }

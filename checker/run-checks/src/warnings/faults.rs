@@ -18,6 +18,7 @@ use crate::incidents::Incident;
 /// of clients that are at work. In nanoseconds.
 const JUST_BEFORE: u64 = 1_000_000_000;
 
+/// Warns if a fault hit the leader and no other node took over, so that no failover was tested.
 pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     // A test that has seen its failover may end before the next probe of the leader.
     if is_single_test(run.history) {

@@ -24,7 +24,8 @@ pub fn check(traces: &[Trace]) -> Report {
     for incarnations in by_node(traces) {
         let mut log = NodeLog::default();
         let mut elected = None;
-        let mut evaluate = |elected: Option<Place<'_>>, log: &NodeLog| {
+        // Compares the acknowledgements that a leader received with its log at the end of its term.
+        let mut check_term = |elected: Option<Place<'_>>, log: &NodeLog| {
             let Some(elected) = elected else { return };
             let received = acks.get(&(elected.line().term, elected.trace.node.as_str()));
             for ack in received.into_iter().flatten() {
@@ -35,16 +36,17 @@ pub fn check(traces: &[Trace]) -> Report {
                 }
             }
         };
+
         for place in incarnations.into_iter().flat_map(places) {
             if ends_leadership(&place.line().event) {
-                evaluate(elected.take(), &log);
+                check_term(elected.take(), &log);
             }
             log.follow(place.trace, place.seq);
             if matches!(place.line().event, Event::BecameLeader { .. }) {
                 elected = Some(place);
             }
         }
-        evaluate(elected, &log);
+        check_term(elected, &log);
     }
     let good = format!("{} of logs that were the leader's", counted(checked, "acknowledgement"));
     let nothing = "no acknowledged log can be compared with the leader's";
@@ -59,8 +61,8 @@ struct Ack<'a> {
     place: Place<'a>,
 }
 
-/// The acknowledgements to each leader of each term. Those of logs that the traces do not show are
-/// left out.
+/// Collects the acknowledgements by term and leader. Skips one if the traces do not show the
+/// follower's log at its index.
 fn acks(traces: &[Trace]) -> HashMap<(u64, &str), Vec<Ack<'_>>> {
     let mut acks: HashMap<_, Vec<_>> = HashMap::new();
     for incarnations in by_node(traces) {

@@ -47,13 +47,14 @@ fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
                     let Some(leader) = &mut leadership else { continue };
                     checked += 1;
                     voters_unknown |= voters.are_unknown();
-                    violations.extend(leader.evaluate(*at, place, voters, acks));
+                    violations.extend(leader.check_commit(*at, place, voters, acks));
                 }
                 _ => {}
             }
         }
     }
-    // An entry of another term is a violation all the same.
+
+    // Without the voters, the check cannot pass. It still reports commits of an earlier term.
     let checked = if voters_unknown { 0 } else { checked };
     let nothing = if voters_unknown {
         "the traces do not name the voters"
@@ -93,7 +94,8 @@ impl<'a> Acks<'a> {
     fn of(&self, term: u64, commit: Place<'a>, follower: &'a str) -> Option<Ack<'a>> {
         let acks = self.sent.get(&(term, commit.trace.node.as_str(), follower))?;
         let until = if self.are_in_order { commit.line().time } else { u64::MAX };
-        acks[..acks.partition_point(|(_, ack)| ack.line().time <= until)].last().copied()
+        let sent_in_time = acks.partition_point(|(_, ack)| ack.line().time <= until);
+        acks[..sent_in_time].last().copied()
     }
 }
 
@@ -105,7 +107,8 @@ struct Leadership<'a> {
 }
 
 impl<'a> Leadership<'a> {
-    fn evaluate(
+    /// Checks a commit of this leader. Only its first violation is returned.
+    fn check_commit(
         &mut self,
         at: Position,
         place: Place<'a>,

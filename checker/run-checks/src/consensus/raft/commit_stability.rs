@@ -40,9 +40,9 @@ pub fn check(traces: &[Trace]) -> Report {
 /// The commit index of one node.
 #[derive(Default)]
 struct Commits<'a> {
-    /// In any incarnation.
+    /// The highest commit of any incarnation, as its index and its line.
     highest: Option<(u64, Place<'a>)>,
-    /// In the current incarnation: each learns the commit index anew.
+    /// The latest commit of the current incarnation. A restarted node learns the index anew.
     latest: Option<(u64, Place<'a>)>,
     /// The highest commit that damage took away, until the node has it again.
     missing: Option<(u64, Place<'a>)>,
@@ -50,6 +50,8 @@ struct Commits<'a> {
 }
 
 impl<'a> Commits<'a> {
+    /// Updates the state with a line of the trace. Returns a violation if a commit was lost, or if
+    /// the commit index did not grow.
     fn follow(&mut self, place: Place<'a>) -> Option<Violation> {
         let event = &place.line().event;
         if matches!(event, Event::Started { .. }) && self.duty.is_over() {
@@ -70,6 +72,7 @@ impl<'a> Commits<'a> {
                     let hash = commit.line().event.position().map(|at| at.hash);
                     hash.is_some() && hash_at(index, *last_index, last_hashes) == hash
                 };
+                // A commit that damage removed is excused if the repair will fetch it again.
                 if self.highest.is_some_and(|commit| !is_there(commit)) {
                     self.missing = self.highest.take_if(|(highest, _)| *highest <= *up_to);
                 }
@@ -104,13 +107,14 @@ impl<'a> Commits<'a> {
         }
     }
 
-    /// Counts commits that are still missing like all others: another start must explain them anew.
+    /// Moves a commit that is still missing back to `highest`, so that each start must excuse it.
     fn remember_missing(&mut self) {
         let index = |(index, _): &(u64, Place<'_>)| *index;
         self.highest = self.highest.into_iter().chain(self.missing.take()).max_by_key(index);
     }
 
-    /// A violation if the log now ends before the commit index.
+    /// Returns a violation if the log, which now ends at `kept`, lacks the highest commit. Forgets
+    /// that commit.
     fn lost(&mut self, place: Place<'a>, kept: u64, did: &str) -> Option<Violation> {
         let (index, committed) = self.highest.filter(|(highest, _)| *highest > kept)?;
         self.highest = None; // Reported once.
@@ -126,7 +130,8 @@ impl<'a> Commits<'a> {
 /// Returns the hash of a log up to an index, if it is among those of its last entries. Damage may
 /// have removed the entry, or brought back one that was replaced long ago.
 fn hash_at(index: u64, last_index: u64, last_hashes: &[Hash]) -> Option<Hash> {
-    last_hashes.iter().rev().nth(last_index.checked_sub(index)? as usize).copied()
+    let distance_from_end = last_index.checked_sub(index)?;
+    last_hashes.iter().rev().nth(distance_from_end as usize).copied()
 }
 
 fn regressed(from: u64, earlier: Place<'_>, to: u64, place: Place<'_>) -> Violation {

@@ -31,6 +31,7 @@ pub fn check(traces: &[Trace]) -> Report {
                 continue;
             }
             let granted = |voter: &str| votes.of(place, voter).is_some();
+            // A voter without a trace may have voted, so it cannot count against the leader.
             let may_have = |voter: &str| granted(voter) || !votes.traced.contains(voter);
             if let Some(voters) = voters.without_majority(may_have) {
                 violations.push(elected_by_a_minority(place, voters, &votes));
@@ -41,6 +42,8 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
+
+    // A single unclear election prevents a pass.
     let nothing = match unclear {
         0 => "no node ever became leader".into(),
         _ => format!("the traces do not show who voted for {}", counted(unclear, "leader")),

@@ -17,6 +17,7 @@ pub const NAME: &str = "election-restriction";
 
 /// Checks the traces of a run.
 pub fn check(traces: &[Trace]) -> Report {
+    // Record the end of the log at each candidacy (by term and node) and at each vote.
     let mut candidates: HashMap<(u64, &str), Ends<'_>> = HashMap::new();
     let mut votes = Vec::new();
     for incarnations in by_node(traces) {
@@ -36,17 +37,28 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
+
     let mut checked = 0;
     let mut unclear = 0;
     let mut violations = Vec::new();
     for (candidate, voter) in votes {
         let asked = candidates.get(&(voter.place.line().term, candidate));
-        match asked.and_then(|asked| Some((asked, asked.last?, voter.last?))) {
-            None => unclear += 1,
-            Some((asked, theirs, own)) if theirs < own => violations.push(behind(*asked, voter)),
-            Some(_) => checked += 1,
+        if let Some(asked) = asked
+            && let Some(candidate_last) = asked.last
+            && let Some(voter_last) = voter.last
+        {
+            // The pairs compare by term first, and then by index (5.4.1).
+            if candidate_last < voter_last {
+                violations.push(behind(*asked, voter));
+            } else {
+                checked += 1;
+            }
+        } else {
+            unclear += 1;
         }
     }
+
+    // A single unclear vote prevents a pass.
     let nothing = match unclear {
         0 => "no node voted for another".into(),
         _ => format!("the traces do not show the logs behind {}", counted(unclear, "vote")),

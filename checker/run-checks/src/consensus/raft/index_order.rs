@@ -41,6 +41,7 @@ struct Indexes {
 impl Indexes {
     /// Follows the next event, or returns what is out of order.
     fn follow(&mut self, event: &Event) -> Result<(), String> {
+        // While the end of the log is unknown, no index is beyond it.
         let last = self.last.unwrap_or(u64::MAX);
         match event {
             Event::Started { .. } => *self = Self { last: Some(0), ..Self::default() },
@@ -66,16 +67,16 @@ impl Indexes {
                 self.last = Some(at.index);
             }
             Event::Truncated { from } => {
-                let gone = *from > self.committed && *from <= last;
-                ensure(gone, || format!("removed entry {from}"))?;
+                let is_removable = *from > self.committed && *from <= last;
+                ensure(is_removable, || format!("removed entry {from}"))?;
                 self.last = Some(from - 1);
             }
             Event::Acked { match_index, .. } => {
                 ensure(*match_index <= last, || format!("acknowledged index {match_index}"))?;
             }
             Event::Committed { at } => {
-                let held = self.applied <= at.index && at.index <= last;
-                ensure(held, || format!("committed index {}", at.index))?;
+                let is_in_range = self.applied <= at.index && at.index <= last;
+                ensure(is_in_range, || format!("committed index {}", at.index))?;
                 self.committed = at.index;
             }
             Event::Applied { at, .. } => {

@@ -16,9 +16,9 @@ pub fn check(traces: &[Trace]) -> Report {
     for trace in traces {
         let mut leadership = None;
         for place in places(trace) {
-            appended += usize::from(
-                leadership.is_some() && matches!(place.line().event, Event::Appended { .. }),
-            );
+            if leadership.is_some() && matches!(place.line().event, Event::Appended { .. }) {
+                appended += 1;
+            }
             violations.extend(follow(&mut leadership, place));
         }
     }
@@ -33,6 +33,8 @@ struct Leadership<'a> {
     last_index: u64,
 }
 
+/// Updates a node's leadership with a line of its trace. Returns a violation if a leader changed
+/// its log other than by appending an entry of its term.
 fn follow<'a>(leadership: &mut Option<Leadership<'a>>, place: Place<'a>) -> Option<Violation> {
     match &place.line().event {
         Event::BecameLeader { last_index, .. } => {

@@ -38,6 +38,8 @@ pub fn check(traces: &[Trace]) -> Report {
             log.follow(place.trace, place.seq);
         }
     }
+
+    // A single unclear leader prevents a pass.
     let good = format!("{} had all entries committed before", counted(checked, "leader"));
     let nothing = match unclear {
         0 => "no leader was elected after a commit of an earlier term".into(),
@@ -64,7 +66,8 @@ fn furthest_commits(traces: &[Trace]) -> Commits<'_> {
             continue;
         };
         let known = furthest.entry(place.line().term).or_insert((at, place));
-        if known.0.index < at.index {
+        let (known_at, _) = *known;
+        if known_at.index < at.index {
             *known = (at, place);
         }
     }
@@ -92,9 +95,11 @@ enum Checked {
 }
 
 impl<'a> Leader<'a, '_> {
+    /// Compares the leader's log with the highest commit of each earlier term.
     fn evaluate(&self, commits: &Commits<'a>) -> Checked {
         let mut checked = Checked::Nothing;
-        for (at, committed) in commits.range(..self.place.line().term).map(|(_, commit)| commit) {
+        let earlier_terms = commits.range(..self.place.line().term);
+        for (_, (at, committed)) in earlier_terms {
             let held = self.log.hash(at.index, self.ancestry);
             if at.index > self.last_index {
                 return Checked::Incomplete(self.lacks(*at, *committed, None));

@@ -66,10 +66,11 @@ impl<'a> Place<'a> {
 
 /// The entries that change the members, as the first node that appended each of them says.
 struct Changes<'a> {
+    /// Each change, by the index and chained hash of its entry.
     by_entry: HashMap<(u64, Hash), (Configuration<'a>, Place<'a>)>,
-    /// Those that some node has applied, by index.
+    /// The changes that some node has applied, by index.
     applied: BTreeMap<u64, Configuration<'a>>,
-    /// The applied ones among the last entries of restarted nodes.
+    /// The entries that a restarted node reported among its last ones, and that some node applied.
     applied_tails: HashSet<(u64, Hash)>,
 }
 
@@ -82,6 +83,7 @@ impl<'a> Changes<'a> {
                 by_entry.entry((at.index, at.hash)).or_insert((new, place));
             }
         }
+
         let tails: HashSet<_> = traces.iter().flat_map(places).flat_map(last_entries).collect();
         let mut applied = BTreeMap::new();
         let mut applied_tails = HashSet::new();
@@ -100,13 +102,15 @@ impl<'a> Changes<'a> {
         last_entries(place).find_map(|entry| match self.by_entry.get(&entry) {
             Some((members, _)) => Some(members.clone()),
             None if self.applied_tails.contains(&entry) => {
-                Some(self.applied.range(..=entry.0).next_back()?.1.clone())
+                let (index, _) = entry;
+                let (_, members) = self.applied.range(..=index).next_back()?;
+                Some(members.clone())
             }
             None => None,
         })
     }
 
-    /// The change that another trace shows for an entry.
+    /// Returns the change that another trace shows for an entry. A trace cannot confirm itself.
     fn of(&self, at: Position, place: Place<'a>) -> Option<Configuration<'a>> {
         let (configuration, first) = self.by_entry.get(&(at.index, at.hash))?;
         let is_same_trace = std::ptr::eq(first.trace, place.trace);

@@ -68,7 +68,7 @@ pub fn check(traces: &[Trace]) -> Report {
                     checked += 1;
                     let mut after = voters;
                     after.follow(new);
-                    if let Some(wrong) = leader.wrong(committed, voters, after) {
+                    if let Some(wrong) = leader.why_unsafe(committed, voters, after) {
                         violations.push(broken(leader.elected, place, &wrong));
                     }
                     leader.changed_at = at.index;
@@ -112,6 +112,7 @@ impl<'a> Leader<'a> {
     /// Records a commit during a joint configuration. Returns a violation if that is committed and
     /// has been active for too long.
     fn commits_jointly(&mut self, commit: Place<'a>, index: u64) -> Option<Violation> {
+        // The count starts once the joint configuration and an entry of this term are committed.
         if index <= self.last_index || index < self.changed_at {
             return None;
         }
@@ -133,7 +134,7 @@ impl<'a> Leader<'a> {
     }
 
     /// Says what is wrong with a change at this moment, if something is.
-    fn wrong(&self, committed: u64, before: Voters<'_>, after: Voters<'_>) -> Option<String> {
+    fn why_unsafe(&self, committed: u64, before: Voters<'_>, after: Voters<'_>) -> Option<String> {
         if committed <= self.last_index {
             // A change of an earlier leader may be under way unnoticed.
             Some("before it had committed an entry of its term".into())

@@ -81,6 +81,7 @@ pub const OF_MESSAGES: [&str; 5] = [
 const VIOLATIONS_MAX: usize = 10;
 
 /// Builds the report: invalid with any violation, unknown with nothing to check, valid otherwise.
+/// `nothing` says why nothing was checked, and `good` is the detail of a pass.
 fn conclude(
     name: &str,
     checked: usize,
@@ -92,7 +93,7 @@ fn conclude(
         let detail =
             format!("{}: {}", counted(violations.len(), "violation"), violations[0].summary);
         let mut groups = ViolationGroup::by_fingerprint(&violations);
-        // The earliest of each kind is kept too.
+        // Cut the list, but keep the earliest violation of each group, to which `proof` points.
         let rest = violations.split_off(VIOLATIONS_MAX.min(violations.len()));
         for group in groups.iter_mut().filter(|group| group.proof >= VIOLATIONS_MAX) {
             violations.push(rest[group.proof - VIOLATIONS_MAX].clone());

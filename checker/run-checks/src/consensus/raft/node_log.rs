@@ -43,6 +43,7 @@ impl NodeLog {
     /// from a later entry and the traces of others.
     pub(super) fn hash(&self, index: u64, ancestry: &Ancestry) -> Option<Hash> {
         let (known, hash) = self.hashes.range(index..).next()?;
+        // Walk back from the nearest known entry, one predecessor at a time.
         let mut hash = *hash;
         for above in (index + 1..=*known).rev() {
             hash = ancestry.before(above, hash)?;
@@ -68,10 +69,10 @@ impl NodeLog {
     ) {
         let first = last_index.saturating_sub(shown.len() as u64) + 1;
         let held = |index, hash: &Hash| self.hashes.get(&index) == Some(hash);
-        let known = first == 1
+        let is_prefix_known = first == 1
             || shown.first().is_some_and(|hash| held(first, hash))
             || snapshot.is_some_and(|at| at.index + 1 == first && held(at.index, &at.hash));
-        if !known {
+        if !is_prefix_known {
             self.hashes.clear();
             self.learn(last_index, later);
         }
@@ -82,6 +83,7 @@ impl NodeLog {
 
     /// Learns entries of the initial log from what the incarnation commits and applies.
     fn learn(&mut self, last_index: u64, later: &[Line]) {
+        // Entries after a truncation are new, so they say nothing about the initial log.
         let mut kept = last_index;
         for line in later {
             match &line.event {

@@ -41,6 +41,7 @@ pub fn check(traces: &[Trace]) -> Report {
             }
         }
     }
+
     let compared = logs.compared();
     let good = match states.compared() {
         0 => format!("{} applied identically", entries(compared)),
@@ -73,6 +74,7 @@ fn skipped(before: u64, index: u64, place: Place<'_>) -> Violation {
     )
 }
 
+/// Describes two lines that disagree about the log or the state at an index.
 fn differ(index: u64, places: [Place<'_>; 2], what: &str) -> Violation {
     let [first, second] = places.map(Place::who);
     let time = places.map(|place| place.line().time);

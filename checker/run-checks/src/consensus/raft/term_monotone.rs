@@ -40,9 +40,9 @@ pub(super) fn check_except(
                 steps += usize::from(to > from);
                 let goes_back = to < from && !may_forget(before, place);
                 if goes_back {
-                    violations.push(back(before, place));
+                    violations.push(term_decreased(before, place));
                 }
-                violations.extend(campaign(before, place));
+                violations.extend(check_campaign(before, place));
             }
             duty.follow(place.trace, event);
             before = Some(place);
@@ -52,8 +52,8 @@ pub(super) fn check_except(
     conclude(NAME, steps, "no term ever changed", good, violations)
 }
 
-/// A violation if a node begins an election in an old term, or a pre-vote in a new one.
-fn campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
+/// Returns a violation if a node begins an election in an old term, or a pre-vote in a new one.
+fn check_campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
     let node = &place.trace.node;
     let term = place.line().term;
     let is_new = term > before.line().term;
@@ -70,7 +70,7 @@ fn campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
     ))
 }
 
-fn back(before: Place<'_>, after: Place<'_>) -> Violation {
+fn term_decreased(before: Place<'_>, after: Place<'_>) -> Violation {
     let from = before.line().term;
     let to = after.line().term;
     let restarted = after.trace.incarnation != before.trace.incarnation;

@@ -42,7 +42,7 @@ impl<'a> Votes<'a> {
         self.repair.follow(&place.line().event);
         match &place.line().event {
             Event::VoteGranted { candidate } if self.repair.is_under_way() => {
-                Some(unfit(candidate, place))
+                Some(voted_during_repair(candidate, place))
             }
             Event::VoteGranted { candidate } => {
                 let (earlier, given) = *self.given.entry(term).or_insert((candidate, place));
@@ -84,7 +84,7 @@ fn twice(first: &str, given: Place<'_>, second: &str, place: Place<'_>) -> Viola
     )
 }
 
-fn unfit(candidate: &str, place: Place<'_>) -> Violation {
+fn voted_during_repair(candidate: &str, place: Place<'_>) -> Violation {
     let node = &place.trace.node;
     let term = place.line().term;
     violation(
@@ -115,6 +115,7 @@ fn forgotten(first: &str, given: Place<'_>, vote: Option<&str>, place: Place<'_>
     )
 }
 
+/// Describes the vote that a line reports, which was either granted or remembered at a restart.
 fn says(place: Place<'_>, candidate: &str) -> String {
     let term = place.line().term;
     match place.line().event {

@@ -98,10 +98,13 @@ fn active(faults: &[FaultReport]) -> BTreeMap<&str, Vec<(u64, u64)>> {
     }
     for times in kinds.values_mut() {
         times.sort_unstable();
-        times.dedup_by(|next, last| {
-            let overlap = next.0 <= last.1;
-            last.1 = if overlap { last.1.max(next.1) } else { last.1 };
-            overlap
+        // Merge each interval into the previous one if they overlap.
+        times.dedup_by(|(next_began, next_ended), (_, ended)| {
+            let overlaps = *next_began <= *ended;
+            if overlaps {
+                *ended = u64::max(*ended, *next_ended);
+            }
+            overlaps
         });
     }
     kinds
@@ -133,7 +136,7 @@ struct Timeline {
 impl Timeline {
     /// Goes through an incarnation of the node, and reports steps and states with their times.
     fn follow(&mut self, trace: &Trace, mut report: impl FnMut(u64, &'static str)) {
-        let mut last = 0;
+        let mut log_end = 0;
         let mut has_truncated = false;
         for line in &trace.lines {
             let was = self.roles.last().map_or("follower", |(_, _, role)| *role);
@@ -150,7 +153,7 @@ impl Timeline {
                     if snapshot.is_some() {
                         report("restart from a snapshot");
                     }
-                    last = *last_index;
+                    log_end = *last_index;
                     role = "follower";
                 }
                 Event::BecameFollower { .. } => {
@@ -168,21 +171,20 @@ impl Timeline {
                     role = "leader";
                 }
                 Event::VoteGranted { candidate } if *candidate != trace.node => report("vote"),
-                Event::Appended { at } => last = at.index,
+                Event::Appended { at } => log_end = at.index,
                 Event::Truncated { from } => {
                     report("truncation");
-                    let removed = (last + 1).saturating_sub(*from);
-                    for (least, state) in
-                        [(10, "10 entries truncated"), (100, "100 entries truncated")]
-                    {
-                        if removed >= least {
-                            report(state);
-                        }
+                    let removed = (log_end + 1).saturating_sub(*from);
+                    if removed >= 10 {
+                        report("10 entries truncated");
+                    }
+                    if removed >= 100 {
+                        report("100 entries truncated");
                     }
                 }
                 Event::Installed { log_ends, .. } => {
                     report("snapshot install");
-                    last = *log_ends;
+                    log_end = *log_ends;
                 }
                 Event::Configured { .. } if has_truncated => report("member change undone"),
                 Event::Configured { outgoing, .. } if !outgoing.is_empty() => {

@@ -1,4 +1,4 @@
-//! Checks a history file, which does not say by which model.
+//! Checks a history file. Unlike a run, it does not name its model, so that may have to be guessed.
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -152,6 +152,7 @@ fn report(analysis: &Analysis) -> &Report {
     &analysis.run_verdict().checks[0]
 }
 
+/// Interprets the recorded outputs in place, by the rules of the model or of its custom object.
 fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Result<(), String> {
     let Some(object) = settings.object_of(model) else {
         prepare::read_outputs(history, model);

@@ -101,7 +101,7 @@ fn read_file(path: &Path) -> Result<RunFile, String> {
     let run: Run = serde_json::from_slice(&text)
         .map_err(|error| format!("not a valid run description: {error}"))?;
 
-    // Every other run has a program or a system file.
+    // A simulated run is the only kind that has neither a program nor a system file.
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.directory.is_null();
     let plan = CheckPlan { nodes: run.nodes, ..run.check_plan };

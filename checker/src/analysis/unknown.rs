@@ -110,12 +110,13 @@ impl<'a> Unknown<'a> {
         None
     }
 
+    /// Whether a check is unknown by chance, so that another attempt may well decide it.
     fn is_bad_luck(&self, check: &Report) -> bool {
         let saw_violation = check.has_possible_violation || check.is_excused();
         if saw_violation {
             return false;
         }
-        // Then every check is unknown.
+        // If the clients never began, every check is unknown, whatever its class.
         let clients_never_began = self.run.operations.is_empty();
         if clients_never_began && self.is_due_to_host() {
             return true;

@@ -294,6 +294,7 @@ impl Certificate {
         verify_within(history, claim, object, &self.proofs(history, model)?, limits)
     }
 
+    /// Refuses any history other than the one for which the certificate was issued.
     fn check_mark(&self, history: &History, file: &Fingerprint) -> Result<(), Refusal> {
         let mark = HistoryMark {
             file: file.clone(),
@@ -364,10 +365,15 @@ fn to_document(history: &History, proof: &Proof) -> ProofDocument {
     }
 }
 
+/// Encodes an order as differences: `[3, 5, 4]` becomes `[3, 2, -1]`.
 fn deltas(order: &[u32]) -> Vec<i64> {
-    let mut last = 0;
-    let delta = |place: &u32| i64::from(*place) - std::mem::replace(&mut last, i64::from(*place));
-    order.iter().map(delta).collect()
+    let mut deltas = Vec::with_capacity(order.len());
+    let mut previous = 0;
+    for &place in order {
+        deltas.push(i64::from(place) - previous);
+        previous = i64::from(place);
+    }
+    deltas
 }
 
 fn from_document(history: &History, proof: &ProofDocument) -> Result<Option<Proof>, Refusal> {
@@ -386,6 +392,7 @@ fn from_document(history: &History, proof: &ProofDocument) -> Result<Option<Proo
     }))
 }
 
+/// Decodes the result of [`deltas`]. The file is untrusted, so every sum is checked.
 fn places(deltas: &[i64]) -> Result<Vec<u32>, Refusal> {
     let mut place = 0_i64;
     let next = |delta: &i64| {
@@ -398,6 +405,8 @@ fn places(deltas: &[i64]) -> Result<Vec<u32>, Refusal> {
 
 /// Finds the key and the value of an edge in its two transactions.
 fn edge_from_document(history: &History, edge: &EdgeDocument) -> Result<Edge, Refusal> {
+    // The file has JSON, and a proof needs the history's ids. So search both operations, and the
+    // lists nested in them, for an equal value.
     let id = |json: &Value| {
         let mut pending: Vec<ValueId> = [edge.from, edge.to]
             .into_iter()

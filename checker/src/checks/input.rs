@@ -41,7 +41,7 @@ pub(crate) struct Input<'a> {
     pub(super) tasks: &'a [Task<'a>],
     /// The reports of the checks before this one.
     pub(super) earlier: &'a [Report],
-    /// How long these took.
+    /// How long the earlier checks took.
     pub(super) spent: Spent,
 }
 
@@ -80,6 +80,7 @@ impl<'a> Input<'a> {
             limits: settings.limits,
             run: None,
             traces: &[],
+            // The name and the model are placeholders, until `of` sets them for a check.
             name: "",
             model: Model::Register,
             consistency: settings.consistency,

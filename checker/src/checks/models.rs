@@ -16,7 +16,7 @@ use crate::properties::by_model;
 
 /// The most steps of the search in a mutant. One that needs more counts as not detected.
 const MUTANT_STEPS: u64 = 4_096;
-/// The same for transactions, whose steps are counted by a time.
+/// The time limit of the search in a mutant of transactions, from which its steps are derived.
 const MUTANT_TIME: Duration = Duration::from_millis(50);
 
 const BROKER_ADVICE: &str = "If consumers acknowledge messages, the broker delivers the others \

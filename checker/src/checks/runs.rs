@@ -28,7 +28,7 @@ impl Check for OfRun {
     }
 }
 
-/// The same for a check that needs no run.
+/// A check that also works on a history without a run. It returns nothing if it does not apply.
 pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<Report>);
 
 impl Check for Always {
@@ -82,7 +82,8 @@ impl Check for Recovery {
     }
 }
 
-/// The harness does not see the processes of an existing cluster, only whether they are ready.
+/// Checks that no node crashed. For an existing cluster, this applies only if a node was not ready,
+/// because the harness does not see its processes.
 pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<Report> {
     let has_line = |f: &str| input.history.nemesis().iter().any(|event| event.f == f);
     let applies = !has_line("nodes-found") || has_line(Note::NotReady.f());
@@ -109,6 +110,8 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
     Some(report)
 }
 
+/// Checks recovery. A violation becomes unknown if a test command was still running at the limit,
+/// because the system may have been serving it.
 fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> Report {
     let report = recovery::check(input.history, within, &run.host);
     let heal = input.history.phase("heal").map_or(0, |heal| heal.time);

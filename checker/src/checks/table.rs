@@ -29,7 +29,7 @@ pub(super) struct Row {
     pub(super) class: Class,
     /// What to do if it is unknown.
     pub(super) next_step: &'static str,
-    /// The same if it has seen a violation that may have another cause than the system.
+    /// What to do if it has seen a violation that may have another cause than the system.
     pub(super) next_step_if_suspect: &'static str,
     /// Its rank among the checks that often leave others unknown. Of several unknown checks, a
     /// report names the one with the lowest rank as the cause.
@@ -45,7 +45,7 @@ pub(super) struct Row {
 pub(super) enum When {
     /// If the history has this model, or a run names it.
     Model(Model),
-    /// The same for the models of a family that no earlier row has.
+    /// Like `Model`, for each model of this family that has no row of its own.
     Family(Family),
     /// If a run names it.
     Named(&'static str),

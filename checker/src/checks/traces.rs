@@ -52,6 +52,7 @@ impl Check for WireRule {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let is_named = input.run.is_some_and(|run| run.plan.checks.iter().any(|n| n == input.name));
         if is_named && needs_wire(input) {
+            // `Rule` checks these messages already.
             return Ok(Output::default());
         }
         Ok(on_wire(input).filter(|report| report.verdict != Verdict::Unknown).into())

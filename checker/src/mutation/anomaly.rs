@@ -186,7 +186,7 @@ impl Anomaly {
             Self::TornSnapshot => f == "txn" || reads_accounts,
             _ if is_not_replayed || has_no_known_anomaly => false,
             Self::LostUpdate => f == "txn",
-            // It adds an element that is there.
+            // Adding an element to a set twice changes nothing.
             Self::AppliedTwice if model == Model::SetFull => false,
             Self::LostWrite | Self::AppliedTwice | Self::FailedWrite | Self::Reordered => {
                 can_insert(f)

@@ -1,5 +1,7 @@
-//! Makes the state small with which a part of a history begins. What is there all the time proves
-//! nothing, and is left out of the state and of every response.
+//! Shrinks the initial state of an excerpt of a history, so that its check is fast.
+//!
+//! For example, an element that is in a set throughout the excerpt proves nothing. It is left out
+//! of the state and of every response. Likewise, a counter is shifted to begin at 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,26 +43,32 @@ fn shortened_set(
     responses: &mut BTreeMap<u32, Response>,
 ) -> BTreeSet<ValueId> {
     let reads = reads(history, places, responses);
-    let mut found: FxHashMap<ValueId, usize> = set.iter().map(|element| (*element, 0)).collect();
+
+    // Count the reads that have each element, and keep the elements that all of them have.
+    let mut constant: FxHashMap<ValueId, usize> = set.iter().map(|element| (*element, 0)).collect();
     for (_, response) in &reads {
         let Response::Elements(elements) = response else { continue };
         for element in elements {
-            found.entry(*element).and_modify(|count| *count += 1);
+            constant.entry(*element).and_modify(|count| *count += 1);
         }
     }
-    found.retain(|_, count| *count == reads.len());
+    constant.retain(|_, count| *count == reads.len());
+
+    // The result of any other operation may depend on whether its element is present.
     for place in places {
         let request = Request::of(history, &history.operations()[*place as usize]);
         if request.f != "read" {
-            found.remove(&request.element().0);
+            let (element, _) = request.element();
+            constant.remove(&element);
         }
     }
+
     for (place, response) in reads {
         let Response::Elements(mut elements) = response else { continue };
-        elements.retain(|element| !found.contains_key(element));
+        elements.retain(|element| !constant.contains_key(element));
         responses.insert(place, Response::Elements(elements));
     }
-    set.iter().copied().filter(|element| !found.contains_key(element)).collect()
+    set.iter().copied().filter(|element| !constant.contains_key(element)).collect()
 }
 
 /// Lists the reads of the whole object with their responses.

@@ -25,11 +25,9 @@ impl Mutation {
         let (in_traces, replays): (Vec<_>, Vec<_>) =
             Anomaly::ALL.into_iter().partition(|anomaly| Anomaly::IN_TRACES.contains(anomaly));
         let edits = KINDS.iter().map(Self::of_edit);
-        replays
-            .into_iter()
-            .map(Self::from)
-            .chain(edits)
-            .chain(in_traces.into_iter().map(Self::from))
+        let replays = replays.into_iter().map(Self::from);
+        let in_traces = in_traces.into_iter().map(Self::from);
+        replays.chain(edits).chain(in_traces)
     }
 
     /// Returns the kinds that can be injected into a history of these operations.

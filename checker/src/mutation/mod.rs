@@ -43,11 +43,13 @@ use self::witness::Witness;
 /// The name of the check.
 pub const NAME: &str = "notices";
 
-/// Explaining a history takes up to three times as long as its check, and may take half the time.
+/// The budget of a replay, in checks of the history. Finding a linearization takes up to three
+/// times as long as a check, and may use half of the time.
 const CHECKS_FOR_REPLAY: u32 = 6;
-/// A whole history is edited if the time suffices for so many checks of it. Its end shows most.
+/// The whole history is edited if the budget allows this many checks of it. That is preferred,
+/// because its end shows most.
 const CHECKS_OF_WHOLE: u32 = 12;
-/// Otherwise a part is, which can be checked so often.
+/// Otherwise a prefix is edited, which is short enough to be checked this many times.
 const CHECKS_OF_PART: u32 = 50;
 /// The most operations that all edited mutants of a kind have together.
 const EDITED_OPERATIONS_MAX: usize = 2_000_000;
@@ -96,7 +98,7 @@ fn measure_replays(history: &History, subject: &Subject<'_>, budget: &Budget) ->
 fn measure_edits(history: &History, subject: &Subject<'_>, budget: &Budget) -> Scores {
     let is_long = history.operations().len() > budget.operations(CHECKS_OF_WHOLE);
     let part = if is_long { first(history, budget.operations(CHECKS_OF_PART)) } else { None };
-    // What only the rest of the history explains would be detected in every mutant.
+    // A prefix may look invalid without the rest. Every mutant of it would then count as detected.
     if part.as_ref().is_some_and(subject.detects) {
         return with_traces(Vec::new(), subject, budget);
     }

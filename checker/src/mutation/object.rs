@@ -154,11 +154,8 @@ impl<'a> Request<'a> {
                 let mut responses = responses.iter();
                 let step = |(f, key, value): (&str, _, _)| {
                     if is_read(f) {
-                        json!([
-                            f,
-                            json(key),
-                            responses.next().map(|response| self.completion(response))
-                        ])
+                        let result = responses.next().map(|response| self.completion(response));
+                        json!([f, json(key), result])
                     } else {
                         json!([f, json(key), json(value)])
                     }
@@ -199,7 +196,10 @@ impl<'a> Request<'a> {
             entries.find(|entry| self.values.as_text(entry[0]) == Some(name)).map(|entry| entry[1])
         };
         let account = |name| entry(name).map(|account| self.values.words(account));
-        Some((account("from")?, account("to")?, self.values.as_integer(entry("amount")?)?))
+        let from = account("from")?;
+        let to = account("to")?;
+        let amount = self.values.as_integer(entry("amount")?)?;
+        Some((from, to, amount))
     }
 
     /// The element of an operation on a set, and whether the history has a response about it.
@@ -454,6 +454,7 @@ fn register(state: &mut ValueId, request: &Request<'_>) -> Response {
     if f == "read" {
         return Response::Value(*state);
     }
+    // A write is a cas that expects the current value.
     let (old, new) = match (f, values.pair(value)) {
         ("cas", Some((old, new))) => (old, new),
         _ => (*state, value),

@@ -28,9 +28,9 @@ use crate::prepare;
 /// The most operations and elements that all mutants of a kind may go through. Where a mutant
 /// changes much, fewer are tried.
 const WORK_MAX: usize = 3_200_000;
-/// Checking an operation costs as much as going through so many.
+/// The cost of checking one operation, in replayed operations.
 const WORK_PER_CHECKED: usize = 16;
-/// The same for a transaction where old reads are permitted, because many orders must be tried.
+/// The cost of checking one transaction if stale reads are permitted, which allows many orders.
 const WORK_PER_WEAK_TRANSACTION: usize = 128;
 
 /// Explains each object of a history, and lets `measure` use the explanations. There are none if no
@@ -50,6 +50,7 @@ pub(super) fn with_witnesses<T>(
         None
     };
     let history = expanded.map_or(history, Cow::Owned);
+
     // Only these checks ask for an order that explains everything.
     let has_order = match model.family() {
         Family::Object => true,
@@ -62,6 +63,8 @@ pub(super) fn with_witnesses<T>(
             Some((State::new(object_model)?, orders.get(&object.key)?.clone()))
         }));
     }
+
+    // Without a linearization, execute the operations serially, in the order of their completions.
     let Some((history, beginnings)) = replay_serially(&history, object_model) else {
         return measure(&[]);
     };
@@ -88,6 +91,7 @@ pub(super) fn series<'a>(
         let mut work = 0;
         let mut has_any = false;
         spread(&all, MUTANTS).into_iter().map_while(move |(witness, place)| {
+            // Go on beyond the limit until at least one mutant counts.
             if work > WORK_MAX && has_any {
                 return None;
             }

@@ -101,10 +101,11 @@ impl Scores {
         if self.by_kind.is_empty() && expected.is_empty() {
             return None;
         }
-        let missed = expected.iter().filter_map(|(name, least)| self.shortfall(name, *least));
-        let missed: Vec<_> = missed.collect();
-        let verdict = if missed.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-        let detail = [missed, vec![describe(&self.by_kind) + &self.extent()]].concat().join("; ");
+        let shortfalls = expected.iter().filter_map(|(name, least)| self.shortfall(name, *least));
+        let mut remarks: Vec<_> = shortfalls.collect();
+        let verdict = if remarks.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+        remarks.push(describe(&self.by_kind) + &self.extent());
+        let detail = remarks.join("; ");
         let figures = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
         Some(Report { figures: figures.collect(), ..Report::new(NAME, verdict, detail) })
     }
@@ -124,6 +125,7 @@ impl Scores {
             Some(score) if score.told < MUTANTS_MIN => {
                 Some(format!("{name} has only {} mutants", score.told))
             }
+            // The tolerance absorbs floating-point error in the expected percentage.
             Some(score) if score.percent() >= least - 1e-6 => None,
             Some(_) => Some(format!(
                 "{name} is below the expected {} % (see `faultline explain {name}`)",
@@ -149,6 +151,7 @@ fn released_figures(judgement: &Judgement) -> Option<&BTreeMap<String, Value>> {
     judgement.checks.iter().find(|check| check.name == NAME).map(|check| &check.figures)
 }
 
+/// Parses the scores among the figures of a report. Skips the kinds that `K` does not have.
 fn figures<K: FromStr + Ord>(figures: Option<&BTreeMap<String, Value>>) -> BTreeMap<K, Noticed> {
     let scores = figures.into_iter().flatten().filter_map(|(name, figure)| {
         Some((name.parse().ok()?, serde_json::from_value(figure.clone()).ok()?))

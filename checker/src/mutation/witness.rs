@@ -1,4 +1,6 @@
-//! An order that explains one object, with the states that it goes through.
+//! A linearization of the operations on one object, with checkpoints of its state.
+//!
+//! A *position* is an index into the linearization, and a *place* is an index into the history.
 
 use std::time::Duration;
 
@@ -30,7 +32,7 @@ pub(super) struct Witness<'a> {
     pub(super) permits_old_reads: bool,
 }
 
-/// A place in the order. An anomaly is checked from such a place on, not from the beginning.
+/// The state at a position. An anomaly is checked from a checkpoint on, not from the beginning.
 struct Checkpoint {
     /// How many operations had taken effect.
     position: usize,
@@ -93,6 +95,8 @@ impl<'a> Witness<'a> {
         let mut next = STRIDE;
         for position in 0..self.order.len() {
             if position >= next && state.can_begin() {
+                // `open` holds indexes into `places`. Add the operations that began since the last
+                // checkpoint, and keep those that complete and are still to take effect.
                 let before = self.places.partition_point(|place| self.invoked(*place) < event);
                 open.extend(begun..before);
                 begun = before;
@@ -185,8 +189,8 @@ impl<'a> Witness<'a> {
         let operation = |place: &u32| &self.history.operations()[*place as usize];
         let first = self.places.partition_point(|place| operation(place).invoked <= begin);
         let asked = self.places[first..].iter().take_while(|place| operation(place).invoked < end);
-        let is_request = |place: &&u32| Request::of(self.history, operation(place)).f == "acquire";
-        asked.copied().find(|place| is_request(&place))
+        let is_acquire = |place: &u32| Request::of(self.history, operation(place)).f == "acquire";
+        asked.copied().find(is_acquire)
     }
 
     /// Lists the operations that failed without any effect, though they would have changed the
@@ -214,6 +218,9 @@ impl<'a> Witness<'a> {
             |event: u32| self.places.partition_point(|place| self.invoked(*place) < event);
         let begin = invoked_before(checkpoint.event);
         let end = invoked_before(until + 1);
+
+        // Operations that began before the checkpoint belong in the window if they may take effect
+        // after it.
         let unfinished = self.unfinished.iter().filter(|(place, position)| {
             self.invoked(*place) < checkpoint.event && *position as usize >= checkpoint.position
         });

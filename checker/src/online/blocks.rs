@@ -42,6 +42,7 @@ pub(super) struct Blocks {
     remembered: usize,
 }
 
+/// The events of a block's first completion and last invocation.
 #[derive(Clone, Copy, Debug)]
 struct Zone {
     first: u64,
@@ -95,14 +96,17 @@ impl Blocks {
         if block < self.settled {
             self.reach(block, invoked);
         }
+
+        // This block must now also follow those whose `first` lies between its old and new `last`.
+        // That is a contradiction if it must precede one of them too.
         let from = self.zones.partition_point(|zone| zone.first < before);
         let between = self.zones.range(from..).take_while(|zone| zone.first < invoked);
-        let contradicts =
-            |(other, zone): (usize, &Zone)| zone.last > first && from + other != place;
-        match between.enumerate().position(contradicts) {
-            Some(other) => Err(self.forgotten + (from + other) as Number),
-            None => Ok(()),
+        for (other, zone) in (from..).zip(between) {
+            if zone.last > first && other != place {
+                return Err(self.forgotten + other as Number);
+            }
         }
+        Ok(())
     }
 
     /// Returns the settled block that closes this one, if it is closed. That block may have been

@@ -159,6 +159,7 @@ impl Checker {
     pub fn followed(&self) -> Followed {
         let mut followed = self.registers.as_ref().map(Registers::followed).unwrap_or_default();
         if self.fallback.as_ref().is_some_and(|fallback| fallback.left().is_none()) {
+            // The fallback still checks the keys that `Registers` has given up.
             followed.left.clear();
         }
         if let Some(reason) = self.prefix.as_ref().and_then(Prefix::left) {
@@ -172,8 +173,8 @@ impl Checker {
         let waiting = self.undetermined.iter().flatten();
         let prefix = Some(Prefix::new(vec![], &self.settings));
         let begin_empty = self.settings.options.initial.is_empty();
-        let reports_change = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
-        if begin_empty && waiting.into_iter().any(reports_change) {
+        let is_register_write = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
+        if begin_empty && waiting.into_iter().any(is_register_write) {
             self.registers = Some(Registers::new());
             self.fallback = prefix;
         } else {

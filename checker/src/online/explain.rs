@@ -110,9 +110,11 @@ impl Contradiction {
         self.briefly(&excerpt)
     }
 
+    /// Lets the offline checker explain a history of the operations in memory.
     fn in_full(&self, excerpt: &Excerpt<'_>) -> Option<Violation> {
         let mut operations = self.operations.clone();
         operations.push(self.culprit);
+        // An operation may be here both open and completed. Keep the completed copy.
         operations.shared_sort_by_key(|operation| (operation.invoked, operation.completed == 0));
         operations.dedup_by_key(|operation| operation.invoked);
         let is_culprit = |operation: &Operation| operation.invoked == self.culprit.invoked;
@@ -159,6 +161,7 @@ impl Contradiction {
     }
 }
 
+/// Converts the interned operations on one key back to events and text.
 struct Excerpt<'a> {
     key: &'a Value,
     names: &'a Interner,

@@ -8,7 +8,7 @@ use serde_json::Value;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Symbol(u64);
 
-/// Numbers from here on are assigned.
+/// The first symbol that is assigned from a table. Smaller integers are their own symbols.
 const GIVEN: u64 = 1 << 63;
 
 impl Symbol {
@@ -21,6 +21,7 @@ impl Symbol {
 pub(super) struct Interner {
     by_value: HashMap<Value, Symbol>,
     values: HashMap<Symbol, Value>,
+    /// How many symbols have been assigned. None is ever reused.
     given: u64,
     /// Unused symbols are removed when there are this many.
     sweep_at: usize,

@@ -66,10 +66,14 @@ impl Prefix {
         self.is_new = false;
         let Self { growing, models, settings, .. } = self;
         let seen = self.throttle.look(|| find_violation(growing, models, settings));
-        seen.unwrap_or_else(|reason| {
-            self.left = Some(reason);
-            None
-        })
+        match seen {
+            Ok(violation) => violation,
+            Err(reason) => {
+                // Stop checking online. `left` tells the caller why.
+                self.left = Some(reason);
+                None
+            }
+        }
     }
 
     /// Returns the reason why the history is no longer checked.

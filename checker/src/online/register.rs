@@ -141,7 +141,7 @@ impl Register {
 
     fn succeed(&mut self, operation: &Operation, now: u64) -> Result<(), Box<Contradiction>> {
         if let Some(name) = operation.observed() {
-            return self.look(operation, name, now);
+            return self.observe(operation, name, now);
         }
         let Some(name) = operation.written() else { return Ok(()) };
         if let Some(value) = self.own(operation, name) {
@@ -178,7 +178,7 @@ impl Register {
     }
 
     /// Processes an operation that observed a value without changing it.
-    fn look(
+    fn observe(
         &mut self,
         operation: &Operation,
         name: Symbol,
@@ -223,6 +223,7 @@ impl Register {
         name: Symbol,
         now: u64,
     ) -> Result<(), Box<Contradiction>> {
+        // Walk back through pending cas operations, to a plain write or a value that is placed.
         let mut chain: Vec<(Symbol, Operation)> = Vec::new();
         let mut found = name;
         let block = loop {
@@ -241,15 +242,17 @@ impl Register {
                 }
                 Some(write) => {
                     let block = self.blocks.add(now, write.invoked, *proof);
-                    self.set(found, block, proof);
+                    self.mark_placed(found, block, proof);
                     break block;
                 }
                 None => break self.end_of_chain(proof, found)?,
             }
         };
+
+        // Then add each cas of the chain to that block, the oldest first.
         while let Some((new, cas)) = chain.pop() {
-            self.replace(found, Replacement { at: now, by: new });
-            self.set(new, block, proof);
+            self.mark_replaced(found, Replacement { at: now, by: new });
+            self.mark_placed(new, block, proof);
             let joined = self.blocks.join(block, cas.invoked, &cas);
             joined.map_err(|other| self.contradiction(proof, found, &[block, other]))?;
             found = new;
@@ -267,13 +270,13 @@ impl Register {
         self.joinable(culprit, name, u64::MAX)
     }
 
-    fn set(&mut self, name: Symbol, block: Number, proof: &Operation) {
+    fn mark_placed(&mut self, name: Symbol, block: Number, proof: &Operation) {
         if let Some(value) = self.values.get_mut(&name) {
             value.state = State::Placed { block, proof: Some(*proof), replaced: None };
         }
     }
 
-    fn replace(&mut self, name: Symbol, by: Replacement) {
+    fn mark_replaced(&mut self, name: Symbol, by: Replacement) {
         let value = self.values.get_mut(&name);
         if let Some(State::Placed { replaced, .. }) = value.map(|value| &mut value.state) {
             *replaced = Some(by);

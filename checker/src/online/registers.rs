@@ -23,6 +23,7 @@ const REMEMBERED: usize = 256;
 /// Checks registers event by event (see the [module](super)).
 #[derive(Debug)]
 pub struct Registers {
+    /// The index in `objects` of each key.
     keys: HashMap<Value, usize, FxBuildHasher>,
     objects: Vec<Object>,
     /// The open operation of each process.
@@ -215,7 +216,7 @@ impl Registers {
         operation.completed = self.events;
         operation.completed_time = event.time;
         if operation.outcome == Outcome::Ok {
-            let matches_invocation = completes(&mut operation, event, &mut self.names);
+            let matches_invocation = record_result(&mut operation, event, &mut self.names);
             if !matches_invocation {
                 let f = &event.f;
                 let reason =
@@ -259,6 +260,7 @@ impl Registers {
         }
     }
 
+    /// Returns the index of a key's register, and adds the register if it is new.
     fn object(&mut self, key: &Value) -> usize {
         if let Some(object) = self.keys.get(key) {
             return *object;
@@ -280,6 +282,7 @@ impl Registers {
         }
     }
 
+    /// Stops checking a register. The first reason is kept.
     fn leave(&mut self, object: usize, reason: String) {
         let state = &mut self.objects[object].state;
         if let State::Followed(_) = state {
@@ -287,12 +290,13 @@ impl Registers {
         }
     }
 
+    /// Returns the number of a node, and adds the node if it is new.
     fn node(&mut self, name: &str) -> u32 {
-        let known = self.nodes.iter().position(|node| node == name);
-        known.unwrap_or_else(|| {
-            self.nodes.push(name.into());
-            self.nodes.len() - 1
-        }) as u32
+        if let Some(known) = self.nodes.iter().position(|node| node == name) {
+            return known as u32;
+        }
+        self.nodes.push(name.into());
+        (self.nodes.len() - 1) as u32
     }
 
     fn sweep_names(&mut self) {
@@ -305,8 +309,9 @@ impl Registers {
     }
 }
 
-/// Reads the result of a successful operation. Returns false if it contradicts the invocation.
-fn completes(operation: &mut Operation, event: &Event, names: &mut Interner) -> bool {
+/// Stores the result of a successful read in its step. For a write or cas, returns false if the
+/// completion contradicts the invocation.
+fn record_result(operation: &mut Operation, event: &Event, names: &mut Interner) -> bool {
     match (&mut operation.step, &event.value) {
         (Step::Read(found), value) => {
             *found = names.of(value);

@@ -37,7 +37,8 @@ enum Allowed {
     Argument,
     /// The argument, or any value if the invocation has none: `enqueue` may complete with 5.
     ArgumentIfGiven,
-    /// The same, or the argument with a boolean result: `contains 5` completes with `[5, true]`.
+    /// What `ArgumentIfGiven` allows, or the argument with a boolean result: `contains 5` completes
+    /// with `[5, true]`.
     WithBoolean,
     /// The argument, alone or after its offset: `send 5` completes with `[0, 5]`.
     WithOffset,

@@ -1,4 +1,5 @@
-//! Other shapes in which people record the values of registers, locks and reads.
+//! Normalizes the other shapes in which people record the values of registers, locks and reads,
+//! such as `[key, old, new]` for a cas.
 
 use std::borrow::Cow;
 
@@ -54,6 +55,7 @@ fn split_keys(history: &mut History, names: &[&str]) {
 
         let argument = without_key(history.values_mut(), key, recorded.argument, is_cas);
         let response = without_key(history.values_mut(), key, recorded.response, is_cas);
+        // A read that returned `[key, null]` found nothing, whatever its invocation had.
         let is_nil = response == ValueId::NIL && recorded.response != ValueId::NIL;
         let argument = if is_nil && names[operation.function as usize] == "read" {
             response
@@ -105,8 +107,8 @@ fn read_locks(history: &mut Cow<'_, History>, names: &[&str], has_tokens: bool) 
     });
 }
 
-/// A read that begins with a placeholder such as 0, and ends with `null`, found nothing. But if no
-/// completion has a value, the results stand on the invocations.
+/// Clears the placeholders of reads: one that begins with 0 and ends with `null` found nothing.
+/// Does nothing if no completion has a value, because the results are then on the invocations.
 fn drop_placeholders(history: &mut Cow<'_, History>, names: &[&str]) {
     let reads: Vec<_> =
         names.iter().map(|f| matches!(*f, "read" | "get" | "dequeue" | "pop" | "peek")).collect();

@@ -37,6 +37,7 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
         let only_acknowledges = field == OUTPUT && are_acknowledgements(history);
         !only_acknowledges && !uses_field(model, field)
     };
+    // Each field has its name in snake case, and the name as it was written in the file.
     let fields: Vec<_> = history
         .field_names()
         .into_iter()

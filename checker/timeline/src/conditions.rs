@@ -22,7 +22,7 @@ use super::faults::by_fault;
 /// A fault that begins or ends is recorded in several lines. What they say in between lasts no
 /// longer than this, in nanoseconds, and deposes no leader.
 const TRANSITION_MAX: u64 = 200_000_000;
-/// With more voters no majority is looked for: every set of them is tried.
+/// The most voters among which a majority is searched, because the search tries every subset.
 const VOTERS_MAX: usize = 12;
 
 /// A directed link: from, to.
@@ -99,7 +99,8 @@ pub fn periods(history: &History) -> Vec<Period> {
     periods
 }
 
-/// The same without the starts after the heal, which end by themselves.
+/// Reads the conditions that faults cause. Nodes that are starting after the heal do not count as
+/// down here, because that ends by itself.
 fn periods_of_faults(history: &History) -> Vec<Period> {
     let plans = by_fault(history, Stage::Plan);
     let mut stated = None;
@@ -168,6 +169,7 @@ pub fn healthy_stretches(periods: &[Period], premise: Premise, end: u64) -> Vec<
             touched.add(next, conditions);
             next += 1;
         }
+        // `all` accumulates everything that faults touch during the stretch.
         let mut all = touched.since(first, conditions);
         if conditions.leader_may_be_impaired() {
             continue;

@@ -76,6 +76,7 @@ impl Demands {
         self.recovers_to.unwrap_or(RECOVERS_TO)
     }
 
+    /// Whether an operation may change its object. A custom object lists the ones that do not.
     pub fn is_write(&self, operation: &View<'_>) -> bool {
         if self.reads.is_empty() {
             operation.access().may_write()

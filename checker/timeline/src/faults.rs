@@ -15,7 +15,8 @@ pub fn faults(history: &History) -> Vec<FaultReport> {
         // The nodes of an existing cluster may restart by themselves.
         let end = ends.get(&Some(fault.id.as_str()));
         if let Some(over) = end.and_then(|end| FaultLine::of(end).over_ns()) {
-            fault.ended = fault.ended.min(Some(over).max(fault.began));
+            let not_before_begin = Some(over).max(fault.began);
+            fault.ended = fault.ended.min(not_before_begin);
         }
     }
     faults
@@ -56,7 +57,7 @@ fn nodes_talked(history: &History) -> bool {
     counted.and_then(|event| event.value["nodes"].as_u64()).is_some_and(|count| count > 0)
 }
 
-/// The first line of each fault that says this of it.
+/// Returns the first line of a stage for each fault, by the id of the fault.
 pub fn by_fault(history: &History, stage: Stage) -> BTreeMap<Option<&str>, &Event> {
     let mut lines = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.stage == Some(stage)) {

@@ -17,9 +17,11 @@ use super::pauses::writes_held;
 pub struct Gap {
     pub from: u64,
     pub to: u64,
+    /// The last success before the gap.
     pub before: Option<u32>,
+    /// An operation for which a client waited when the gap began.
     pub attempt: u32,
-    /// Nothing, if the history ends first, or no client waits any longer.
+    /// The success that ended the gap. `None` if the history ends first, or no client still waits.
     pub after: Option<u32>,
 }
 
@@ -38,7 +40,7 @@ pub fn among(
     track(history, GapTracker::new(Some(0)), is_included, is_success)
 }
 
-/// The same for writes, which the harness may have held back for a while.
+/// Lists the gaps among writes, without the time in which the harness held writes back.
 pub fn among_writes(
     history: &History,
     is_write: impl Fn(&View<'_>) -> bool,
@@ -106,6 +108,7 @@ impl GapTracker {
         Self { pause, ..self }
     }
 
+    /// Records an invocation. `end` is the event of its completion, or [`NEVER`].
     pub fn begin(&mut self, time: u64, place: u32, end: u32) {
         self.has_attempt = true;
         if end == NEVER {
@@ -116,6 +119,7 @@ impl GapTracker {
         self.since.get_or_insert((time, place));
     }
 
+    /// Records a completion. A success ends the current gap.
     pub fn end(&mut self, time: u64, place: u32, is_success: bool) {
         self.open.take_if(|(_, last)| *last == place);
         if !is_success {
@@ -124,6 +128,8 @@ impl GapTracker {
             }
             return;
         }
+
+        // The next gap begins at once if a client is still waiting.
         self.close(time, Some(place));
         self.has_attempt = self.hanging.is_some();
         self.last_success = Some(place);
@@ -131,9 +137,12 @@ impl GapTracker {
         self.since = waiting.map(|waiting| (time, waiting));
     }
 
+    /// Ends the current gap, if there is one. `after` is the success that ends it.
     pub fn close(&mut self, to: u64, after: Option<u32>) {
         let Some((from, attempt)) = self.since.take() else { return };
-        let from = from + to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
+        // Shorten the gap by its overlap with the pause.
+        let paused = to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
+        let from = from + paused;
         let gap = Gap { from, to, before: self.last_success, attempt, after };
         if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
             self.longest = Some(gap);
@@ -143,6 +152,7 @@ impl GapTracker {
         }
     }
 
+    /// Returns the length of the longest gap, or 0.
     pub fn length(&self) -> u64 {
         self.longest.map_or(0, |gap| gap.length())
     }

@@ -49,7 +49,7 @@ pub struct Host {
     noise: Vec<Noise>,
     bound: Option<u64>,
     losses: Vec<Loss>,
-    /// The same without the waits of nodes that responded quickly.
+    /// The losses that can excuse an outage. They omit the waits of nodes that responded quickly.
     outage_losses: Vec<Loss>,
     responses: Responses,
 }
@@ -85,7 +85,8 @@ impl Host {
         self.excuse(from, to, to.saturating_sub(from) / 2)
     }
 
-    /// The same for the end of a run, in which the harness waits for nodes to catch up.
+    /// Returns an excuse if the host was slow for most of the end of a run, in which the harness
+    /// waits for nodes to catch up.
     pub fn mostly_slow_end(&self, history: &History) -> Option<Excuse> {
         self.mostly_slow(history.phase("final-reads")?.time, self.noise.last()?.to)
     }
@@ -104,7 +105,9 @@ impl Host {
     /// How many times more operations the clients may have completed without the slow time.
     pub fn slowdown(&self) -> f64 {
         let whole: f64 = self.noise.iter().map(Noise::length).sum();
-        (whole / (whole - self.slow(0, u64::MAX) as f64).max(1.0)).max(1.0)
+        let lost_ns = self.slow(0, u64::MAX) as f64;
+        let usable = (whole - lost_ns).max(1.0); // Avoids a division by zero.
+        (whole / usable).max(1.0)
     }
 
     /// Returns an excuse if a wait ended within its stretched limit.
@@ -112,8 +115,8 @@ impl Host {
         Excuse::of(&self.losses, from, to, limit)
     }
 
-    /// The same for a time in which the system did not serve. That is known only for as long as
-    /// clients asked.
+    /// Returns an excuse if an outage ended within its stretched limit. The outage counts only
+    /// until the last request, because nothing is known about the time after it.
     pub fn excuse_outage(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
         let last_asked = self.responses.last;
         let known_until = if last_asked > from { to.min(last_asked) } else { to };

@@ -24,7 +24,7 @@ const LEARNING_MAX: u64 = 5_000_000_000;
 const WAITED: &str = "Nothing had changed for 5 s before. Nodes that may take longer \
                                  must be read later; in a run, by a longer `recovers_within`.";
 
-/// The same for a read with the field `final`.
+/// Explains why a read with the field `final` proves a loss.
 const MARKED: &str = "The history marks it as final, so the node had time to catch up.";
 
 /// Says why an early read proves no loss.
@@ -82,9 +82,11 @@ impl QuietTime {
         if history.phase("drive").is_some() {
             return Self { since: NEVER, begin: 0, host, marks: None };
         }
+
+        // In any other history, the quiet time begins when the last change has ended.
         let read = history.function("read");
-        let changes = operations.iter().zip(history.ends());
-        let changes = changes.filter(|(operation, _)| Some(operation.function) != read);
+        let with_ends = operations.iter().zip(history.ends());
+        let changes = with_ends.filter(|(operation, _)| Some(operation.function) != read);
         let ends =
             changes.map(|(operation, end)| if end == NEVER { operation.invoked } else { end });
         let last = ends.max();
@@ -158,6 +160,7 @@ impl QuietTime {
                 if operation.outcome != Outcome::Ok {
                     continue;
                 }
+                // A node whose response changes is still catching up, which restarts the wait.
                 let response = content(history, operation.value);
                 if responses.get(&reader).is_some_and(|before| *before != response) {
                     changed = changed.max(history.time(operation.completed as usize));

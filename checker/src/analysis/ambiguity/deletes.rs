@@ -80,6 +80,8 @@ fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<
     let entries = part.by_place();
     let all = deletes.iter().map(|place| entries.get(place).copied().unwrap_or_default());
     let is_nothing = |it: ValueId| is_empty(values, it) || values.as_text(it) == Some("0");
+
+    // Choose the plain response: a constant, else null, else a status.
     let first = all.clone().next()?;
     let plain = if all.clone().all(|it| it == first) {
         if !is_specific(case, deletes, part, first) {
@@ -94,6 +96,7 @@ fn results(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap<
             .find(|it| is_nothing(*it) || is_acknowledgement(values, *it) || is_error(*it))?
     };
 
+    // Decide whether the plain response means that a value was found.
     let is_absence = |text: &str| Hint::of(text) == Some(Hint::Absent);
     let is_miss = |it| is_absence(&values.words(it)) || matches!(values.as_integer(it), Some(..0));
     let mut unwritten = all.clone().filter(|it| *it != ValueId::NIL && !case.written.contains(it));
@@ -129,6 +132,7 @@ fn reduced_to_presence(case: &Case<'_>, found: &FxHashMap<usize, bool>) -> Optio
         Some("") if case.model == Model::Kv => ValueId::NIL,
         _ => flag(value != ValueId::NIL),
     };
+    // Preparing a history adds the writes of initial values at its beginning, which shifts places.
     let initial_writes = history.operations().len() - case.history.operations().len();
     let mut other = history.as_ref().clone();
     let mut views = history.views().enumerate();

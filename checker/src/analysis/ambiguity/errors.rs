@@ -99,18 +99,19 @@ fn ambiguous_errors<'a>(case: &'a Case<'_>) -> Vec<Error<'a>> {
         }
     }
 
-    Vec::from_iter(by_text.into_iter().map(|(text, ops)| Error {
-        text,
-        hint: Hint::of(text),
-        may_be_success: origin.status(text),
+    let mut errors = Vec::new();
+    for (text, ops) in by_text {
         // A delete has no value, and its error may well say that it found nothing.
-        is_general: ops.iter().any(|op| op.kind == Kind::Update && !op.view.value().is_null()),
-        is_plain_failure: match text {
+        let is_general = ops.iter().any(|op| op.kind == Kind::Update && !op.view.value().is_null());
+        let is_plain_failure = match text {
             "false" => !may_false_be_a_miss(case),
             _ => text == "0" || status::of_word(text).is_some(),
-        },
-        ops,
-    }))
+        };
+        let hint = Hint::of(text);
+        let may_be_success = origin.status(text);
+        errors.push(Error { text, hint, may_be_success, ops, is_general, is_plain_failure });
+    }
+    errors
 }
 
 /// Whether the outcome `false` may say that a read found nothing. It may if the file records

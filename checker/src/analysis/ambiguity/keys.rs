@@ -35,9 +35,16 @@ pub(super) fn in_arguments(case: &Case<'_>) -> Option<String> {
         Shape::Map(entries) if row.operation.key == ValueId::NIL => Some(entries.chunks_exact(2)),
         _ => None,
     };
-    let name = fields(rows.all.first()?)?.find(|field| is_key(&values.words(field[0])))?[0];
-    let keys = rows.all.iter().map(|row| Some(fields(row)?.find(|field| field[0] == name)?[1]));
-    let keys: FxHashSet<_> = keys.collect::<Option<_>>()?;
+
+    // A field is `[name, value]`. Take the name from the first row. Every row must have it.
+    let mut first_fields = fields(rows.all.first()?)?;
+    let key_field = first_fields.find(|field| is_key(&values.words(field[0])))?;
+    let name = key_field[0];
+    let mut keys = FxHashSet::default();
+    for row in &rows.all {
+        let field = fields(row)?.find(|field| field[0] == name)?;
+        keys.insert(field[1]);
+    }
 
     // Even a single key causes a violation if writes have it in their values and reads do not.
     let is_read_back = case.successes(Kind::Read).any(|op| case.written.contains(&op.value));

@@ -154,6 +154,7 @@ impl<'a> Case<'a> {
             };
             (name, kind)
         });
+
         let mut written = FxHashSet::default();
         if history.origin.is_inferred || has_unused_fields(history) {
             for (operation, recorded) in history.operations().iter().zip(history.recorded()) {
@@ -253,6 +254,8 @@ impl<'a> Case<'a> {
                 _ => outcomes.extend(places.iter().map(|place| (*place, *change))),
             }
         }
+
+        // Turn the history back into rows, and read them again with the new outcomes.
         let mut other = self.history.clone();
         let mut rows = other.to_rows(Layout::default(), |at| (other.recorded()[at].response, true));
         rows.forget_outcomes(|place| outcomes.contains_key(&place));

@@ -1,4 +1,4 @@
-//! Responses from which the reader inferred an outcome or a token.
+//! Finds other readings of the responses from which the reader inferred an outcome or a token.
 
 use checker_base::history::status::{self, Hint};
 use checker_base::history::wrapper::Wrappers;

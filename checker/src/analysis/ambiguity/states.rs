@@ -147,8 +147,10 @@ impl<'a> Object<'a> {
         let gaps = GAPS_OF_WRONG_RESPONSE + open.count();
         let read = self.states_read();
         let linked_reads = read.iter().filter(|state| left.contains_key(state)).count();
-        100 * (links + keys + gaps) >= LINKED_RESPONSES_PERCENT_MIN * responses
-            && 100 * (linked_reads + gaps) >= LINKED_READS_PERCENT_MIN * read.len()
+        let are_responses_linked =
+            100 * (links + keys + gaps) >= LINKED_RESPONSES_PERCENT_MIN * responses;
+        let are_reads_linked = 100 * (linked_reads + gaps) >= LINKED_READS_PERCENT_MIN * read.len();
+        are_responses_linked && are_reads_linked
     }
 
     /// Maps each key and state to the invocation of the first update that left it.
@@ -254,7 +256,9 @@ fn apply(state: Option<&str>, f: &str, argument: &str) -> Option<String> {
 /// Returns `sum + factor * amount`, if both strings are integers and nothing overflows.
 fn add(sum: &str, amount: &str, factor: i64) -> Option<String> {
     let number = |text: &str| text.strip_suffix(".0").unwrap_or(text).parse::<i64>().ok();
-    Some(number(sum)?.checked_add(number(amount)?.checked_mul(factor)?)?.to_string())
+    let before = number(sum)?;
+    let change = number(amount)?.checked_mul(factor)?;
+    Some(before.checked_add(change)?.to_string())
 }
 
 /// The sequential specification of steps.

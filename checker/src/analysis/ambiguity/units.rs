@@ -56,6 +56,8 @@ pub(super) fn decisive(case: &Case<'_>) -> Option<String> {
     let is_too_fast = latency < LATENCIES.start;
     let first = history.time(0);
     let last = history.time(history.events() - 1);
+    // A unit is given by its length in nanoseconds. Reading the times in another one scales them by
+    // `unit / assumed`.
     let assumed = origin.assumed_unit.unwrap_or(1) as f64;
     let is_date_in = |unit: f64| DATES.contains(&(first as f64 / assumed * unit / SECOND));
     let has_dates = UNITS.iter().any(|(unit, _)| is_date_in(*unit));

@@ -16,7 +16,7 @@ const ENCODED_MIN: usize = 3;
 /// The end of a message about a value that no update wrote.
 const UNWRITTEN: &str = "which nothing wrote (--initial gives a first value)";
 
-/// Says if no write has a value, or if the results of reads seem to be in an ignored field.
+/// Returns a cause if no write has a value, or if an ignored field seems to hold the read results.
 pub(super) fn missing(case: &Case<'_>, parts: &[Part]) -> Option<String> {
     let is_native = !case.history.origin.is_inferred && !case.history.origin.is_mapped;
     let is_fully_read = is_native && case.history.field_entries().next().is_none();
@@ -116,6 +116,7 @@ struct Recorder<'a> {
     spellings: FxHashSet<String>,
     /// Whether all written values are lists or maps.
     writes_structures: bool,
+    /// Whether it may encode every result, as with Base64.
     may_encode: bool,
     /// Only a recorder with one type of value and no null needs another value for "absent".
     needs_sentinel: bool,

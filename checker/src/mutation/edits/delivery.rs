@@ -38,13 +38,20 @@ pub(super) const INVENTED: Kind = Kind {
 /// Lets all deliveries of a message fail, and their acknowledgements with them. Messages that are
 /// published or delivered in batches are left alone.
 fn lost(history: &History, count: usize) -> Mutants<'_> {
-    let words =
+    let key_and_text =
         |place: usize, value| (history.operations()[place].key, history.values().words(value));
     let deliveries = ok_operations(history, "receive");
-    let delivered = deliveries.iter().map(|place| words(*place, delivery(history, *place).1));
-    let delivered: FxHashSet<_> = delivered.collect();
+    let mut delivered = FxHashSet::default();
+    for &place in &deliveries {
+        let (_, message) = delivery(history, place);
+        delivered.insert(key_and_text(place, message));
+    }
+
+    // Losing a message changes the history only if it was delivered.
     let mut places = ok_operations(history, "publish");
-    places.retain(|place| delivered.contains(&words(*place, history.recorded()[*place].argument)));
+    places.retain(|place| {
+        delivered.contains(&key_and_text(*place, history.recorded()[*place].argument))
+    });
     at_places(&places, count, move |place| {
         let key = history.operations()[place].key;
         let message = history.recorded()[place].argument;

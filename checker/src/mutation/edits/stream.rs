@@ -79,6 +79,7 @@ fn lost(history: &History, count: usize) -> Mutants<'_> {
     let values = history.values();
     let batches = batches(history);
     let mut places = places(&batches, 1);
+    // Several polls may return one entry, which should give only one mutant.
     let mut seen = FxHashSet::default();
     places.retain(|(batch, at)| {
         let offset = values.pair(batches[*batch].entries[*at]).map(|(offset, _)| offset);
@@ -100,7 +101,9 @@ fn lost(history: &History, count: usize) -> Mutants<'_> {
 fn without(history: &History, batches: &[&Batch<'_>], entry: &Value) -> Vec<Edit> {
     let mut response = response(history, batches[0]);
     for batch in batches {
-        batch.within(&mut response).into_iter().for_each(|list| list.retain(|e| e != entry));
+        if let Some(list) = batch.within(&mut response) {
+            list.retain(|other| other != entry);
+        }
     }
     responds(batches[0].operation, response)
 }
@@ -116,7 +119,9 @@ fn in_one_poll(
     at_places(&places(&batches, length), count, move |(batch, at)| {
         let batch = &batches[batch];
         let mut response = response(history, batch);
-        batch.within(&mut response).into_iter().for_each(|list| change(list, at));
+        if let Some(list) = batch.within(&mut response) {
+            change(list, at);
+        }
         responds(batch.operation, response)
     })
 }
@@ -125,7 +130,7 @@ fn response(history: &History, batch: &Batch<'_>) -> Value {
     history.values().json(history.recorded()[batch.operation].response)
 }
 
-/// Lists the batches and the indexes in them from which they have `length` entries.
+/// Lists each `(batch, index)` at which at least `length` entries of the batch remain.
 fn places(batches: &[Batch<'_>], length: usize) -> Vec<(usize, usize)> {
     let of_batch = |(number, batch): (usize, &Batch<'_>)| {
         (0..(batch.entries.len() + 1).saturating_sub(length)).map(move |at| (number, at))

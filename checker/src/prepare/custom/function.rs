@@ -1,4 +1,7 @@
-//! How the outputs of one function of a user-defined model are read.
+//! Decides how to read the outputs of each function of a user-defined model.
+//!
+//! An output such as `"failed"` may be the outcome of the operation or its result. The
+//! specification decides: it is probed with the first operations of each function.
 
 use checker_base::history::wrapper::{Wrappers, outcome};
 use checker_base::history::{
@@ -24,7 +27,7 @@ pub(super) struct Function {
     is_checked: bool,
     /// The words for outcomes that it accepts as results.
     words: FxHashSet<ValueId>,
-    /// Whether some result is neither a string nor null, so that a word is none.
+    /// Whether some result is neither a string nor null, which suggests that words are no results.
     has_other_results: bool,
 }
 
@@ -136,6 +139,7 @@ impl Function {
     }
 }
 
+/// Returns the outputs that name an outcome, and that the specification accepts as results.
 fn accepted_words<S: Specification + ?Sized>(
     probe: &Probe<'_, S>,
     tried: &[Tried<'_>],
@@ -148,7 +152,8 @@ fn accepted_words<S: Specification + ?Sized>(
     tried.iter().filter(is_accepted).map(|(_, row)| row.output).collect()
 }
 
-/// Finds where the results of a function stand.
+/// Finds where the results of a function are. The plain output wins if the specification accepts it
+/// for any row that has an alternative. Otherwise the first alternative that fits does.
 fn source<S: Specification + ?Sized>(
     probe: &Probe<'_, S>,
     f: &str,
@@ -183,6 +188,7 @@ fn source<S: Specification + ?Sized>(
     found.unwrap_or(Source::Output)
 }
 
+/// Whether a map has the field `"unknown": true`.
 fn says_unknown(values: &Values, map: ValueId) -> bool {
     let is_unknown =
         |(name, value): (&String, &Value)| name.eq_ignore_ascii_case("unknown") && value == true;

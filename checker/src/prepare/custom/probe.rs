@@ -1,5 +1,5 @@
-//! Asks a specification which results it accepts, in the states that the first operations of a
-//! history lead to, one after another.
+//! Probes which results a specification accepts. The states for that come from executing the first
+//! operations of a history sequentially.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -82,6 +82,8 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         })
     }
 
+    /// Whether a condition holds in any state near that of a row. A row that was not replayed uses
+    /// the last state of its key.
     fn holds_nearby(&self, place: usize, holds: impl Fn(&S::State) -> bool) -> bool {
         let row = &self.rows.all[place];
         let initial = [self.specification.initial()];
@@ -111,6 +113,7 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         }
     }
 
+    /// Executes the first rows in order, and records the states that each key goes through.
     fn replay(&mut self) {
         for (place, row) in self.rows.all.iter().enumerate().take(REPLAYED_MAX) {
             let mut states = self
@@ -121,6 +124,7 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
             let state = &states[states.len() - 1];
             let f = &self.names[row.function()];
             let output = self.values.json(row.output);
+            // The output may not be the result, so fall back to an unknown result.
             let next = [Some(&output), None]
                 .into_iter()
                 .find_map(|result| self.step(state, f, place, result).pop());
@@ -142,7 +146,8 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         self.call(state, f, &self.values.json(self.arguments[place]), result)
     }
 
-    /// A specification may fail or panic on what it does not expect.
+    /// Returns the possible next states. An error or a panic counts as a rejection, because probes
+    /// pass values that the specification does not expect.
     fn call(
         &self,
         state: &S::State,

@@ -74,6 +74,7 @@ pub(super) fn losses(
     waits_count: impl Fn(usize) -> bool,
 ) -> Vec<Loss> {
     let mut losses = Vec::new();
+    // Go backwards, so that each loss can be cut off where the following one begins.
     let mut next = u64::MAX;
     for (place, interval) in noise.iter().enumerate().rev() {
         let to_waits = if waits_count(place) { interval.lost_to_other_programs() } else { 0.0 };
@@ -128,6 +129,7 @@ impl Noise {
 
     /// Returns the share that was lost because a thread woke, or a sync ended, later than `bound`.
     fn lost_to_stalls(&self, bound: u64) -> f64 {
+        // If the nodes are the main load, a late thread is their doing and not the host's.
         let is_own_load = self.cpus.nodes.ran > self.others().max(BUSY_MIN);
         let late = if is_own_load { 0 } else { self.scheduling.max_ns };
         match late.max(self.fsync.p99_ns) {
@@ -136,7 +138,8 @@ impl Noise {
         }
     }
 
-    /// Without a measurement, every wait may have been for another program.
+    /// Returns how many CPUs other programs kept busy. Without a measurement that is unlimited,
+    /// because every wait may have been for them.
     fn others(&self) -> f64 {
         self.cpus.others.unwrap_or(f64::INFINITY)
     }

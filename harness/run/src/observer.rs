@@ -23,7 +23,7 @@ const POLL_LIMIT: Duration = Duration::from_millis(300);
 const ALL_NODES_LIMIT: Duration = Duration::from_millis(750);
 
 /// How often to look for a new leader. Reading a counter costs nothing.
-const ELECTION_LOOK: Duration = Duration::from_millis(1);
+const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A node that leads.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,14 +77,14 @@ impl Seen {
 /// The latest status of every node.
 pub(crate) type Board = BTreeMap<String, Seen>;
 
-/// The board, for all who wait for news. It wakes them in the order in which they came, so that a
-/// simulation repeats itself; tokio's `watch` draws their order.
+/// Shares the board with the tasks that wait for it to change. It wakes them in arrival order,
+/// which keeps simulations deterministic. Tokio's `watch` would wake them in random order.
 #[derive(Debug, Default)]
 struct Bulletin {
     board: Mutex<Board>,
     changed: Notify,
     /// Cuts the pause between two polls short.
-    wanted: Notify,
+    poll_requested: Notify,
     is_sharded: bool,
 }
 
@@ -109,6 +109,7 @@ impl Bulletin {
     async fn find<T>(&self, limit: Duration, found: impl Fn(&Board) -> Option<T>) -> Option<T> {
         let search = async {
             loop {
+                // Subscribe before reading the board, so that no update is missed in between.
                 let changed = self.changed.notified();
                 let now = found(&self.board());
                 match now {
@@ -176,7 +177,7 @@ impl Observer {
 
     /// Asks all nodes at once, for a user who waits.
     pub(crate) fn poll_now(&self) {
-        self.bulletin.wanted.notify_waiters();
+        self.bulletin.poll_requested.notify_waiters();
     }
 
     /// Returns the nodes that are candidates according to their latest status.
@@ -209,7 +210,7 @@ impl Observer {
     /// Waits until more than so many terms have had a leader.
     pub(crate) async fn led_more_than(&self, terms: u64) {
         while self.terms_led() <= terms {
-            tokio::time::sleep(ELECTION_LOOK).await;
+            tokio::time::sleep(ELECTION_POLL_INTERVAL).await;
         }
     }
 
@@ -230,7 +231,9 @@ impl Observer {
         if found.is_some() || limit <= ALL_NODES_LIMIT {
             return found;
         }
-        // The probe of a paused node hangs until its timeout.
+
+        // The probe of a paused node hangs until its timeout. So stop waiting for all nodes, and
+        // accept a fresh response of the leader alone.
         let confirmed = |board: &Board| {
             let is_fresh = |leader: &Leader| board[&leader.node].asked >= since;
             if self.bulletin.is_sharded {
@@ -303,13 +306,13 @@ impl Poll {
         let mut last_term = None;
         loop {
             let asked = self.recorder.now();
-            let wanted = self.bulletin.wanted.notified();
+            let poll_requested = self.bulletin.poll_requested.notified();
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
                 self.post(board, asked, status);
                 self.note_leaders(board, &mut last_term);
             });
-            let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
+            let _ = tokio::time::timeout(POLL_PAUSE, poll_requested).await;
         }
     }
 
@@ -330,7 +333,7 @@ impl Poll {
             // A node that does not respond has not reported that it leads no more.
             None => {}
         }
-        if self.is_back_in_office(board, status.as_ref()) {
+        if self.leads_again(board, status.as_ref()) {
             leads_since = Some(asked);
         }
 
@@ -345,7 +348,7 @@ impl Poll {
 
     /// Whether a node without terms claims to lead, and its successor has stepped down. It may
     /// never have denied its own claim, for example because it was dead meanwhile.
-    fn is_back_in_office(&self, board: &Board, status: Option<&Status>) -> bool {
+    fn leads_again(&self, board: &Board, status: Option<&Status>) -> bool {
         let claims = |status: &Status| status.leads && status.term.is_none();
         let has_stepped_down = |node: String| {
             node != self.node && board.get(&node).is_some_and(|seen| seen.claimed.is_none())
@@ -361,7 +364,7 @@ impl Poll {
         let source = board[&self.node].status.as_ref().and_then(|status| status.source);
         let records_polls = !self.bulletin.is_sharded && source != Some("log");
         if records_polls && let Some(own) = board[&self.node].leader(&self.node) {
-            let is_new = self.elections.is_first_sight(&own);
+            let is_new = self.elections.insert_seen(&own);
             let has_regressed = own.term.is_some() && own.term < *last_term;
             if is_new || has_regressed {
                 *last_term = own.term;
@@ -386,12 +389,13 @@ struct Elections {
     /// Every leader, by term and node.
     seen: Mutex<BTreeSet<(Option<u64>, Duration, String)>>,
     newest: Mutex<Option<Leader>>,
+    /// How often `newest` has changed.
     count: AtomicU64,
 }
 
 impl Elections {
-    /// Whether a leader is seen for the first time.
-    fn is_first_sight(&self, leader: &Leader) -> bool {
+    /// Remembers a leader. Returns whether it is seen for the first time.
+    fn insert_seen(&self, leader: &Leader) -> bool {
         // In a system without terms, a node may lead again.
         let since = if leader.term.is_some() { Duration::ZERO } else { leader.since };
         let mut seen = self.seen.lock().expect("no thread panics while it holds the leaders");

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 /// The capacity of the queue.
 const QUEUE_MAX: usize = 65_536;
 /// The pause between two checks of everything that is not evaluated at every event.
-const LOOK: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The online checker of a run.
 #[derive(Debug)]
@@ -91,9 +91,10 @@ fn first_violation(
     checker: &mut Checker,
     events: &Receiver<Event>,
 ) -> Result<Option<CheckReport>, String> {
-    let mut looked = Instant::now();
+    let mut last_check = Instant::now();
     loop {
-        let is_last = match events.recv_timeout(LOOK.saturating_sub(looked.elapsed())) {
+        let is_last = match events.recv_timeout(CHECK_INTERVAL.saturating_sub(last_check.elapsed()))
+        {
             Ok(event) => {
                 let report = checker.push(&event).map_err(|malformed| malformed.reason)?;
                 if report.is_some() {
@@ -104,12 +105,12 @@ fn first_violation(
             Err(RecvTimeoutError::Timeout) => false,
             Err(RecvTimeoutError::Disconnected) => true,
         };
-        if is_last || looked.elapsed() >= LOOK {
+        if is_last || last_check.elapsed() >= CHECK_INTERVAL {
             let report = checker.look().map_err(|error| error.to_string())?;
             if report.is_some() || is_last {
                 return Ok(report);
             }
-            looked = Instant::now();
+            last_check = Instant::now();
         }
     }
 }

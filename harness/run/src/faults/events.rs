@@ -22,14 +22,14 @@ use crate::observer::{Board, Observer};
 
 /// The polling interval for events that have no notification.
 pub(super) const LOOK: Duration = Duration::from_millis(1);
-/// The same for the start of a node, which takes long.
+/// The polling interval for slow events, such as the start of a node.
 const START_PAUSE: Duration = Duration::from_millis(10);
 /// The pause between two probes of a node that is not ready.
 const PROBE_PAUSE: Duration = Duration::from_millis(50);
 /// How long a fault waits for its target.
 pub(super) const TARGET_LIMIT: Duration = Duration::from_secs(5);
-/// How much later than in the run that is repeated a moment may come; then its time alone must do.
-const AGAIN_SLACK: Duration = Duration::from_secs(5);
+/// How much longer than the original run a replay waits for the same progress.
+const REPLAY_SLACK: Duration = Duration::from_secs(5);
 
 /// Observes what the conditions of a schedule are about.
 #[derive(Clone, Debug)]
@@ -45,12 +45,13 @@ pub(super) struct Events {
     running: watch::Receiver<Vec<String>>,
     starting: StartingNodes,
     system: Arc<dyn System>,
-    /// When clients began, and how many operations there had been by then.
+    /// When clients began.
     start: Instant,
-    operations: u64,
+    /// How many operations had completed by then.
+    operations_at_start: u64,
     /// How many leaders there had been before the first fault: no fault of ours made them, and in
     /// another run there may be one more or less.
-    leaders: Arc<OnceLock<u64>>,
+    leaders_before_faults: Arc<OnceLock<u64>>,
 }
 
 /// How a wait ended.
@@ -77,7 +78,7 @@ impl Events {
     pub(super) fn new(system: &TestedSystem, running: watch::Receiver<Vec<String>>) -> Self {
         let recorder = system.recorder.clone();
         Self {
-            operations: recorder.completed(),
+            operations_at_start: recorder.completed(),
             recorder,
             observer: system.observer.clone(),
             messages: system.messages().cloned(),
@@ -89,14 +90,14 @@ impl Events {
             starting: system.cluster.starting().clone(),
             system: system.system.clone(),
             start: Instant::now(),
-            leaders: Arc::default(),
+            leaders_before_faults: Arc::default(),
         }
     }
 
     /// Notes that a fault was activated, before which there had been so many leaders, counted as by
     /// [`Self::leaders`].
     pub(super) fn fault_began(&self, leaders: u64) {
-        self.leaders.get_or_init(|| leaders);
+        self.leaders_before_faults.get_or_init(|| leaders);
     }
 
     /// How many terms have had a leader so far.
@@ -113,8 +114,8 @@ impl Events {
     pub(super) fn progress(&self) -> RunProgress {
         RunProgress {
             at: self.start.elapsed().as_nanos() as u64,
-            operations: self.recorder.completed() - self.operations,
-            leaders: self.leaders.get().map_or(0, |before| self.leaders() - before),
+            operations: self.recorder.completed() - self.operations_at_start,
+            leaders: self.leaders_before_faults.get().map_or(0, |before| self.leaders() - before),
         }
     }
 
@@ -146,7 +147,7 @@ impl Events {
         roles
     }
 
-    /// Waits a while until each key has a leader whose leader is the target of a fault.
+    /// Returns the leader of each key. Waits a while for those that the faults target.
     async fn find_key_leaders(&self, faults: &[PlannedFault]) -> Vec<(String, String)> {
         let deadline = Instant::now() + TARGET_LIMIT;
         let is_missing = |target: &Target| {
@@ -233,6 +234,7 @@ impl Events {
             .any(|target| affected(ready(), target) < affected(self.layout.nodes.clone(), target))
     }
 
+    /// The links between the nodes that two targets mean now.
     pub(super) fn links(&self, from: &Target, to: &Target, seed: u64) -> Vec<LinkName> {
         self.view(seed, |view| plan::links_between(from, to, view).unwrap_or_default())
     }
@@ -257,15 +259,17 @@ impl Events {
         resolve(&roles.led_by(leader, &self.observer).view(&self.layout, seed))
     }
 
+    /// Waits until a node's log ends at least `behind.entries` before the leader's commit index.
     pub(super) async fn behind(&self, behind: &Behind, seed: u64) {
         // A node that is partitioned does not respond: its last report holds.
-        let mut last: BTreeMap<String, u64> = BTreeMap::new();
+        let mut last_reported: BTreeMap<String, u64> = BTreeMap::new();
         loop {
             let board = self.observer.board();
-            last.extend(ends(&board));
-            let node = self.node(&behind.node, seed).and_then(|node| last.get(&node).copied());
-            if let (Some(own), Some(committed)) = (node, committed(&board))
-                && own.saturating_add(behind.entries) <= committed
+            last_reported.extend(last_indexes(&board));
+            let node = self.node(&behind.node, seed);
+            let last_index = node.and_then(|node| last_reported.get(&node).copied());
+            if let (Some(last_index), Some(committed)) = (last_index, committed(&board))
+                && last_index.saturating_add(behind.entries) <= committed
             {
                 return;
             }
@@ -273,20 +277,24 @@ impl Events {
         }
     }
 
+    /// Waits until a node's log has reached the leader's commit index.
     pub(super) async fn caught_up(&self, target: &Target, seed: u64) {
         loop {
             let board = self.observer.board();
-            let own = self.node(target, seed).and_then(|node| ends(&board).get(&node).copied());
-            if own.zip(committed(&board)).is_some_and(|(own, committed)| own >= committed) {
+            let node = self.node(target, seed);
+            let last_index = node.and_then(|node| last_indexes(&board).get(&node).copied());
+            if let (Some(last_index), Some(committed)) = (last_index, committed(&board))
+                && last_index >= committed
+            {
                 return;
             }
             tokio::time::sleep(LOOK).await;
         }
     }
 
-    /// Waits until the run has come as far as an earlier one; for a while longer than it took then.
+    /// Waits until a replay has come as far as the original run, or is [`REPLAY_SLACK`] late.
     async fn reach(&self, goal: &RunProgress) -> WaitOutcome {
-        let deadline = self.start + goal.time() + AGAIN_SLACK;
+        let deadline = self.start + goal.time() + REPLAY_SLACK;
         loop {
             let now = self.progress();
             if now.operations >= goal.operations && now.leaders >= goal.leaders {
@@ -304,7 +312,7 @@ impl Events {
 }
 
 /// The last index of every log that is known.
-fn ends(board: &Board) -> BTreeMap<String, u64> {
+fn last_indexes(board: &Board) -> BTreeMap<String, u64> {
     let status = |(name, seen): (&String, &crate::observer::Seen)| {
         Some((name.clone(), seen.status.as_ref()?.log?.last))
     };

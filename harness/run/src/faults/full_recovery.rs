@@ -18,7 +18,8 @@ use crate::clients::Steering;
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(10);
 /// How long a node may take to report its digest.
 const DIGEST_LIMIT: Duration = Duration::from_secs(2);
-const PAUSE: Duration = Duration::from_millis(100);
+/// The time between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(crate) struct FullRecovery {
@@ -41,7 +42,7 @@ impl FullRecovery {
         }
         let is_back = |calm: &Calm| !calm.needs_more_operations();
         while !self.recorder.compared(|tracker| tracker.current().is_none_or(is_back)) {
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -55,10 +56,11 @@ impl FullRecovery {
         let deadline = self.recorder.slow.deadline(CATCH_UP_LIMIT);
         while self.digests().await.len() > 1 {
             if deadline.has_passed() {
+                // Dropping the guard would resume the clients.
                 std::mem::forget(pause);
                 return false;
             }
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
         true
     }

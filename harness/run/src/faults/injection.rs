@@ -44,7 +44,7 @@ pub(super) trait Injected: Send + Sync {
     /// Asks the cluster to undo something. That may take seconds, so other faults go on meanwhile.
     async fn ask(&mut self, _operator: &OperatorActions) {}
 
-    /// Waits until the effect is gone that the cluster was asked to undo.
+    /// Waits, after [`Self::ask`], until the cluster has undone the effect.
     async fn settle(&mut self) {}
 
     /// Whether the fault explains that a node ended. It then starts the node again when it heals.
@@ -62,10 +62,11 @@ pub(super) trait Injected: Send + Sync {
         None
     }
 
+    /// Repeats a periodic fault, at the time that [`Self::next_repeat`] returned.
     async fn repeat(&mut self, _cluster: &mut Cluster) {}
 
-    /// Moves the fault to the nodes that it means now. Returns what was done, in words; nothing if
-    /// they are the same.
+    /// Moves the fault to the nodes that it targets now, for example to a new leader. Returns a
+    /// description of the move, or None if the targets are unchanged.
     fn follow(
         &mut self,
         _system: &TestedSystem,

@@ -33,11 +33,13 @@ use super::supervisor::PendingRestarts;
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
-/// How long a node that a fault affects may take to end of it, and the pause between two looks. Our
-/// own node always ends of a broken disk, once it has notified its clients.
+/// How long a heal waits for a node that may be about to exit because of the fault.
 const ENDING_GRACE: Duration = Duration::from_millis(300);
+/// How long it waits for the reference node, which always exits after a disk failure, once it has
+/// notified its clients.
 const CERTAIN_ENDING_GRACE: Duration = Duration::from_secs(3);
-const ENDING_LOOK: Duration = Duration::from_millis(20);
+/// The polling interval during these waits.
+const ENDING_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long a node may take to say how it has served reads.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
@@ -89,6 +91,7 @@ pub(super) struct ActiveFault {
     pub(super) planned: PlannedFault,
     /// Whether it stays active to the end of the run.
     pub(super) forever: bool,
+    /// Whether a command requested it, and not the schedule.
     is_requested: bool,
     /// What was done, in words.
     pub(super) action: String,
@@ -103,6 +106,7 @@ pub(super) struct Starting {
     due: DueFault,
     /// Notified when the fault is active, or will never be.
     done: oneshot::Sender<Begun>,
+    /// The run's progress, for `schedule.jsonl`. None for a fault that is not written there.
     start: Option<FaultStart>,
     /// By how much it begins after its time.
     late: Duration,
@@ -113,6 +117,7 @@ pub(super) struct Starting {
 
 /// The end of an operator action, which ran beside the other faults.
 pub(super) enum Operation {
+    /// The cluster has executed the request that injects a fault, or failed to.
     Began(Box<Starting>, anyhow::Result<Injection>),
     /// The cluster was asked to undo the fault, which can heal now.
     Asked(Box<PlannedFault>, Ended, Box<dyn Injected>),
@@ -128,6 +133,7 @@ pub(super) struct Ended {
     unmatched: Option<String>,
     /// Whether a command has ended a scheduled fault, which may have had no time for an effect.
     is_cut_short: bool,
+    /// Receives the effect when the fault has healed.
     healed: Option<oneshot::Sender<Effect>>,
 }
 
@@ -392,10 +398,10 @@ impl FaultInjector {
 
     /// How long to wait for a node that may be about to end because of an active fault.
     fn ending_grace(&self, index: usize) -> Duration {
-        let is_ours = self.system.system.follows_node_contract();
+        let is_reference_node = self.system.system.follows_node_contract();
         match self.active[index].injected.threat() {
             Threat::None => Duration::ZERO,
-            Threat::BrokenDisk if is_ours => CERTAIN_ENDING_GRACE,
+            Threat::BrokenDisk if is_reference_node => CERTAIN_ENDING_GRACE,
             Threat::BrokenDisk | Threat::Shortage => ENDING_GRACE,
         }
     }
@@ -407,14 +413,14 @@ impl FaultInjector {
         self.hold_writes_before_last_heal().await;
         self.note_deaths();
 
-        // An end that comes just now is still what the fault did, and no death.
+        // Wait for an imminent exit. While the fault is active, it can still explain that exit.
         let healing = Instant::now();
         while healing.elapsed() < self.ending_grace(index) {
-            tokio::time::sleep(ENDING_LOOK).await;
+            tokio::time::sleep(ENDING_POLL_INTERVAL).await;
             self.note_deaths();
         }
 
-        let was_missed = self.serves_without_nodes();
+        let missed_servers = self.serves_without_nodes();
         let ActiveFault { planned, injected, damage, is_requested, .. } = self.active.remove(index);
         let ended = Ended {
             late,
@@ -431,7 +437,7 @@ impl FaultInjector {
 
         let mut effect = injected.heal(&mut self.system).await;
         // If something served while all nodes were down, the fault missed the real servers.
-        if was_missed && matches!(planned.fault.harm(), Harm::NodesDown) {
+        if missed_servers && matches!(planned.fault.harm(), Harm::NodesDown) {
             effect.effective = false;
             effect.effect += "; but writes were acknowledged while no node ran";
         }
@@ -468,20 +474,20 @@ impl FaultInjector {
         self.schedule_log.ended(planned, ended.progress);
         self.has_death |= effect.evidence.read().nodes().any(|it| it.did_not_start().is_some());
 
-        let value = effect
+        let mut line = effect
             .evidence
             .clone()
             .effective(effect.effective)
             .healed(effect.healed)
             .effect(&effect.effect);
-        let mut value = note_late(value, ended.late);
+        line = note_late(line, ended.late);
         if let Some(why) = ended.unmatched {
-            value = value.unmatched(&why);
+            line = line.unmatched(&why);
         }
         if ended.is_cut_short {
-            value = value.cut_short(true);
+            line = line.cut_short(true);
         }
-        lines::record(&self.system.recorder, planned, Stage::End, value, None);
+        lines::record(&self.system.recorder, planned, Stage::End, line, None);
 
         self.changed();
         self.announce_last_heal();
@@ -510,14 +516,14 @@ impl FaultInjector {
     /// Resolves when the operator actions before this one are over. The guard that it returns ends
     /// the turn.
     fn turn(&mut self) -> impl Future<Output = oneshot::Sender<()>> + use<> {
-        let (over, last) = oneshot::channel();
-        let before = self.last_operation.replace(last);
+        let (guard, turn_ended) = oneshot::channel();
+        let previous_turn = self.last_operation.replace(turn_ended);
         async move {
-            if let Some(before) = before {
+            if let Some(previous_turn) = previous_turn {
                 // The sender is dropped and never used.
-                let _ = before.await;
+                let _ = previous_turn.await;
             }
-            over
+            guard
         }
     }
 

@@ -1,4 +1,4 @@
-//! The lines of the fault injector in the history.
+//! Writes the fault injector's lines to the history: a fault's plan, its injection and its end.
 
 use std::time::Duration;
 
@@ -57,6 +57,7 @@ pub(super) fn remainder(recorder: &Recorder, Remainder { unmet, not_due, skipped
     }
 }
 
+/// Records the end line of a fault that could not be injected.
 pub(super) fn not_applied(
     recorder: &Recorder,
     planned: &PlannedFault,
@@ -80,14 +81,14 @@ pub(super) fn record(
     error: Option<String>,
 ) {
     let kind = planned.fault.history_kind();
-    let line =
-        Line::nemesis(if stage == Stage::End { kind.stop() } else { kind.start() }, value.into());
+    let function = if stage == Stage::End { kind.stop() } else { kind.start() };
+    let line = Line::nemesis(function, value.into());
     let fault = Some(planned.id.clone());
     let stage = Some(stage);
     recorder.record(Line { fault, stage, error, ..line });
 }
 
-/// Notes in the evidence by how much a fault began or ended late, if that is worth a word.
+/// Notes in the evidence by how much a fault began or ended late, if that exceeds the tolerance.
 pub(super) fn note_late(line: FaultLine, late: Duration) -> FaultLine {
     if late > LATE_TOLERANCE { line.late_ns(late) } else { line }
 }

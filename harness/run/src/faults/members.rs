@@ -16,10 +16,11 @@ use super::system::TestedSystem;
 
 /// A membership change, and how to undo it.
 struct MembershipChange {
+    /// The edit that undoes the change. None for a removal, which is permanent.
     back: Option<Edit>,
     before: Known,
     after: Known,
-    /// The members after the way back, once that was tried.
+    /// The members after `back` was applied. None until that was tried.
     restored: Option<anyhow::Result<Known>>,
 }
 
@@ -35,9 +36,10 @@ impl Request for Members {
         let mut session = operator.session()?;
         let before = session.members().await?;
         let (action, edit, back) = resolve(self, &before, view)?;
-        // A new voter has to learn first.
-        let new = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
-        session.edit(&Edit { learners: new, ..Edit::default() }).await?;
+
+        // A new voter must first join as a learner.
+        let newcomers = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
+        session.edit(&Edit { learners: newcomers, ..Edit::default() }).await?;
         let after = session.edit(&edit).await?;
         let evidence = change_line(&before, &after);
         let change = MembershipChange { back, before, after, restored: None };
@@ -61,16 +63,16 @@ impl Injected for MembershipChange {
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
         let Self { before, after, restored, .. } = *self;
         let mut evidence = change_line(&before, &after);
-        let from = words(&before);
-        let to = words(&after);
+        let from = voter_names(&before);
+        let to = voter_names(&after);
         let index = after.index;
         let mut effect = format!("voters {from}, with entry {index} {to}");
         let healed = !matches!(restored, Some(Err(_)));
         match restored {
             None => effect += ", permanently",
             Some(Ok(restored)) => {
-                effect += &format!(", with entry {} {}", restored.index, words(&restored));
-                evidence = evidence.detail("restored", value(&restored));
+                effect += &format!(", with entry {} {}", restored.index, voter_names(&restored));
+                evidence = evidence.detail("restored", to_json(&restored));
             }
             Some(Err(error)) => effect += &format!(", not changed back: {error:#}"),
         }
@@ -78,7 +80,8 @@ impl Injected for MembershipChange {
     }
 }
 
-/// What a fault comes to with these members: in words, done, and undone.
+/// Resolves a fault against the current members. Returns its description, the edit that injects
+/// it, and the edit that undoes it.
 fn resolve(
     members: &Members,
     now: &Known,
@@ -87,7 +90,7 @@ fn resolve(
     let votes = |id: String| Edit { voters: vec![id], ..Edit::default() };
     let learns = |id: String| Edit { learners: vec![id], ..Edit::default() };
     let newcomer = |target: &Target| -> anyhow::Result<String> {
-        let id = only(plan::targets(target, view)?)?;
+        let id = single_node(plan::targets(target, view)?)?;
         ensure!(!now.voters.contains(&id), "{id} votes already");
         Ok(id)
     };
@@ -125,27 +128,27 @@ pub(super) fn voter(
 ) -> anyhow::Result<String> {
     let votes = |name: &&String| voters.contains(name);
     let running: Vec<_> = view.running.iter().filter(votes).cloned().collect();
-    let id = only(plan::targets(target, &ClusterView { running: &running, ..*view })?)?;
+    let id = single_node(plan::targets(target, &ClusterView { running: &running, ..*view })?)?;
     ensure!(voters.contains(&id), "{id} does not vote");
     Ok(id)
 }
 
-fn only(names: Vec<String>) -> anyhow::Result<String> {
+fn single_node(names: Vec<String>) -> anyhow::Result<String> {
     let [name] = &names[..] else { bail!("one node is meant, not {}", names.len()) };
     Ok(name.clone())
 }
 
-/// Members as evidence.
+/// The evidence of a change: the members before and after it.
 fn change_line(before: &Known, after: &Known) -> FaultLine {
-    FaultLine::default().detail("before", value(before)).detail("after", value(after))
+    FaultLine::default().detail("before", to_json(before)).detail("after", to_json(after))
 }
 
-fn value(members: &Known) -> Value {
+fn to_json(members: &Known) -> Value {
     let Known { index, voters, learners, removed, .. } = members;
     json!({ "index": index, "voters": voters, "learners": learners, "removed": removed })
 }
 
-fn words(members: &Known) -> String {
+fn voter_names(members: &Known) -> String {
     members.voters.join(" ")
 }
 

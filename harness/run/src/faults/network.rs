@@ -25,14 +25,17 @@ struct NetworkFault {
     spec: Box<dyn LinkFault>,
     id: String,
     links: Vec<LinkName>,
+    /// The mode of a partition. None for a packet fault.
     mode: Option<Mode>,
     /// Old and new port of the dialers that were bound anew, by link.
     rebound: BTreeMap<LinkName, (u16, u16)>,
-    /// How often the fault followed a role to other links, and what it did there last.
+    /// How often the fault followed a role to other links.
     moves: u32,
-    moved: String,
+    /// The description of the latest move.
+    last_move: String,
     /// What the fault did on links from which it has moved away.
     earlier: BTreeMap<LinkName, Tally>,
+    /// The state at the injection, from which the heal derives which traffic was affected.
     probe: ProtocolSnapshot,
 }
 
@@ -43,6 +46,7 @@ struct NetworkPlan {
     rule: Rule,
     /// The mode of a partition.
     mode: Option<Mode>,
+    /// Whether the dialers move to new ports.
     rebinds: bool,
 }
 
@@ -91,7 +95,7 @@ impl<F: LinkFault + Clone + 'static> Inject for F {
             mode,
             rebound,
             moves: 0,
-            moved: String::new(),
+            last_move: String::new(),
             earlier: BTreeMap::new(),
             probe,
         };
@@ -195,42 +199,42 @@ impl Injected for NetworkFault {
         apply(&*system.network, &planned.id, &links, &rule);
         self.links = links;
         self.moves += 1;
-        self.moved.clone_from(&action);
+        self.last_move.clone_from(&action);
         Ok(Some(action))
     }
 
     /// Ends the fault and reports what it did.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
-        let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe, .. } = *self;
+        let Self { id, links: cut, mode, rebound, moves, last_move, earlier, probe, .. } = *self;
         let network = &system.network;
 
         // The kernel stops refusing before the links are whole: what comes in between is dropped
         // and counted.
         let rejects = mode == Some(Mode::Reject);
         let accepted = if rejects { network.accept(&cut) } else { Ok(true) };
-        let mut links = network.end(&id);
+        let mut tallies = network.end(&id);
 
         // A fault that followed the leader has also affected links that it has left.
         for (link, tally) in &earlier {
-            links.entry(link.clone()).or_default().add(tally);
+            tallies.entry(link.clone()).or_default().add(tally);
         }
         let mut total = Tally::default();
-        for tally in links.values() {
+        for tally in tallies.values() {
             total.add(tally);
         }
 
-        let touched = links.values().filter(|tally| tally.counters.touched()).count();
+        let touched = tallies.values().filter(|tally| tally.counters.touched()).count();
         let mut effect = match mode {
             Some(mode) => cut_words(mode, &total, touched, cut.len()),
             None => packet_words(&total, touched, &rebound),
         };
         if moves > 0 {
             let times = if moves == 1 { "once".into() } else { format!("{moves} times") };
-            effect += &format!(", moved {times} with the leader, at last: {moved}");
+            effect += &format!(", moved {times} with the leader, at last: {last_move}");
         }
 
         // A fault that hit only keep-alives has tested nothing, so ask what the links carried.
-        let names: Vec<_> = links.keys().cloned().collect();
+        let names: Vec<_> = tallies.keys().cloned().collect();
         let concerns_clients = cut.iter().any(|(from, to)| from == CLIENTS || to == CLIENTS);
         let protocol = match network.data_packets(&total) {
             Some(0) if !concerns_clients && network.nodes_are_silent() => Touched::Silence,
@@ -238,7 +242,7 @@ impl Injected for NetworkFault {
             None => probe.end(system, &names),
         };
 
-        let evidence = evidence(&links, &rebound, rejects.then_some(&cut), &accepted);
+        let evidence = evidence(&tallies, &rebound, rejects.then_some(&cut), &accepted);
         let effective = match protocol {
             // A program that needs no messages has to uphold its guarantees in a partition, too.
             Touched::Silence => mode.is_some(),

@@ -31,12 +31,12 @@ type Heal = oneshot::Receiver<Effect>;
 
 /// Follows one occurrence.
 pub(super) struct OccurrenceTask {
-    /// Which one it is.
+    /// The index of the occurrence in the schedule.
     number: usize,
     /// The number of its rule.
     rule: usize,
     /// How many steps have begun.
-    place: usize,
+    steps_begun: usize,
     events: Events,
     commands: mpsc::Sender<Command>,
     report: mpsc::UnboundedSender<Report>,
@@ -68,21 +68,16 @@ impl OccurrenceTask {
         commands: &mpsc::Sender<Command>,
         report: &mpsc::UnboundedSender<Report>,
     ) -> Self {
-        let events = events.clone();
-        let commands = commands.clone();
-        let report = report.clone();
-        let ends = JoinSet::new();
-        let injected = Vec::new();
         Self {
             number,
             rule: 0,
-            place: 0,
-            events,
-            commands,
-            report,
-            ends,
+            steps_begun: 0,
+            events: events.clone(),
+            commands: commands.clone(),
+            report: report.clone(),
+            ends: JoinSet::new(),
             heals: Vec::new(),
-            injected,
+            injected: Vec::new(),
             has_stalled: false,
         }
     }
@@ -178,17 +173,19 @@ impl OccurrenceTask {
         }
     }
 
-    /// Waits for the event that begins a round. A replay waits for it too, unless the progress of
-    /// the run says as much: where it had come before anybody waited, or is a number of operations.
+    /// Waits for the event that begins a round.
     async fn next_event(&self, stream: &mut EventStream, steps: &[Step], required: bool) -> Start {
         let condition = Condition::Event(stream.trigger().clone());
         let faults = steps.first().map(|step| step.faults.clone()).unwrap_or_default();
-        self.waits(required, Unmet { condition: condition.clone(), faults });
+        self.report_wait(required, Unmet { condition: condition.clone(), faults });
         let arrival = stream.next().await;
         let _ = self.report.send(Report::GoesOn(self.number));
         if arrival.skipped > 0 {
             let _ = self.report.send(Report::Skipped(self.rule, arrival.skipped));
         }
+
+        // A replay waits for the same event, unless the run's progress identifies the moment: if
+        // the event came before this wait, or if it is a number of operations.
         let is_counted = matches!(stream.trigger(), Trigger::Operations(_));
         let waits_for = if arrival.was_pending || is_counted { None } else { Some(condition) };
         Start { waits_for, unmatched: None, arrivals: vec![arrival] }
@@ -218,6 +215,7 @@ impl OccurrenceTask {
         }
     }
 
+    /// Starts to watch for a step's event ahead of time, if it is an event of a process.
     fn watch_process(&self, step: &Step) -> Option<EventStream> {
         match &step.waits_for {
             Some(Condition::Event(trigger)) if trigger.watches_process() => {
@@ -244,7 +242,7 @@ impl OccurrenceTask {
         };
         let may_be_skipped = step.within.is_some() && faults.is_empty();
         let required = required && !may_be_skipped;
-        self.waits(required, Unmet { condition: condition.clone(), faults });
+        self.report_wait(required, Unmet { condition: condition.clone(), faults });
         start.waits_for.get_or_insert_with(|| condition.clone());
         let outcome = match condition {
             Condition::Event(trigger) => {
@@ -285,7 +283,8 @@ impl OccurrenceTask {
             }
             _ => timeout(limit, stream.next()).await,
         };
-        ScopeGuard::into_inner(cut_short);
+        ScopeGuard::into_inner(cut_short); // The wait has ended, so disarm the guard.
+
         let missed =
             |_| format!("waited {} in vain for {}", duration_words(limit), event.describe());
         let arrival = arrival.map_err(missed);
@@ -297,7 +296,7 @@ impl OccurrenceTask {
         arrival
     }
 
-    /// Waits for the system, whose limit a slow host stretches as it does that of `progress`.
+    /// Waits with a timeout that a slow host extends, as it extends the limit of `progress`.
     async fn within_stretched<T>(
         &self,
         limit: Duration,
@@ -307,6 +306,7 @@ impl OccurrenceTask {
         let deadline = self.events.recorder.slow.deadline(limit);
         let mut wait = pin!(wait);
         loop {
+            // The deadline may have been extended during the wait, so compare with it again.
             let ended = timeout_at(began + deadline.length(), &mut wait).await;
             if ended.is_ok() || began.elapsed() >= deadline.length() {
                 return ended;
@@ -348,7 +348,7 @@ impl OccurrenceTask {
         }
 
         let Some(activations) = self.inject(&step, &start, begin).await else { return };
-        self.place += 1;
+        self.steps_begun += 1;
         let injected = async move {
             for begun in activations {
                 // A sender that was dropped says that the fault will never be active.
@@ -370,7 +370,7 @@ impl OccurrenceTask {
         let next = step.next;
         let end = async move {
             injected.await;
-            end(events, commands, step).await
+            end_faults(events, commands, step).await
         };
         match next {
             None => self.heals.extend(end.await),
@@ -402,7 +402,7 @@ impl OccurrenceTask {
                 is_optional: false,
                 at,
                 roles: roles.clone(),
-                step: (self.number, self.place),
+                step: (self.number, self.steps_begun),
                 forever: step.lasts == Lasts::Ever,
                 waits_for: start.waits_for.clone(),
                 unmatched: start.unmatched.clone(),
@@ -428,7 +428,8 @@ impl OccurrenceTask {
         }
     }
 
-    fn waits(&self, required: bool, unmet: Unmet) {
+    /// Tells the scheduler of a required wait, so that it can report an event that never came.
+    fn report_wait(&self, required: bool, unmet: Unmet) {
         if required {
             let _ = self.report.send(Report::Waits(self.number, unmet));
         }
@@ -441,7 +442,7 @@ impl OccurrenceTask {
 
 /// Ends the active faults of a step when their time is over, or when the event comes that ends
 /// them. Faults that last for ever are not ended here.
-async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) -> Vec<Heal> {
+async fn end_faults(events: Events, commands: mpsc::Sender<Command>, step: Step) -> Vec<Heal> {
     let seed = seed(&step);
     let over = async {
         match step.lasts {
@@ -484,7 +485,7 @@ fn rule_of(occurrence: &Occurrence) -> usize {
     occurrence.faults().next().map_or(0, |fault| fault.rule.rule)
 }
 
-/// Decides whom the targets in the conditions of a step mean.
+/// Returns the seed that resolves the targets in a step's conditions.
 fn seed(step: &Step) -> u64 {
     let seed = step.faults.first().map_or(0, |fault| fault.seed);
     // The name of a random stream stays, so that seeds keep their meaning.

@@ -13,13 +13,13 @@ use tokio::time::Instant;
 use crate::observer::{Leader, Observer};
 
 /// How long the operator repeats a request. Other faults begin and end meanwhile.
-const INSIST_LIMIT: Duration = Duration::from_secs(5);
+const RETRY_LIMIT: Duration = Duration::from_secs(5);
 /// How long it repeats the request that changes members back. That one has to succeed, and other
 /// faults may keep the cluster without a leader for long.
 const UNDO_LIMIT: Duration = Duration::from_secs(20);
 /// How long to wait for one response: it comes when both steps of a change are committed.
 const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Changes members and transfers leadership, as an operator of the cluster would. Every action has
 /// connections of its own, so that several can go on at once.
@@ -40,25 +40,25 @@ pub(super) struct Session {
 /// the members are.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Edit {
-    /// Who is to vote.
+    /// The nodes that become voters.
     pub(super) voters: Vec<String>,
-    /// Who is to learn only.
+    /// The nodes that become learners.
     pub(super) learners: Vec<String>,
-    /// Who is to leave.
+    /// The nodes that leave the cluster.
     pub(super) removed: Vec<String>,
 }
 
 impl Edit {
-    /// All members as they are wished for.
+    /// Returns the members that result from applying this edit to the current ones.
     pub(super) fn of(&self, now: &Known) -> Roster {
-        let named = |id: &String| {
+        let is_edited = |id: &String| {
             [&self.voters, &self.learners, &self.removed].into_iter().any(|ids| ids.contains(id))
         };
-        let with = |now: &[String], new: &[String]| -> BTreeSet<String> {
-            now.iter().filter(|id| !named(id)).chain(new).cloned().collect()
+        let merge = |now: &[String], new: &[String]| -> BTreeSet<String> {
+            now.iter().filter(|id| !is_edited(id)).chain(new).cloned().collect()
         };
-        let voters = with(&now.voters, &self.voters);
-        Roster { voters, learners: with(&now.learners, &self.learners) }
+        let voters = merge(&now.voters, &self.voters);
+        Roster { voters, learners: merge(&now.learners, &self.learners) }
     }
 }
 
@@ -94,9 +94,9 @@ impl OperatorActions {
 }
 
 impl Session {
-    /// Makes a node lead. Returns the term in which it does.
+    /// Transfers leadership to a node. Returns the term in which it leads.
     pub(super) async fn hand_over(&mut self, to: &str) -> anyhow::Result<u64> {
-        let patience = Patience::new(INSIST_LIMIT);
+        let retry = Retry::new(RETRY_LIMIT);
         loop {
             let handed_over = match self.current_leader().await {
                 Ok(leader) => self.operator.transfer(&leader, to, RESPONSE_LIMIT).await,
@@ -104,29 +104,29 @@ impl Session {
             };
             match handed_over {
                 Ok(term) => return Ok(term),
-                Err(refusal) => patience.after(refusal).await?,
+                Err(refusal) => retry.wait_after(refusal).await?,
             }
         }
     }
 
     pub(super) async fn leader(&self) -> anyhow::Result<Leader> {
-        self.observer.find_leader(INSIST_LIMIT).await.context("no leader was found")
+        self.observer.find_leader(RETRY_LIMIT).await.context("no leader was found")
     }
 
     /// Changes the members. Returns them as they are then.
     pub(super) async fn edit(&mut self, edit: &Edit) -> anyhow::Result<Known> {
-        self.edit_within(edit, INSIST_LIMIT).await
+        self.edit_within(edit, RETRY_LIMIT).await
     }
 
     async fn edit_within(&mut self, edit: &Edit, limit: Duration) -> anyhow::Result<Known> {
         if *edit == Edit::default() {
             return self.members().await;
         }
-        let patience = Patience::new(limit);
+        let retry = Retry::new(limit);
         loop {
             match self.edit_once(edit).await {
                 Ok(members) => return Ok(members),
-                Err(refusal) => patience.after(refusal).await?,
+                Err(refusal) => retry.wait_after(refusal).await?,
             }
         }
     }
@@ -146,7 +146,7 @@ impl Session {
 
     /// The members as the leader has them.
     pub(super) async fn members(&mut self) -> anyhow::Result<Known> {
-        let deadline = Instant::now() + INSIST_LIMIT;
+        let deadline = Instant::now() + RETRY_LIMIT;
         loop {
             let leader = self.leader().await?.node;
             // A leader that was just killed does not respond, and has a successor soon.
@@ -160,20 +160,20 @@ impl Session {
 
 /// Repeats a request until it is executed or declined. Requests are idempotent, so a lost
 /// response does no harm.
-struct Patience {
+struct Retry {
     deadline: Instant,
 }
 
-impl Patience {
+impl Retry {
     fn new(limit: Duration) -> Self {
         Self { deadline: Instant::now() + limit }
     }
 
-    /// Waits before the next attempt. Fails if there is no use in one, or no time.
-    async fn after(&self, refusal: Refusal) -> anyhow::Result<()> {
+    /// Waits before the next attempt. Fails if the refusal is final, or time has run out.
+    async fn wait_after(&self, refusal: Refusal) -> anyhow::Result<()> {
         let is_final = matches!(refusal, Refusal::Declined(_));
-        ensure!(!is_final && Instant::now() + PAUSE < self.deadline, "{refusal}");
-        tokio::time::sleep(PAUSE).await;
+        ensure!(!is_final && Instant::now() + RETRY_PAUSE < self.deadline, "{refusal}");
+        tokio::time::sleep(RETRY_PAUSE).await;
         Ok(())
     }
 }

@@ -70,11 +70,13 @@ impl OutageMonitor {
     /// Notes which processes may hold acknowledged writes, and which nodes are back.
     pub(super) fn look(&mut self, cluster: &Cluster) {
         self.exited.retain(|node| cluster.pid(node).is_err());
+
         let writes = successes(&self.recorder, |f| f != "read");
-        let before = std::mem::replace(&mut self.writes, writes);
+        let has_new_writes = writes > self.writes;
+        self.writes = writes;
         let starting = cluster.starting().names();
         for node in self.runbook.nodes().iter().filter(|node| !starting.contains(*node)) {
-            if self.writes > before {
+            if has_new_writes {
                 self.holders.insert(node.clone(), cluster.incarnation(node));
             }
         }
@@ -92,6 +94,7 @@ impl OutageMonitor {
 
     /// Whether the cluster has been out for all the time that it has to recover by itself.
     pub(super) fn needs_bootstrap(&self) -> bool {
+        // The time counts from the start of the outage or from the last change, whichever is later.
         let is_long = |it: Outage| it.to >= it.from.max(self.changed) + self.runbook.patience();
         self.outage.borrow().is_some_and(is_long)
     }
@@ -115,6 +118,7 @@ async fn probe(
         tokio::time::sleep(PROBE_PAUSE).await;
         let to = Instant::now();
         let has_written = || writes() > before;
+        // A probe takes time, so look for writes again after it has failed.
         let works = has_written() || runbook.is_any_healthy().await || has_written();
         outage.send_modify(|outage| {
             let from = outage.map_or_else(Instant::now, |outage| outage.from);

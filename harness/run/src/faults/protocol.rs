@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::system::TestedSystem;
 
-/// What there was when a fault began.
+/// The message counts and the leader at the start of a fault.
 pub(super) struct ProtocolSnapshot {
     /// Messages that had set out on the links, where they are observed.
     messages: Option<BTreeMap<MessageKind, u64>>,
@@ -25,7 +25,7 @@ pub(super) struct ProtocolSnapshot {
     requests: u64,
 }
 
-/// What of the protocol a fault can have touched.
+/// The protocol traffic that a fault may have affected.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Touched {
     /// So many observed messages of these kinds.
@@ -54,7 +54,7 @@ impl ProtocolSnapshot {
         }
     }
 
-    /// Compares with what there is when the fault ends.
+    /// Determines the affected traffic by comparing this snapshot with the current state.
     pub(super) fn end(self, system: &TestedSystem, links: &[LinkName]) -> Touched {
         let requests = system.recorder.begun_on(&nodes_of_clients(links)) - self.requests;
         if requests > 0 {
@@ -73,15 +73,17 @@ impl ProtocolSnapshot {
                 Touched::Messages(messages)
             };
         }
-        let leads = |node: &String| links.iter().any(|(from, to)| from == node || to == node);
+
+        // The messages were not observed, so infer the traffic from the roles.
+        let is_on_links = |node: &String| links.iter().any(|(from, to)| from == node || to == node);
         // An election that the fault prevented has no winner, but its votes were touched.
-        let elects = self.leader.is_none()
+        let had_election = self.leader.is_none()
             || system.observer.leader().is_none()
             || system.observer.terms_led() > self.terms_led;
-        match self.leader.filter(leads) {
+        match self.leader.filter(is_on_links) {
             Some(leader) => Touched::Leader(leader),
             None if links.is_empty() => Touched::Nothing,
-            None if elects => Touched::Election,
+            None if had_election => Touched::Election,
             None => Touched::Nothing,
         }
     }
@@ -132,7 +134,7 @@ impl Touched {
         }
     }
 
-    /// As evidence.
+    /// Returns the evidence for the history.
     pub(super) fn evidence(&self) -> Value {
         match self {
             Self::Messages(messages) => json!({ "messages": messages }),

@@ -14,7 +14,6 @@ use checker::nemesis::{FaultLine, NodeLine, Note};
 use faultline_base::recorder::Line;
 use faultline_spec::workload::{Fault, duration_words};
 use faultline_systems::system_file::Runbook;
-use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -128,6 +127,7 @@ struct Intervention<'a> {
     runbook: Arc<Runbook>,
     stop: &'a CancellationToken,
     began: Instant,
+    /// The position that each node reported. Its parts are compared from left to right.
     positions: BTreeMap<String, Vec<i64>>,
     /// The processes that were stopped and started.
     nodes: Vec<NodeLine>,
@@ -146,9 +146,9 @@ impl<'a> Intervention<'a> {
 
     async fn bootstrap(&mut self) {
         let done = if self.runbook.restarts() {
-            self.by_restart().await.map(Some)
+            self.bootstrap_by_restart().await.map(Some)
         } else {
-            self.by_request().await
+            self.bootstrap_by_request().await
         };
         match done {
             Ok(Some(best)) => {
@@ -177,7 +177,7 @@ impl<'a> Intervention<'a> {
     }
 
     /// Stops all nodes first, so that no position changes and no second cluster can form.
-    async fn by_restart(&mut self) -> anyhow::Result<String> {
+    async fn bootstrap_by_restart(&mut self) -> anyhow::Result<String> {
         self.stop_all().await?;
         let best = self.most_advanced().await?;
         let runbook = self.runbook.clone();
@@ -190,7 +190,7 @@ impl<'a> Intervention<'a> {
     }
 
     /// Returns None if the cluster has recovered meanwhile, which a bootstrap would split.
-    async fn by_request(&mut self) -> anyhow::Result<Option<String>> {
+    async fn bootstrap_by_request(&mut self) -> anyhow::Result<Option<String>> {
         let runbook = self.runbook.clone();
         for node in runbook.nodes() {
             if !self.is_up(node) {
@@ -237,18 +237,21 @@ impl<'a> Intervention<'a> {
             let position = position.context(INTERRUPTED)?.map_err(unknown)?;
             self.positions.insert(node.clone(), position);
         }
+        // `max_by_key` returns the last of equal elements, so search backwards.
         let nodes = self.runbook.nodes().iter().rev();
         nodes.max_by_key(|node| &self.positions[*node]).cloned().context("there is no node")
     }
 
-    /// Returns the new incarnation.
+    /// Starts a node, and adds the outcome to the evidence. Returns the new incarnation.
     async fn start(&mut self, node: &str, bootstrap: Option<&str>) -> anyhow::Result<u64> {
         let started = self.injector.system.cluster.restart_from(node, bootstrap).await;
         let (pid, incarnation) = started.inspect_err(|error| {
+            let mut line = NodeLine::new(node);
             let evidence = error.downcast_ref::<StartError>().and_then(StartError::evidence);
-            self.nodes.push(
-                evidence.into_iter().fold(NodeLine::new(node), NodeLine::<Value>::did_not_start),
-            );
+            if let Some(evidence) = evidence {
+                line = line.did_not_start(evidence);
+            }
+            self.nodes.push(line);
         })?;
         self.nodes.push(NodeLine::new(node).new_pid(pid).incarnation(incarnation));
         self.injector.note_conditions();

@@ -59,6 +59,7 @@ pub(crate) struct Requests {
     events: Events,
     starting: StartingNodes,
     seed: u64,
+    /// How many faults were requested. Their ids are `r1`, `r2` and so on.
     count: AtomicU64,
 }
 
@@ -103,8 +104,10 @@ impl Requests {
         let seed = stream(self.seed, &id).next_u64();
         let rule = RuleOccurrence::default();
         let planned = PlannedFault { id: id.clone(), fault, seed, rule };
-        let roles = self.events.find_roles(std::slice::from_ref(&planned));
-        let (roles, ()) = tokio::join!(biased; roles, async { self.events.observer.poll_now() });
+
+        // The search accepts only polls that begin after it, so start it before the poll.
+        let search = self.events.find_roles(std::slice::from_ref(&planned));
+        let (roles, ()) = tokio::join!(biased; search, async { self.events.observer.poll_now() });
         let fault = Box::new(DueFault {
             planned,
             is_requested: true,
@@ -158,6 +161,7 @@ impl Requests {
         suspension.drop_guard()
     }
 
+    /// Sends a command to the injector and awaits the response. None if there is no response.
     async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Option<T> {
         let (done, result) = oneshot::channel();
         self.sender.borrow().as_ref()?.send(command(done)).ok()?;

@@ -11,11 +11,11 @@ use faultline_spec::workload::RunProgress;
 use super::events::Events;
 use super::scheduler::DueFault;
 
-/// The file, as it grows.
+/// The writer of `schedule.jsonl`.
 #[derive(Debug)]
 pub(crate) struct ScheduleLog {
     file: LineFile,
-    /// What progress is counted by, once clients have begun.
+    /// Measures the run's progress. None until clients have begun.
     events: Option<Events>,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct FaultStart {
 }
 
 impl ScheduleLog {
-    /// An empty file.
+    /// Creates an empty file.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         let file =
             LineFile::create(path).with_context(|| format!("cannot write {}", path.display()))?;
@@ -75,7 +75,8 @@ impl ScheduleLog {
         }
     }
 
-    /// A full disk ends the run through the history.
+    /// Appends a line. Errors are ignored, because a full disk also fails the history's writes,
+    /// which ends the run.
     fn write(&mut self, line: &ScheduleLine) {
         let mut line = serde_json::to_vec(line).expect("a line always serialises");
         line.push(b'\n');

@@ -108,7 +108,9 @@ pub(super) struct Scheduler {
 /// What the task of an occurrence reports, by the number of the occurrence.
 #[derive(Debug)]
 pub(super) enum Report {
+    /// The task waits for a condition.
     Waits(usize, Unmet),
+    /// That wait has ended.
     GoesOn(usize),
     /// Events of a rule that came while its own faults were active and that it did not fire on.
     Skipped(usize, u64),
@@ -149,6 +151,9 @@ impl Scheduler {
                 if occurrence.on.is_none() {
                     timed.extend(occurrence.faults().cloned());
                 }
+
+                // The occurrences of a periodic rule must not overlap. Each waits until the
+                // previous one drops its sender.
                 let (ended, end) = oneshot::channel::<()>();
                 let previous_end =
                     occurrence.periodic_rule.and_then(|rule| previous_ends.insert(rule, end));
@@ -158,6 +163,8 @@ impl Scheduler {
                 });
             }
         }
+
+        // The rules with `after` run one after the other, in a single task.
         if !chain.is_empty() {
             tasks.spawn(async move {
                 for (task, occurrence) in chain {
@@ -179,12 +186,18 @@ impl Scheduler {
         not_due.extend(self.timed.into_iter().filter(is_needed));
         while let Ok(report) = self.reports.try_recv() {
             match report {
-                Report::Waits(number, unmet) => drop(waiting.insert(number, unmet)),
-                Report::GoesOn(number) => drop(waiting.remove(&number)),
+                Report::Waits(number, unmet) => {
+                    waiting.insert(number, unmet);
+                }
+                Report::GoesOn(number) => {
+                    waiting.remove(&number);
+                }
                 Report::Skipped(rule, events) => *skipped.entry(rule).or_default() += events,
                 Report::Handled(id) => not_due.retain(|fault| fault.id != id),
             }
         }
+
+        // The faults of a waiting step are reported as unmet, so do not report them twice.
         not_due.retain(|fault| waiting.values().all(|unmet| !unmet.faults.contains(fault)));
         Remainder { unmet: waiting.into_values().collect(), not_due, skipped }
     }

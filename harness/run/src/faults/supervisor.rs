@@ -69,6 +69,7 @@ impl FaultInjector {
         pending.chain(self.system.cluster.starting().names()).collect()
     }
 
+    /// Queues the restart of a node that has exited, and tells the user.
     pub(super) fn schedule_restart(&mut self, exit: &Exit) {
         if self.is_down_since(exit) {
             let node = sanitize::line(&exit.node);
@@ -77,6 +78,7 @@ impl FaultInjector {
         }
     }
 
+    /// Executes a restart that is due, or queues it again if a fault keeps the node down.
     pub(super) async fn restart_by_policy(&mut self, exit: Exit) {
         if !self.is_down_since(&exit) {
             return;

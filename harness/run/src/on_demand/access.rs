@@ -13,8 +13,9 @@ use faultline_systems::Program;
 
 use super::socket::{SOCKET, SOCKET_VARIABLE};
 
-/// Where an image sees the directory of the socket, and the files of this program.
+/// Where an image sees the directory of the socket.
 const IN_IMAGE: &str = "/faultline/live";
+/// Where an image sees this program and its shared libraries.
 const PROGRAM_IN_IMAGE: &str = "/faultline/program";
 
 /// Whether this process was started by a command that runs in an image.
@@ -22,8 +23,10 @@ pub fn is_in_image() -> bool {
     std::env::var_os(SOCKET_VARIABLE).is_some_and(|socket| Path::new(&socket).starts_with(IN_IMAGE))
 }
 
+/// Gives commands access to their run.
 #[derive(Clone)]
 pub(crate) struct Access {
+    /// The directory of the socket and the scripts.
     directory: PathBuf,
     /// This program and its shared libraries.
     files: Vec<PathBuf>,
@@ -67,7 +70,7 @@ impl Access {
 
     fn can_run_in(&self, container: &Container) -> bool {
         let root = container.root.clone();
-        // Only that thread sees the root of an image.
+        // Only the spawner's thread sees the root of an image.
         let has_shell = self.spawner.call(move || {
             let shell = resolve(&root, Path::new("/bin/sh"));
             shell.is_ok_and(|it| root.join(it.strip_prefix("/").unwrap_or(&it)).exists())
@@ -107,6 +110,7 @@ fn command_in_image(program: &Path, libraries: &BTreeSet<PathBuf>) -> String {
 /// Lists the shared libraries of this process.
 fn libraries() -> io::Result<BTreeSet<PathBuf>> {
     let maps = String::from_utf8_lossy(&fs::read("/proc/self/maps")?).into_owned();
+    // Each executable mapping is a line that ends with the path of its file.
     let code = maps.lines().filter(|line| line.contains(" r-xp "));
     let files = code.filter_map(|line| Some(PathBuf::from(&line[line.find('/')?..])));
     Ok(files.filter(|file| file_name(file).contains(".so")).collect())
@@ -124,6 +128,7 @@ fn quoted(path: &Path) -> String {
     format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
 }
 
+/// Returns the value of PATH. The last assignment wins.
 fn search_path(environment: &[(String, String)]) -> Option<String> {
     environment.iter().rfind(|(name, _)| name == "PATH").map(|(_, value)| value.clone())
 }

@@ -16,10 +16,12 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::{Access, Exec, Handler, Refusal};
 
+/// How often to check whether the program has ended.
 const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 2_000_000 };
 
 impl Handler {
-    /// Returns the exit code as a shell does.
+    /// Runs a program until it ends, or the client exits. Returns the exit code as a shell does:
+    /// 128 plus the number of the signal, if a signal ended it.
     pub(super) fn exec(
         &self,
         exec: Exec,
@@ -27,12 +29,17 @@ impl Handler {
         access: &Access,
     ) -> Result<i32, Refusal> {
         let failed = |error| Refusal::Failed(format!("cannot run the command: {error:#}"));
-        let next = || take_over(stream)?.context("the client has exited");
-        let streams = (|| anyhow::Ok([next()?, next()?, next()?]))().map_err(failed)?;
+
+        // The client passes the descriptors of its three standard streams over the socket.
+        let receive = || take_over(stream)?.context("the client has exited");
+        let receive_all = || anyhow::Ok([receive()?, receive()?, receive()?]);
+        let streams = receive_all().map_err(failed)?;
+
         let (program, placement) =
             self.program(exec, access).map_err(|it| Refusal::Invalid(it.to_string()))?;
         let session = Session::start(&self.spawner, placement, program.session_command(), streams);
         let mut session = session.map_err(|error| failed(error.into()))?;
+
         // The client sends nothing more, so the socket is readable only if it has exited.
         while poll(&mut [PollFd::new(stream, PollFlags::IN)], Some(&POLL)) != Ok(1) {
             if let Some(status) = session.status() {
@@ -69,6 +76,7 @@ impl Handler {
         serving.filter_map(|node| self.node_status(node).address).collect()
     }
 
+    /// Returns the environment and the placement for a program in a node, or beside the clients.
     fn site(&self, node: &str) -> anyhow::Result<(Program, Placement)> {
         if node == CLIENTS {
             return Ok(Default::default());

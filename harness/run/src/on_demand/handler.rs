@@ -24,8 +24,8 @@ use crate::cluster::{Hosts, StartingNodes};
 use crate::faults::Requests;
 use crate::observer::Observer;
 
-/// Gets the number of an execution that has requested a fault, and whether it was too late for
-/// that.
+/// A callback for fault requests. Its arguments are the id of the requesting execution, and whether
+/// the request came too late.
 pub(crate) type RequestHook = Box<dyn Fn(u64, bool) + Send + Sync>;
 
 /// What requests need of a run.
@@ -52,7 +52,7 @@ impl Handler {
         access: &Access,
         runtime: &Handle,
     ) -> Result<Value, Refusal> {
-        // As a task, which simply ends if the runtime does.
+        // Asynchronous requests run as tasks, which simply end if the runtime does.
         let task = match request {
             Request::Status => return Ok(json!(self.status())),
             Request::Exec(exec) => return Ok(json!(self.exec(exec, stream, access)?)),
@@ -73,7 +73,8 @@ impl Handler {
     fn down(&self, stream: &UnixStream) -> Result<(), Refusal> {
         let why = "this cluster ends by itself: `down` is for those of `up` and `--hold`";
         let down = self.down.get().ok_or_else(|| Refusal::Invalid(why.into()))?;
-        // The kernel closes it, which tells the client that nothing is left.
+        // Leak the connection, so that it closes only when the harness exits. That tells the client
+        // that nothing is left.
         std::mem::forget(stream.try_clone());
         down.cancel();
         Ok(())
@@ -87,9 +88,14 @@ impl Handler {
         if let (Some(time), Some(Ok(fault))) = (lasts, &begun) {
             self.heal_after(time, fault.id.clone());
         }
-        if let (Some(execution), None | Some(Ok(_))) = (execution, &begun) {
-            (self.note_request)(execution, begun.is_none());
+        let is_late = begun.is_none();
+        let has_failed = matches!(begun, Some(Err(_)));
+        if let Some(execution) = execution
+            && !has_failed
+        {
+            (self.note_request)(execution, is_late);
         }
+
         let too_late =
             || Err("faults are injected only after `first` and before the final heal".into());
         begun
@@ -106,19 +112,23 @@ impl Handler {
         });
     }
 
+    /// Parses a fault, and checks that this run can inject it.
     fn parse(&self, text: &str) -> Result<Fault, String> {
         let (fault, _) = yaml::parse::<Fault>(Path::new("fault"), text).map_err(|wrong| {
             let problems = Vec::from_iter(wrong.problems.into_iter().map(|it| it.message));
             format!("{} (a fault looks like 'kill: {{ node: n1 }}')", problems.join("; "))
         })?;
-        problem_with(&self.workload, &fault).map_or(Ok(()), Err)?;
+        if let Some(problem) = problem_with(&self.workload, &fault) {
+            return Err(problem);
+        }
         if let Fault::PowerLoss(_) = fault {
             self.system.check_power_loss().map_err(|error| format!("{error:#}"))?;
         }
+
         let kind = fault.kind();
         let is_existing = self.workload.system.is_existing_cluster();
-        if !Fault::kinds_to_prepare(is_existing).contains(&kind) || self.workload.prepares_for(kind)
-        {
+        let needs_preparation = Fault::kinds_to_prepare(is_existing).contains(&kind);
+        if !needs_preparation || self.workload.prepares_for(kind) {
             return Ok(fault);
         }
         let remedy = match self.workload.workload.suite() {
@@ -131,6 +141,8 @@ impl Handler {
         Err(format!("this run is not prepared for `{kind}`: {remedy}"))
     }
 
+    /// Heals the faults with these ids, or all without ids, the latest first. Then waits for the
+    /// restarted nodes.
     async fn heal(&self, ids: &[String]) -> Result<Vec<Healed>, Refusal> {
         let active = self.requests.active().into_iter().rev().filter(|fault| !fault.forever);
         let active = Vec::from_iter(active.map(|fault| fault.id));
@@ -149,7 +161,8 @@ impl Handler {
         results.into_iter().collect::<Result<_, _>>().map_err(Refusal::Failed)
     }
 
-    /// The quiet time begins when the nodes are back.
+    /// Heals all faults, and withholds scheduled ones for `time`, which begins
+    /// when the nodes are back.
     async fn stop_faults(&self, time: Duration) -> Result<Vec<Healed>, Refusal> {
         let suspension = self.requests.suspend().await;
         let healed = self.heal(&[]).await;
@@ -178,6 +191,8 @@ impl Handler {
             Some(_) if self.starting.is_unready(&name) => "starting",
             Some(_) => "running",
         };
+
+        // An address in the system file takes precedence over that of the run's network.
         let listed = SystemFile::of(&self.workload.system).into_iter().flat_map(|file| &file.nodes);
         let listed = listed.filter(|node| node.name == name).map(|node| node.address.clone());
         let address = self.links.address_seen_by(CLIENTS, &name).map(|it| it.to_string());

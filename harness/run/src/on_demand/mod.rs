@@ -31,7 +31,7 @@ pub enum Request {
     Fault(FaultRequest),
     /// The reply is a list of [`Healed`]. Without ids, it heals all faults.
     Heal { ids: Vec<String> },
-    /// Heals all faults, and withholds scheduled ones for a time. The reply is the same.
+    /// Heals all faults, and withholds scheduled ones for a time. The reply is as for `Heal`.
     StopFaults(Duration),
     /// The reply is a [`Status`].
     Status,
@@ -45,7 +45,7 @@ pub enum Request {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FaultRequest {
     pub yaml: String,
-    /// That of the command that asks.
+    /// The execution id of the requesting command.
     pub execution: Option<u64>,
     /// After this time it heals by itself.
     pub lasts: Option<Duration>,
@@ -55,9 +55,11 @@ pub struct FaultRequest {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Exec {
     pub node: String,
+    /// The program and its arguments.
     pub words: Vec<String>,
-    /// Those of the client.
+    /// The client's working directory.
     pub directory: Option<PathBuf>,
+    /// The client's environment variables.
     pub environment: BTreeMap<String, String>,
 }
 
@@ -82,7 +84,7 @@ pub struct NodeStatus {
     pub address: Option<String>,
     /// `running`, `starting`, `paused`, `down`, or `unknown` in an existing cluster.
     pub state: String,
-    /// That of its main process, as seen from outside the run.
+    /// The pid of its main process, as seen from outside the run.
     pub pid: Option<u32>,
     /// Where the host reaches its published ports.
     pub ports: BTreeMap<u16, SocketAddr>,

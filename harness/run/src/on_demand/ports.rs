@@ -74,6 +74,7 @@ impl fmt::Display for Publication {
 /// The published ports of a run.
 pub(crate) struct Ports {
     wanted: Vec<Publication>,
+    /// The ports that are open, by node and port of the node.
     open: Mutex<BTreeMap<(String, u16), PublishedPort>>,
 }
 
@@ -82,7 +83,7 @@ impl Ports {
         Self { wanted, open: Mutex::default() }
     }
 
-    /// Opens those that are not open yet, and says where all are.
+    /// Opens the ports that are not open yet, and prints the addresses of all.
     pub(crate) fn open(
         &self,
         workload: &Workload,

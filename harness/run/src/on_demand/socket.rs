@@ -35,10 +35,11 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Returns it, and how commands reach it.
+    /// Creates the socket and starts serving. Also returns how commands reach the server.
     pub(crate) fn start(run: &Path, handler: Handler) -> io::Result<(Self, Access)> {
         let directory = std::path::absolute(run.join(DIRECTORY))?;
         let handler = Arc::new(handler);
+        // The server exists first, so that its drop removes the directory if a later step fails.
         let mut server = Self { directory, handler: handler.clone(), task: None };
         DirBuilder::new().mode(0o700).create(&server.directory)?;
         let listener = UnixListener::bind(short_path(&File::open(&server.directory)?))?;
@@ -67,7 +68,7 @@ pub fn socket_of(run: &Path) -> PathBuf {
     run.join(DIRECTORY).join(SOCKET)
 }
 
-/// Connects to a run of this user. That of another could misuse the terminal that `exec` passes.
+/// Connects to a run of this user. Another user's run could misuse the terminal of `exec`.
 pub fn connect(socket: &Path) -> io::Result<UnixStream> {
     let directory = File::open(socket.parent().unwrap_or(socket))?;
     if directory.metadata()?.uid() != geteuid().as_raw() {
@@ -76,7 +77,8 @@ pub fn connect(socket: &Path) -> io::Result<UnixStream> {
     UnixStream::connect(short_path(&directory))
 }
 
-/// The path of a socket has at most 107 bytes, and that of a run may be longer.
+/// Returns a path to the socket through its open directory. A socket's path has at most 107 bytes,
+/// and that of a run directory may be longer.
 fn short_path(directory: &File) -> String {
     format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd())
 }

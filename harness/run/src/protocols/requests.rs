@@ -65,7 +65,8 @@ fn database_commands(request: &[u8]) -> Option<Request> {
     Some(Request { name, kinds })
 }
 
-/// The purpose only decides what a search tries first, so an unknown verb counts as a write.
+/// Creates a kind of request, whose verb determines its purpose. The purpose only decides what a
+/// search tries first, so an unknown verb counts as a write.
 fn kind(name: &str, pattern: Option<String>) -> RequestKind {
     let purpose = match name.split(' ').next() {
         Some("COMMIT" | "EXEC") => RequestPurpose::Commit,
@@ -87,7 +88,7 @@ fn http(request: &[u8]) -> Option<Request> {
         return None;
     }
 
-    // First of all, because a secret that is cut or generalised is no longer recognised.
+    // Mask first, because a secret that is cut or generalised is no longer recognised.
     let target = masked(target);
     let target = target.split(['?', ';']).next()?;
     // A request to a proxy has a whole URL, perhaps with a password.
@@ -96,12 +97,16 @@ fn http(request: &[u8]) -> Option<Request> {
     } else {
         target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..])
     };
+
+    // Build the pattern that selects this kind. A mask stands for any text, `*` for one segment.
     let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
-    let paths = escape(&general).replace(&escape(MASK), "[^ ]*").replace(r"\*", "[^/ ?;]*");
+    let path_pattern = escape(&general).replace(&escape(MASK), "[^ ]*").replace(r"\*", "[^/ ?;]*");
     let host = if path == target { "" } else { "[^ ]*" };
     let mut kind =
-        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?;]")));
+        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{path_pattern}[ ?;]")));
     let mut name = format!("{method} {path}");
+
+    // A conditional write is a kind of its own, and counts as a commit.
     let headers =
         head.filter_map(|line| line.split_once(':').map(|(header, _)| header.to_lowercase()));
     let headers: Vec<_> = headers.collect();
@@ -132,7 +137,8 @@ fn generalised(part: &str) -> String {
     }
 }
 
-/// An inline command is not read, because any line of text looks like one, even a password.
+/// Reads the commands of a Redis pipeline. An inline command is not read, because any line of text
+/// looks like one, even a password.
 fn redis(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     let mut kinds = Vec::new();
     while matches!(request, [b'*', b'1'..=b'9', ..]) && kinds.len() < COMMANDS_MAX {
@@ -143,7 +149,7 @@ fn redis(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     if kinds.is_empty() { None } else { Some(kinds) }
 }
 
-/// A packet has its length in three bytes, its number, and its content.
+/// Reads MySQL packets. Each has its length in three bytes, its number, and its content.
 fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     let mut kinds = Vec::new();
     while let [low, middle, high, 0, rest @ ..] = request {
@@ -159,7 +165,7 @@ fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     request.is_empty().then_some(kinds)
 }
 
-/// A message has a letter, its length in four bytes, and its content.
+/// Reads PostgreSQL messages. Each has a letter, its length in four bytes, and its content.
 fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     let mut kinds = Vec::new();
     let mut parsed = Vec::new();
@@ -167,6 +173,7 @@ fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
         let [high, middle, low] = *rest.first_chunk()?;
         let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;
         let mut texts = request.get(5..end.min(request.len()))?.split(|byte| *byte == 0);
+        // `Q` is a simple query. `P` parses a statement, and `B` binds values to one.
         match letter {
             b'Q' => kinds.extend(statements(texts.next()?)),
             b'P' => parsed = statements(texts.nth(1)?),

@@ -74,15 +74,19 @@ fn redis(mut request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
     Some(statuses)
 }
 
-/// A message has a letter, its length in four bytes, and its content.
+/// Reads a PostgreSQL exchange. A message has a letter, its length in four bytes, and its content.
 fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Option<Vec<Status>> {
     let is_nul = |byte: &u8| *byte == 0;
     if !matches!(response, [b'1'..=b'z', 0, 0, ..]) {
         return None;
     }
+
+    // An ErrorResponse (`E`) has the SQLSTATE code in its field `C`.
     let mut fields = postgres_message(response, b'E').unwrap_or_default().split(is_nul);
     let code = fields.find_map(|field| field.strip_prefix(b"C"));
     let code = code.map(|it| String::from_utf8_lossy(it).into_owned());
+
+    // `Q` is a simple query, `P` parses a statement, and `B` binds values to one.
     let kinds = match request {
         [b'Q', 0, _, _, _, query @ ..] => vec![sql_verb(query)],
         [b'P', 0, _, _, _, named @ ..] => {
@@ -90,7 +94,7 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
             let name = parts.next()?;
             let word = sql_verb(parts.next()?);
             prepared.insert(name.into(), word.clone());
-            // A read-only server still prepares an `INSERT`.
+            // A read-only server still prepares an `INSERT`, so success needs a BindComplete (`2`).
             let has_result = code.is_some() || postgres_message(response, b'2').is_some();
             if has_result { vec![word] } else { Vec::new() }
         }
@@ -110,7 +114,7 @@ fn postgres_message(mut messages: &[u8], letter: u8) -> Option<&[u8]> {
     messages.get(5..)
 }
 
-/// A packet has its length in three bytes, its number, and its content.
+/// Reads a MySQL exchange. A packet has its length in three bytes, its number, and its content.
 fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Option<Vec<Status>> {
     const QUERY: u8 = 0x03;
     const PREPARE: u8 = 0x16;
@@ -126,6 +130,9 @@ fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Opti
         [_, _, _, _, ERROR, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
         _ => None,
     };
+
+    // The second byte of the pair is the number of the response's packet: 1 after a command, and 2
+    // after a login. Bytes 5 to 8 hold the id of a prepared statement.
     let kinds = match (request, response.get(2..4)?) {
         ([_, _, _, 0, PREPARE, query @ ..], [0, 1]) if code.is_none() => {
             prepared.insert(response.get(5..9)?.into(), sql_verb(query));

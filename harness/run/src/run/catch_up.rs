@@ -19,12 +19,15 @@ use super::test_bed::TestBed;
 
 /// The task that waits until all nodes have caught up, and then lets clients write again.
 pub(super) struct CatchUp {
+    /// Its result is since when a node has been behind, if one never caught up.
     task: AbortOnDropHandle<Option<Duration>>,
+    /// Tells the task that the faults have ended.
     faults_end: CancellationToken,
 }
 
 impl TestBed {
-    /// Returns None if the workload needs no such reads. An operator must not wait for them.
+    /// Starts the task. Returns None if the workload needs no such reads, or if there is an
+    /// operator, who must not wait for them.
     pub(super) fn start_catch_up(
         &mut self,
         workload: &Workload,
@@ -44,11 +47,13 @@ impl TestBed {
         let faults_end = CancellationToken::new();
         let mut running = self.injector.watch_running();
         let has_ended = faults_end.clone();
+
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             let mut healed = healed.await.ok()?;
             healed.nodes.retain(|node| pool.names.contains(node));
+
             // A node that exits would never respond. The later phases deal with it.
-            let look = stop.child_token();
+            let stop_reads = stop.child_token();
             let exited =
                 running.wait_for(|now| !healed.nodes.iter().all(|node| now.contains(node)));
             let mut reads = pin!(pool.await_catch_up(
@@ -57,16 +62,18 @@ impl TestBed {
                 start_limit,
                 limit,
                 &has_ended,
-                &look
+                &stop_reads
             ));
             let behind_since = tokio::select! {
                 biased; // A simulation has to repeat itself.
                 behind_since = &mut reads => behind_since,
                 () = async { drop(exited.await) } => {
-                    look.cancel();
+                    stop_reads.cancel();
                     reads.await
                 }
             };
+
+            // If a node is still behind, writes stay held, because they could repair it.
             let held = json!({ "from": healed.held_since.as_nanos() as u64 });
             pool.recorder.record(Line::nemesis(WRITES_HELD, held));
             if behind_since.is_none() {

@@ -32,9 +32,8 @@ pub(super) fn describe(
     seed: u64,
     options: &Options,
 ) -> anyhow::Result<RunInfo> {
-    let system = rustix::system::uname();
-    let os =
-        format!("{} {}", system.sysname().to_string_lossy(), system.release().to_string_lossy());
+    let uname = rustix::system::uname();
+    let os = format!("{} {}", uname.sysname().to_string_lossy(), uname.release().to_string_lossy());
     let cpus = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
     let host = BTreeMap::from([("os".to_string(), json!(os)), ("cpus".to_string(), json!(cpus))]);
     let programs = match (SystemFile::of(&workload.system), &workload.system.maelstrom) {
@@ -128,6 +127,7 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
     }
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
+    let copies = workload.expect.copies.map(|it| it.of(workload.system.layout().voters().len()));
     CheckPlan {
         nodes: workload.system.node_names(),
         model: work.model().to_string(),
@@ -147,13 +147,10 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
             recovers_within: must_recover.then(|| nanoseconds(recovery_limit(workload))),
             split_votes: workload.expect.split_votes,
             follower_reads: workload.expect.follower_reads,
-            copies: workload
-                .expect
-                .copies
-                .map(|copies| copies.of(workload.system.layout().voters().len())),
+            copies,
             messages_per_operation: workload.expect.messages_per_operation,
             progress: progress_limit(workload, options),
-            notices: least_noticed(workload),
+            notices: required_detection_rates(workload),
         },
         options: properties::Options {
             stable_latency_max: workload.expect.stable_latency.iter().flat_map(quantiles).collect(),
@@ -230,6 +227,7 @@ pub(super) fn is_routed(workload: &Workload) -> bool {
     workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }
 
+/// Returns the names of the required and the optional checks that the workload skips.
 fn skipped(workload: &Workload) -> Skipped {
     let mut skipped = Skipped::default();
     [skipped.checks, skipped.optional_checks] =
@@ -237,7 +235,7 @@ fn skipped(workload: &Workload) -> Skipped {
     skipped
 }
 
-/// Returns the names of checks. That of transactions is their consistency model.
+/// Returns the names of checks in reports. The transaction check has its consistency model's name.
 fn report_names(workload: &Workload, checks: &[Check]) -> Vec<String> {
     let name = |check: Check| match check {
         Check::StrictSerializable => workload.workload.consistency().name(),
@@ -252,7 +250,7 @@ fn names(checks: &[Check]) -> Vec<String> {
 
 /// Returns the share of mutants of each kind that the run must detect, in percent. Where the seed
 /// draws the objects, they need not detect what only others can show.
-fn least_noticed(workload: &Workload) -> BTreeMap<String, f64> {
+fn required_detection_rates(workload: &Workload) -> BTreeMap<String, f64> {
     let mutations = workload.mutations();
     let is_drawn = workload.draws_objects();
     let expected = workload.expect.notices.iter();

@@ -19,13 +19,14 @@ use crate::cluster::StartingNodes;
 
 /// All nodes are asked at the same moments, so that they often have the same index.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// A node rests so many times longer than its digests took, which may block it.
-const REST: u32 = 10;
+/// Computing a digest may block a node, so the pause after a sample is this many times its cost.
+const REST_FACTOR: u32 = 10;
 
 struct Sampler {
     node: String,
     monitor: Box<dyn Monitor>,
     recorder: Arc<Recorder>,
+    /// The nodes that are starting, and those that are still starting after the heal.
     starting: [StartingNodes; 2],
 }
 
@@ -60,11 +61,11 @@ impl Sampler {
                 continue;
             }
             let began = Instant::now();
-            let Some((first, second, time)) = self.two_digests().await else {
+            let Some((first, second, digest_time)) = self.two_digests().await else {
                 rests_until = Instant::now() + began.elapsed();
                 continue;
             };
-            rests_until = Instant::now() + 2 * REST * time;
+            rests_until = Instant::now() + 2 * REST_FACTOR * digest_time;
             // A write may come between the hash and the index of one response, but then the next
             // response differs.
             if first == second {
@@ -76,7 +77,8 @@ impl Sampler {
         }
     }
 
-    /// Also returns how long the quicker one took. The other may have waited for a fault to end.
+    /// Takes two digests in a row. Also returns how long the quicker one took, because the other
+    /// may have waited for a fault to end.
     async fn two_digests(&mut self) -> Option<(StateDigest, StateDigest, Duration)> {
         let began = Instant::now();
         let first = self.digest().await?;

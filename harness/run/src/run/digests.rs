@@ -15,8 +15,9 @@ use tokio_util::sync::CancellationToken;
 use super::limits::catch_up_limit;
 use super::test_bed::TestBed;
 
-/// How long a node may take to respond, and the pause between two requests.
+/// How long a node may take to respond.
 pub(super) const LIMIT: Duration = Duration::from_secs(2);
+/// The pause between two rounds of requests.
 const PAUSE: Duration = Duration::from_millis(200);
 /// The most characters of an error that are recorded.
 const ERROR_CHARS_MAX: usize = 200;
@@ -47,13 +48,15 @@ impl TestBed {
     ) {
         let deadline = self.recorder.slow.deadline(catch_up_limit(workload));
         let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
-        let is_impatient = workload.expect.stall_limit < Some(catch_up_limit(workload));
+        let has_short_stall_limit = workload.expect.stall_limit < Some(catch_up_limit(workload));
         let mut digests = self.digests(file).await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
         if !are_equal(&digests, &untouched) {
             self.record_indexes(&digests);
         }
+
+        // `stall` becomes None once its limit has passed, so that it acts only once.
         while !digests.is_empty() && !are_equal(&digests, &untouched) {
             let is_due = stall.as_ref().is_some_and(|stall| stall.has_passed());
             if is_due && !deadline.has_passed() {
@@ -64,7 +67,7 @@ impl TestBed {
             if has_stalled && have_one_index(&digests) {
                 break; // No node has anything left to catch up with.
             }
-            let gives_up = is_impatient && self.has_stalled_node(workload);
+            let gives_up = has_short_stall_limit && self.has_stalled_node(workload);
             if stop.is_cancelled() || gives_up {
                 return; // Nodes have not had their time, so a difference proves nothing.
             }
@@ -77,9 +80,10 @@ impl TestBed {
             }
             digests = self.digests(file).await;
         }
+
         let doubt = self.why_no_digests(&digests, first);
         for (node, digest) in digests {
-            let line = Line::nemesis("state-digest", value(digest, doubt));
+            let line = Line::nemesis("state-digest", line_value(digest, doubt));
             self.recorder.record(Line { node: Some(node), ..line });
         }
     }
@@ -94,7 +98,7 @@ impl TestBed {
         }
     }
 
-    /// Says why responses that are all equal show nothing of the state.
+    /// Returns why the responses say nothing about the state, if so: for example, all are 404.
     fn why_no_digests(&self, digests: &Digests, first: Option<&StateDigest>) -> Option<&str> {
         let all = |is_such: &dyn Fn(&StateDigest) -> bool| {
             digests.iter().all(|(_, digest)| digest.as_ref().is_ok_and(is_such))
@@ -137,7 +141,8 @@ fn have_one_index(digests: &Digests) -> bool {
     first.is_some() && indexes.all(|index| index == first)
 }
 
-fn value(digest: Result<StateDigest, String>, doubt: Option<&str>) -> Value {
+/// Builds the history's value for a digest. With a `doubt`, the digest is recorded as an error.
+fn line_value(digest: Result<StateDigest, String>, doubt: Option<&str>) -> Value {
     let error = match (digest, doubt) {
         (Ok(StateDigest { value, index: None, .. }), None) => return json!({ "digest": value }),
         (Ok(StateDigest { value, index, .. }), None) => {

@@ -37,7 +37,7 @@ pub(super) async fn record_run(
     keep_inputs(workload, &info, &directory)?;
     let preparation =
         Preparation { workload, options, info: &info, directory: &directory, interrupt };
-    // This is only interrupted, because it has to remove its own directory.
+    // The preparation is interrupted but never aborted, because it has to remove its own directory.
     Box::pin(preparation.provide()).await?;
 
     let mut deadline = deadline(workload);
@@ -59,7 +59,7 @@ pub(super) async fn record_run(
     }
 
     if stops.abort.is_cancelled() {
-        // What this misses ends with the harness, which starts no further run.
+        // Ignore errors: remaining processes end with the harness, which starts no further run.
         let _ = ledger::end_processes(directory.path());
     }
     clean_up(workload, &directory).await;
@@ -79,8 +79,8 @@ pub(super) async fn clean_up(workload: &Workload, directory: &RunDirectory) {
     secrets::scrub(workload, directory);
 }
 
-/// Ends the faults that are still active on nodes that nobody stops: a command failed, or the run
-/// ended in the middle of one.
+/// Ends the faults that are still active in an existing cluster, because a fault command failed or
+/// the run ended during a fault.
 async fn repair(run: &Path) {
     for repair in ledger::open_repairs(run).unwrap_or_default() {
         let done = tokio::task::spawn_blocking(move || repair.execute()).await;

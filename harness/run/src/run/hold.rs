@@ -79,17 +79,19 @@ pub(super) fn has_failed(directory: &RunDirectory, end: &Value, options: &Option
     matches!(verdict, Ok(Verdict::Invalid))
 }
 
+/// Copies a run directory as symbolic links, except for the history, which gets the line `end`.
 fn copy_with_end(run: &Path, copy: &Path, end: &Value) -> anyhow::Result<()> {
     let entries = fs::read_dir(run)?.collect::<Result<Vec<_>, _>>()?;
     fs::create_dir(copy)?;
     for entry in entries.iter().filter(|entry| entry.file_name() != HISTORY) {
         symlink(entry.path(), copy.join(entry.file_name()))?;
     }
+
     let mut history = fs::read(run.join(HISTORY))?;
-    // A line may be half written.
+    // Keep only complete lines, because the last one may be half written.
     history.truncate(history.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
-    let last = history.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
-    let last: Value = serde_json::from_slice(last)?;
+    let last_line = history.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+    let last: Value = serde_json::from_slice(last_line)?;
     let line = json!({
         "index": last["index"].as_u64().map(|index| index + 1),
         "time": last["time"].as_u64().max(end["shutdown_ns"].as_u64()),

@@ -26,23 +26,11 @@ const SLACK: Duration = Duration::from_secs(30);
 pub(super) fn deadline(workload: &Workload) -> Duration {
     let recovery = recovery_limit(workload);
     let retrying = workload.clients.retry_for.unwrap_or_default();
+    let draining =
+        if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO };
     settle_limit(workload)
         + PREPARE_LIMIT
-        + SystemFile::of(&workload.system).map_or(Duration::ZERO, |file| {
-            let faults = workload.faults.len() as u32 + 1;
-            let digests =
-                if file.has_digest_probe() { catch_up_limit(workload) } else { Duration::ZERO };
-            // At the end, four waits may each take as long as a start.
-            let start = file.start_limit(workload.system.nodes);
-            // An operator may be at work when the faults end, and again after the heal.
-            let nodes = workload.system.node_names().len() as u32;
-            let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
-            4 * (start + recovery)
-                + operator.unwrap_or_default()
-                + file.setup_limit(&workload.system.layout())
-                + faults * file.hooks_limit()
-                + 3 * digests
-        })
+        + system_file_allowance(workload)
         + workload.duration
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
@@ -51,9 +39,29 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + retrying
         + 2 * final_reads_limit(workload)
         + unreadable_key_wait(workload)
-        + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
+        + draining
         + suite::time_limit(workload)
         + SLACK
+}
+
+/// Returns the extra time for the starts, the operator, the hooks and the probes of a system file.
+fn system_file_allowance(workload: &Workload) -> Duration {
+    let Some(file) = SystemFile::of(&workload.system) else { return Duration::ZERO };
+    let recovery = recovery_limit(workload);
+    let faults = workload.faults.len() as u32 + 1;
+    let digests = if file.has_digest_probe() { catch_up_limit(workload) } else { Duration::ZERO };
+    let start = file.start_limit(workload.system.nodes);
+
+    // An operator may be at work when the faults end, and again after the heal.
+    let nodes = workload.system.node_names().len() as u32;
+    let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
+
+    // At the end, four waits may each take as long as a start.
+    4 * (start + recovery)
+        + operator.unwrap_or_default()
+        + file.setup_limit(&workload.system.layout())
+        + faults * file.hooks_limit()
+        + 3 * digests
 }
 
 /// Returns how long the cluster may take to settle. Several elections must fit in, whatever their

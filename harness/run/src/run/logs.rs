@@ -33,7 +33,7 @@ pub(super) async fn record_log_positions(
             logs.add(node, monitor.status(STATUS_LIMIT).await);
         }
         let waited = recorder.now() - began;
-        if logs.are_whole(untouched) || waited >= limit {
+        if logs.have_committed_all(untouched) || waited >= limit {
             if logs.are_reported() {
                 let mut value = logs.value(waited);
                 if !is_checked {
@@ -58,6 +58,7 @@ impl Logs {
         self.nodes.insert(node.to_string(), status);
     }
 
+    /// Whether any node has reported how far its log goes.
     fn are_reported(&self) -> bool {
         self.nodes.values().flatten().any(|status| status.log.is_some())
     }
@@ -78,9 +79,11 @@ impl Logs {
     }
 
     /// Whether these nodes have committed the whole log, as far as they are members.
-    fn are_whole(&self, nodes: &[String]) -> bool {
-        let Some(whole) = self.leader().and_then(|(_, leader)| leader.log) else { return false };
-        let committed = LogEnds { last: whole.last, commit: whole.last };
+    fn have_committed_all(&self, nodes: &[String]) -> bool {
+        let Some(leader_log) = self.leader().and_then(|(_, leader)| leader.log) else {
+            return false;
+        };
+        let committed = LogEnds { last: leader_log.last, commit: leader_log.last };
         self.of_members().all(|(node, log)| log == Some(committed) || !nodes.contains(node))
     }
 
@@ -113,21 +116,21 @@ mod tests {
         logs.add("n2", status(false, 9, 9));
         logs.add("n3", status(false, 4, 4)); // Removed.
         let all = ["n1".to_string(), "n2".to_string(), "n3".to_string()];
-        assert!(logs.are_whole(&all));
+        assert!(logs.have_committed_all(&all));
         logs.add("n2", status(false, 9, 8));
-        assert!(!logs.are_whole(&all) && logs.are_whole(&all[..1]));
+        assert!(!logs.have_committed_all(&all) && logs.have_committed_all(&all[..1]));
         let value = logs.value(Duration::from_nanos(5));
         let nodes = json!({ "n1": { "last": 9, "commit": 9 }, "n2": { "last": 9, "commit": 8 } });
         assert_eq!(value, json!({ "leader": "n1", "nodes": nodes, "waited_ns": 5 }));
         logs.add("n2", None);
-        assert!(!logs.are_whole(&all));
+        assert!(!logs.have_committed_all(&all));
     }
 
     #[test]
     fn without_a_leader_no_log_is_whole() {
         let mut logs = Logs::default();
         logs.add("n1", status(false, 9, 9));
-        assert!(!logs.are_whole(&[]) && logs.are_reported());
+        assert!(!logs.have_committed_all(&[]) && logs.are_reported());
         logs.add("n1", None);
         assert!(!logs.are_reported());
     }

@@ -38,7 +38,7 @@ const LINKS_LIMIT: Duration = Duration::from_secs(5);
 /// How long to wait for recovery after an interruption. The limit is short because the user is
 /// waiting, and the run only checks that the cluster is whole again.
 const INTERRUPTED_LIMIT: Duration = Duration::from_secs(2);
-const PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The clients that are at work.
 pub(super) struct Driving {
@@ -370,6 +370,7 @@ impl TestBed {
         }
     }
 
+    /// Reads every object once more, and records a problem if a queue was not drained.
     async fn read_every_object(
         &mut self,
         workload: &Workload,
@@ -457,10 +458,11 @@ impl TestBed {
         }
         let is_stopped = |bed: &Self| interrupt.is_cancelled() || bed.injector.is_dead();
         while !self.serves_again(workload) && !is_over() && !is_stopped(self) {
-            self.injector.while_alive(sleep(PAUSE)).await;
+            self.injector.while_alive(sleep(POLL_INTERVAL)).await;
         }
     }
 
+    /// Whether every needed kind of operation has succeeded since the heal.
     pub(super) fn serves_again(&self, workload: &Workload) -> bool {
         if self.suite.as_ref().is_some_and(|suite| !suite.awaits_drivers()) {
             return true;
@@ -474,7 +476,7 @@ impl TestBed {
     /// Returns the kinds of operations that must be served after the heal.
     fn needed_kinds(&self, workload: &Workload) -> BTreeSet<String> {
         let mut kinds = self.recorder.served("drive");
-        // Unless the mix has it, only a new consumer sends it, and there may never be another.
+        // Unless the mix has `assign`, only a new consumer sends it, and none may come.
         if workload.workload.has_sessions() {
             kinds.remove("assign");
         }
@@ -482,7 +484,7 @@ impl TestBed {
         kinds
     }
 
-    /// Returns those of them that clients draw from the mix. Others follow from a response.
+    /// Returns the needed kinds that clients draw from the mix. Others follow from a response.
     fn generated_kinds(&self, workload: &Workload) -> BTreeSet<String> {
         let mut kinds = self.needed_kinds(workload);
         let mix = workload.workload.weights();
@@ -506,7 +508,7 @@ impl TestBed {
             if may_end && !awaits_bootstrap {
                 return;
             }
-            self.injector.noting_deaths(sleep(PAUSE)).await;
+            self.injector.noting_deaths(sleep(POLL_INTERVAL)).await;
         }
     }
 
@@ -542,16 +544,19 @@ impl TestBed {
                 let what = format!("after the heal no packet passed on {}", silent.join(", "));
                 return self.recorder.record_problem(&what);
             }
-            self.injector.noting_deaths(sleep(PAUSE)).await;
+            self.injector.noting_deaths(sleep(POLL_INTERVAL)).await;
         }
     }
 
+    /// Names the links between running nodes and clients that have passed no packet since `before`.
     fn silent_links(&self, before: &BTreeMap<LinkName, u64>) -> Vec<String> {
         let mut running = self.injector.connected_majority();
         let passed = self.injector.network().passed();
         running.push(CLIENTS.to_string());
-        let between = |(from, to): &&LinkName| running.contains(from) && running.contains(to);
-        let links = before.keys().filter(between).filter(|link| passed[*link] == before[*link]);
+        let is_between_running =
+            |(from, to): &&LinkName| running.contains(from) && running.contains(to);
+        let links =
+            before.keys().filter(is_between_running).filter(|link| passed[*link] == before[*link]);
         links.map(|(from, to)| format!("{from}->{to}")).collect()
     }
 }

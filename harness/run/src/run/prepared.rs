@@ -49,10 +49,14 @@ impl Preparation<'_> {
         let Some(file) = SystemFile::of(system).filter(|file| file.prepares(system)) else {
             return Ok(());
         };
-        // Only the reference node has keys. A failure here would leave the directory to `cleanup`.
+        // Only the reference node has keys. Remove their empty directory now, because a failure
+        // below would leave it to `cleanup`.
         let _ = std::fs::remove_dir(self.directory.certs());
-        let own = self.directory.file("data");
-        let Some(directory) = &self.options.prepared else { return self.form(&own).await };
+
+        let own_data = self.directory.file("data");
+        let Some(directory) = &self.options.prepared else { return self.form(&own_data).await };
+
+        // The first run that needs this cluster forms it. The others wait for its lock.
         let shared = directory.join(self.key(file)?);
         let unwritable = || format!("cannot write to {}", directory.display());
         let Some(lock) = self.interrupt.run_until_cancelled(lock(&shared)).await else {
@@ -63,12 +67,12 @@ impl Preparation<'_> {
             let clusters = std::fs::read_dir(directory)?.flatten().filter(|it| it.path().is_dir());
             if clusters.count() >= SHARED_MAX {
                 drop(lock);
-                return self.form(&own).await;
+                return self.form(&own_data).await;
             }
             self.form(&shared).await?;
         }
         drop(lock);
-        if self.interrupt.is_cancelled() { Ok(()) } else { copy(&shared, &own).await }
+        if self.interrupt.is_cancelled() { Ok(()) } else { copy(&shared, &own_data).await }
     }
 
     /// Forms a cluster in a run directory of its own, and moves its data to `target`. The directory
@@ -116,7 +120,7 @@ impl Preparation<'_> {
         };
         bed.shut_down().await;
 
-        // No check reads this history.
+        // No check reads this history, so look for forbidden log lines here.
         let history = std::fs::read_to_string(place.file("history.jsonl"))?;
         ensure!(!history.contains(r#""f":"log-match""#), "a node logged what `logs` forbids");
         stopped
@@ -130,7 +134,8 @@ impl Preparation<'_> {
             .into_iter();
         let companions: Vec<_> =
             companions.map(|name| fingerprint(&file.directory.join(name)).ok()).collect();
-        // What remains names the nodes and their programs.
+
+        // Remove the fields that differ between runs. The rest names the nodes and their programs.
         let mut info = serde_json::to_value(self.info)?;
         let of_run = ["workload", "seed", "command", "started"];
         for key in of_run.into_iter().chain(["judge", "demands", "blind_checks", "skipped"]) {

@@ -36,6 +36,7 @@ pub(crate) struct Snapshot {
 /// Shows progress on standard error.
 pub(crate) struct Progress {
     bar: Option<ProgressBar>,
+    /// When the last plain line was printed, and the phase, leader and faults that it showed.
     last: Option<(Duration, String)>,
 }
 
@@ -51,13 +52,14 @@ impl Progress {
             let width = Screen::of(&std::io::stderr()).width.saturating_sub(3);
             bar.set_message(fitting(snapshot, width.into()));
             bar.tick();
-        } else if self.is_due(snapshot) {
+        } else if self.mark_if_due(snapshot) {
             err!("{}", lines(snapshot)[0]);
         }
     }
 
-    /// Whether to print a plain line: something changed, or enough time has passed.
-    fn is_due(&mut self, snapshot: &Snapshot) -> bool {
+    /// Whether to print a plain line: something changed, or enough time has passed. If so, it
+    /// remembers the snapshot as printed.
+    fn mark_if_due(&mut self, snapshot: &Snapshot) -> bool {
         let state = format!("{} {:?} {:?}", snapshot.phase, snapshot.leader, snapshot.faults);
         let due = self.last.as_ref().is_none_or(|(shown, before)| {
             *before != state || snapshot.elapsed.saturating_sub(*shown) >= PLAIN_PAUSE
@@ -142,14 +144,14 @@ mod tests {
     fn plain_line_is_printed_after_a_change_or_a_pause() {
         let mut progress = Progress { bar: None, last: None };
         let mut now = snapshot();
-        assert!(progress.is_due(&now));
-        assert!(!progress.is_due(&now));
+        assert!(progress.mark_if_due(&now));
+        assert!(!progress.mark_if_due(&now));
         now.faults = vec!["isolate leader n2".into()];
-        assert!(progress.is_due(&now));
+        assert!(progress.mark_if_due(&now));
         now.elapsed = Duration::from_secs(1);
-        assert!(!progress.is_due(&now));
+        assert!(!progress.mark_if_due(&now));
         now.elapsed = Duration::from_secs(2);
-        assert!(progress.is_due(&now));
+        assert!(progress.mark_if_due(&now));
         assert!(lines(&now)[0].contains(
             "10 operations (100/s; 8 ok, 1 fail, 1 info)  leader n2 (term 4)  isolate leader n2"
         ));

@@ -44,6 +44,8 @@ impl TestBed {
             silent.retain(|node| running.contains(node));
             silent.retain(|node| !stop.is_cancelled() && shortfall(node).is_some());
         }
+
+        // Only a node at which requests have failed is recorded.
         for node in &silent {
             if let Some(Shortfall { what, failures: 1.. }) = shortfall(node) {
                 let what = format!("{what} in {} after the heal", duration_words(limit));
@@ -68,7 +70,7 @@ impl TestBed {
                 tokio::select! {
                     biased;
                     () = stop.cancelled() => return,
-                    waited = self.wait_for(&node, deadline, limit) => match waited {
+                    waited = self.wait_until_stable(&node, deadline, limit) => match waited {
                         Some(readiness) => break readiness,
                         None => self.injector.restart_late_deaths().await,
                     },
@@ -80,9 +82,10 @@ impl TestBed {
         }
     }
 
-    /// Waits for a node until a deadline within a limit, and says why it is not ready, if so.
-    /// Returns None if a process died or restarted meanwhile, which may change the result.
-    async fn wait_for(
+    /// Waits until a node is ready and stable, or returns why it is not by the deadline. `limit`
+    /// only appears in that message. Returns None if a process died or restarted meanwhile, which
+    /// may change the result.
+    async fn wait_until_stable(
         &mut self,
         node: &str,
         deadline: Instant,
@@ -96,7 +99,7 @@ impl TestBed {
         is_stable.then_some(readiness)
     }
 
-    /// Like [`Self::wait_for`], without waiting to see whether a restarted node keeps running.
+    /// Like [`Self::wait_until_stable`], without checking that a restarted node keeps running.
     async fn wait_until_ready(
         &mut self,
         node: &str,
@@ -132,10 +135,10 @@ impl TestBed {
             return Some(ready);
         }
         let response = self.system.unready_response(Some(node)).unwrap_or_default();
-        let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
+        let detail = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
         let limit = duration_words(limit);
-        let response = response.unwrap_or_default();
-        Some(Err(format!("was not ready {limit} after the heal{response}")))
+        let detail = detail.unwrap_or_default();
+        Some(Err(format!("was not ready {limit} after the heal{detail}")))
     }
 
     /// Records the nodes that fail their probe, although they serve clients, perhaps by forwarding.

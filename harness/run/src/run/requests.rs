@@ -32,7 +32,9 @@ impl TestBed {
     ) {
         let suite = self.suite.clone();
         let note_request: RequestHook = Box::new(move |execution, is_late| {
-            suite.iter().for_each(|suite| suite.note_request(execution, is_late));
+            if let Some(suite) = &suite {
+                suite.note_request(execution, is_late);
+            }
         });
         let handler = Handler {
             workload: workload.clone(),
@@ -61,7 +63,7 @@ impl TestBed {
         }
     }
 
-    /// Opens the published ports, unless they are open, and says where they are.
+    /// Opens the published ports, unless they are open, and prints their addresses.
     pub(super) fn publish(&self) -> anyhow::Result<()> {
         let Some(server) = &self.server else { return Ok(()) };
         let Handler { ports, workload, links, hosts, .. } = &*server.handler;
@@ -70,7 +72,10 @@ impl TestBed {
 
     /// Lets `faultline down` cancel this token.
     pub(super) fn accept_down(&self, down: &CancellationToken) {
-        self.server.iter().for_each(|server| _ = server.handler.down.set(down.clone()));
+        if let Some(server) = &self.server {
+            // If a token is set already, it stays.
+            let _ = server.handler.down.set(down.clone());
+        }
     }
 
     /// Returns the test of a workload: its command, or the wait for `faultline down`.

@@ -58,12 +58,15 @@ pub(super) fn masked(error: anyhow::Error) -> anyhow::Error {
     }
 }
 
-/// Follows no link and enters no mount, because those lead to files that are not the run's.
+/// Masks secrets in all files under a path. It follows no link and enters no mount, because those
+/// lead to files that are not the run's.
 fn scrub_tree(path: &Path, device: u64) {
     let Ok(entry) = path.symlink_metadata() else { return };
     if entry.is_dir() && entry.dev() == device {
         let children: Vec<_> = path.read_dir().into_iter().flatten().flatten().collect();
-        children.iter().for_each(|child| scrub_tree(&child.path(), device));
+        for child in &children {
+            scrub_tree(&child.path(), device);
+        }
     } else if entry.is_file()
         && let Err(error) = scrub_file(path, entry.len())
     {
@@ -79,7 +82,7 @@ fn scrub_file(path: &Path, length: u64) -> io::Result<()> {
         return Err(io::Error::other(format!("files above {FILE_MIB_MAX} MiB are not searched")));
     }
     let Cow::Owned(masked) = secrets::masked_bytes(&fs::read(path)?) else { return Ok(()) };
-    // It may be a hard link to a file of the user.
+    // Replace the file instead of overwriting it, because it may be a hard link to a user's file.
     fs::remove_file(path)?;
     fs::write(path, masked)
 }

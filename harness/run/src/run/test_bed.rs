@@ -265,10 +265,12 @@ impl Surroundings {
             links.ignore_faults();
         }
         let links: Arc<dyn Links> = links.into();
+
         // What clients start must see the machine as the user does.
         let is_isolated = options.sabotage != Some(Sabotage::NoPidNamespace)
             && !workload.system.is_existing_cluster();
         let spawner = spawner(directory, &*links, is_isolated)?;
+
         let programs = &options.programs;
         let plant = options.plant.as_deref();
         let is_prepared = names.iter().all(|name| directory.data(name).exists());
@@ -369,14 +371,14 @@ fn readable_switch(
         None
     };
     let mut switch = Switch::with_proxies(&names, relayed, seed)?.reporting_to(recorder);
-    let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
+    let changes_members = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
     let voters = workload.system.layout().voters();
     let may_be_requested = workload.prepares_for("members") || workload.prepares_for("replace");
     let reading = Reading {
         protocol,
         nodes: voters.into_iter().map(|name| (switch.address(&name), name)).collect(),
-        has_fixed_members: !faults.any(changes) && !may_be_requested,
+        has_fixed_members: !faults.any(changes_members) && !may_be_requested,
         directory: directory.file("wire"),
         recorder: recorder.clone(),
     };
@@ -389,6 +391,7 @@ fn disks(workload: &Workload, schedule: &Schedule, recorder: &Arc<Recorder>) -> 
     let names = workload.system.node_names();
     let entries = directory_entries(workload);
     let writeback = workload.system.writeback;
+    // The schedule says which nodes lose power. But any node may, if commands can request that.
     if workload.follows_writes() {
         LossyDisks::new(names.into_iter().collect(), entries, writeback)
             .record_writes(recorder.clone())
@@ -445,7 +448,7 @@ struct Sample {
 fn snapshot(
     recorder: &Recorder,
     observer: &Observer,
-    planned: Duration,
+    planned_end: Duration,
     faults: Vec<String>,
     last: &mut Sample,
 ) -> Snapshot {
@@ -456,12 +459,12 @@ fn snapshot(
     let fail = sum(|c| c.fail);
     let info = sum(|c| c.info);
     let operations = ok + fail + info;
-    let since = elapsed.saturating_sub(last.time).as_secs_f64();
-    let rate = if since > 0.0 { (operations - last.operations) as f64 / since } else { 0.0 };
+    let seconds = elapsed.saturating_sub(last.time).as_secs_f64();
+    let rate = if seconds > 0.0 { (operations - last.operations) as f64 / seconds } else { 0.0 };
     *last = Sample { time: elapsed, operations };
 
     // Healing and the final reads take as long as they need.
-    let total = Duration::from_secs_f64(planned.max(elapsed).as_secs_f64().ceil());
+    let total = Duration::from_secs_f64(planned_end.max(elapsed).as_secs_f64().ceil());
     let describe = |newest: Leader| match observer.shard_leaders() {
         Some(all) => format!("leaders {}", all.join(", ")),
         None => newest.to_string(),

@@ -35,12 +35,15 @@ use super::disk::HostDisk;
 use super::host::HostStart;
 use super::world::SharedWorld;
 
-/// How often the simulation is looked at. All its times are multiples of this.
+/// The step by which the simulated time advances. All its times are multiples of this.
 const STEP: Duration = Duration::from_millis(1);
 /// The longest time that the start of a node takes, in steps. Nodes differ, so that their ticks do.
 const START_STEPS_MAX: u64 = 10;
-/// Nodes do not use the addresses of others, but name them.
+/// A placeholder. The options of a node need addresses, but simulated nodes never use them.
 const NO_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
+
+/// The size of the buffer in front of a trace file.
+const TRACE_BUFFER_BYTES: usize = 1 << 16;
 
 /// What a simulation needs to know of its run.
 #[derive(Clone, Copy)]
@@ -135,16 +138,18 @@ impl Simulation {
         let seed = node_seed(self.seed, node, incarnation);
         let mut random: Random = stream(seed, "start");
         tokio::time::sleep(STEP * random.below(START_STEPS_MAX) as u32).await;
+
         let mut options = Options { incarnation, seed, ..self.options.clone() };
         options.id = node.parse().expect("nodes are named by us");
         options.peers.remove(&options.id);
         if incarnation != 1 {
             options.first_election_at = None;
         }
+
         let path = self.directory.trace(node, incarnation);
         let trace = File::create(&path);
         let trace = trace.with_context(|| format!("cannot write {}", path.display()))?;
-        let trace = Box::new(BufWriter::with_capacity(1 << 16, trace));
+        let trace = Box::new(BufWriter::with_capacity(TRACE_BUFFER_BYTES, trace));
         let number = self.number(node);
         let world = self.world.clone();
         let log = self.directory.log(node, incarnation);
@@ -158,7 +163,7 @@ impl Simulation {
         self.disk(node).wipe();
     }
 
-    /// Takes from the disk of a node that is down what was not synced.
+    /// Discards the unsynced writes on the disk of a node that is down.
     pub(crate) fn lose_power(
         &self,
         node: &str,
@@ -203,7 +208,7 @@ impl Simulation {
     }
 }
 
-/// Returns the options that all nodes share.
+/// Returns the options that all nodes share. `start` sets the id, the incarnation and the seed.
 fn options(setup: &SimulationSetup<'_>) -> anyhow::Result<Options> {
     let system = &setup.workload.system;
     let ids = |names: Vec<String>| -> Vec<NodeId> {
@@ -283,7 +288,7 @@ pub struct SimulatedProcess {
     world: Arc<SharedWorld>,
     number: usize,
     pub pid: u32,
-    /// What becomes of it.
+    /// Receives its exit status when it ends.
     pub status: watch::Receiver<Option<ProcessEnd>>,
 }
 

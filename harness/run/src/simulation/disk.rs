@@ -25,7 +25,7 @@ pub(super) struct HostDisk(Arc<Mutex<State>>);
 #[derive(Debug)]
 struct State {
     files: MemoryDisk,
-    /// The current paths of files that were opened.
+    /// The current paths of files that were opened, by their numbers.
     paths: BTreeMap<u64, PathBuf>,
     /// The faults that may disturb it.
     calls: Option<Arc<FileCalls>>,
@@ -128,7 +128,7 @@ impl State {
         }
     }
 
-    /// Does the same for an operation on an open file.
+    /// Like [`Self::disturb`], for an open file with this number.
     fn disturb_open(&mut self, operation: FileOperation, number: u64) -> io::Result<bool> {
         if self.calls.is_none() {
             return Ok(false); // As in most runs, and this is called often.
@@ -229,10 +229,11 @@ impl DataFile for OpenFile {
         while !bytes.is_empty() {
             let is_short =
                 state.disturb_open(FileOperation::Write, self.number)? && bytes.len() > 1;
-            let (now, later) = bytes.split_at(if is_short { bytes.len() / 2 } else { bytes.len() });
-            state.files.write(self.number, offset, now)?;
-            bytes = later;
-            offset += now.len() as u64;
+            let length = if is_short { bytes.len() / 2 } else { bytes.len() };
+            let (written, rest) = bytes.split_at(length);
+            state.files.write(self.number, offset, written)?;
+            bytes = rest;
+            offset += written.len() as u64;
         }
         Ok(())
     }

@@ -63,11 +63,11 @@ pub(super) struct HostProcess {
     /// Where it says why it ended.
     log: PathBuf,
     /// When the next tick is due.
-    tick: Duration,
+    next_tick: Duration,
     pub(super) is_stopped: bool,
     /// When it ends at the latest, once it was asked to.
-    ends: Option<Duration>,
-    /// What has become of it.
+    shutdown_deadline: Option<Duration>,
+    /// Publishes its exit status when it ends.
     status: watch::Sender<Option<ProcessEnd>>,
 }
 
@@ -82,8 +82,8 @@ impl Host {
         Self { disk: HostDisk::new(rule), clock: HostClock::default(), process: None }
     }
 
-    /// Starts a node from its disk. Returns what becomes of the process, which may have ended
-    /// already.
+    /// Starts a node from its disk. Returns the receiver of its exit status. The process may have
+    /// ended already.
     pub(super) fn start(
         &mut self,
         pid: u32,
@@ -107,14 +107,14 @@ impl Host {
                     inputs: Vec::new(),
                     held: None,
                     log,
-                    tick: now,
+                    next_tick: now,
                     is_stopped: false,
-                    ends: None,
+                    shutdown_deadline: None,
                     status,
                 });
             }
             Ok(Err(error)) => {
-                say(&log, &error.to_string());
+                log_exit_reason(&log, &error.to_string());
                 status.send_replace(Some(ProcessEnd::COULD_NOT_GO_ON));
             }
             Err(_) => drop(status.send_replace(Some(PANICKED))),
@@ -143,11 +143,15 @@ impl Host {
             return sent;
         }
         self.clock.set(now);
-        // A node that breaks an assertion ends, and not the simulation.
+
+        // A failed assertion ends only the node, and not the simulation.
         let worked = catch_unwind(AssertUnwindSafe(|| process.work(now)));
-        let is_over = process.ends.is_some_and(|at| now >= at || !process.node.is_transferring());
+        let is_over = process
+            .shutdown_deadline
+            .is_some_and(|at| now >= at || !process.node.is_transferring());
         match worked {
             Ok(Ok(sent)) if !is_over => {
+                // If the work began a slow disk operation, its output must wait for that.
                 if !self.disk.is_busy(now) {
                     return sent;
                 }
@@ -164,7 +168,7 @@ impl Host {
                 sent
             }
             Ok(Err(error)) => {
-                say(&process.log, &error.to_string());
+                log_exit_reason(&process.log, &error.to_string());
                 self.end(ProcessEnd::COULD_NOT_GO_ON)
             }
             Err(_) => self.end(PANICKED),
@@ -178,10 +182,11 @@ impl Host {
             Signal::KILL => drop(self.end(ProcessEnd::KILLED)),
             Signal::STOP => process.is_stopped = true,
             Signal::CONT => process.is_stopped = false,
-            _ if process.ends.is_none() => {
+            // Any other signal begins an orderly shutdown, once.
+            _ if process.shutdown_deadline.is_none() => {
                 process.node.begin_shut_down();
-                process.ends = Some(now + TRANSFER_MAX);
-                process.tick = now;
+                process.shutdown_deadline = Some(now + TRANSFER_MAX);
+                process.next_tick = now;
             }
             _ => {}
         }
@@ -198,7 +203,7 @@ impl Host {
 
 impl HostProcess {
     fn is_due(&self, now: Duration) -> bool {
-        let has_work = self.tick <= now || !self.inputs.is_empty() || self.held.is_some();
+        let has_work = self.next_tick <= now || !self.inputs.is_empty() || self.held.is_some();
         has_work && !self.is_stopped
     }
 
@@ -210,13 +215,13 @@ impl HostProcess {
             }
         }
         let sent = self.node.carry_out()?;
-        self.tick = now + self.node.until_tick();
+        self.next_tick = now + self.node.until_tick();
         Ok(sent)
     }
 }
 
 /// Writes to the log of a process why it ends.
-fn say(log: &Path, why: &str) {
+fn log_exit_reason(log: &Path, why: &str) {
     // Without it, only the explanation is missing.
     let _ = output_file::write_text(log, &format!("{why}\n"));
 }

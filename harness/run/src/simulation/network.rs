@@ -40,18 +40,18 @@ impl Frame {
     /// The size that rates and queues count, roughly.
     fn bytes(&self) -> usize {
         let Self::Message(message) = self else { return FRAME_BYTES };
-        FRAME_BYTES
-            + match &message.body {
-                Body::AppendEntries { entries, .. } => {
-                    let bytes = entries.iter().map(|entry| match &entry.payload {
-                        Payload::Command(command) => command.len(),
-                        _ => 0,
-                    });
-                    bytes.sum()
-                }
-                Body::InstallSnapshot { chunk, .. } => chunk.len(),
-                _ => 0,
+        let payload_bytes = match &message.body {
+            Body::AppendEntries { entries, .. } => {
+                let bytes = entries.iter().map(|entry| match &entry.payload {
+                    Payload::Command(command) => command.len(),
+                    _ => 0,
+                });
+                bytes.sum()
             }
+            Body::InstallSnapshot { chunk, .. } => chunk.len(),
+            _ => 0,
+        };
+        FRAME_BYTES + payload_bytes
     }
 }
 
@@ -63,20 +63,25 @@ pub(super) struct Arrival {
     pub(super) frame: Frame,
 }
 
+/// The numbers of the sender and the receiver.
+type Ends = (usize, usize);
+
+/// A scheduled event of a frame.
 #[derive(Debug)]
 enum Flight {
     Arrives(Frame),
     /// It was lost so many times, and is sent again.
-    SetsOut(Frame, u32),
+    Resend(Frame, u32),
 }
 
 /// The directed links between all ends, and what travels on them.
 #[derive(Debug)]
 pub(super) struct SimulatedNetwork {
     mesh: Mesh<Frame>,
-    /// By due time and number, with the numbers of both ends.
-    flights: BTreeMap<(Duration, u64), ((usize, usize), Flight)>,
-    sent: u64,
+    /// The scheduled events, by due time and sequence number.
+    flights: BTreeMap<(Duration, u64), (Ends, Flight)>,
+    /// The last sequence number. It orders events with the same due time.
+    sequence: u64,
     random: Random,
 }
 
@@ -84,18 +89,18 @@ impl SimulatedNetwork {
     pub(super) fn new(ends: Vec<String>, seed: u64) -> Self {
         let mesh = Mesh::new(ends, seed);
         let random = stream(seed, "latency");
-        Self { mesh, flights: BTreeMap::new(), sent: 0, random }
+        Self { mesh, flights: BTreeMap::new(), sequence: 0, random }
     }
 
     pub(super) fn send(&mut self, from: usize, to: usize, frame: Frame, now: Duration) {
-        self.set_out((from, to), frame, 0, now);
+        self.transmit((from, to), frame, 0, now);
     }
 
     /// Returns the frames that have arrived by now, in order.
     pub(super) fn arrivals(&mut self, now: Duration) -> Vec<Arrival> {
         for (ends, how, frame) in self.mesh.release(now) {
             if !how.is_damaged {
-                self.fly(ends, Flight::Arrives(frame), now);
+                self.schedule(ends, Flight::Arrives(frame), now);
             }
         }
         let mut arrivals = Vec::new();
@@ -106,7 +111,7 @@ impl SimulatedNetwork {
             let (from, to) = ends;
             match flight {
                 Flight::Arrives(frame) => arrivals.push(Arrival { from, to, frame }),
-                Flight::SetsOut(frame, lost) => self.set_out(ends, frame, lost, now),
+                Flight::Resend(frame, losses) => self.transmit(ends, frame, losses, now),
             }
         }
         arrivals
@@ -120,40 +125,43 @@ impl SimulatedNetwork {
     /// Sends a sign of life over every link.
     pub(super) fn probe(&mut self, now: Duration) {
         for ends in self.mesh.pairs() {
-            self.set_out(ends, Frame::Probe, 0, now);
+            self.transmit(ends, Frame::Probe, 0, now);
         }
     }
 
     /// Puts a frame on a link, after it was lost so many times.
-    fn set_out(&mut self, ends: (usize, usize), frame: Frame, lost: u32, now: Duration) {
+    fn transmit(&mut self, ends: Ends, frame: Frame, losses: u32, now: Duration) {
         let bytes = frame.bytes();
         let item = Item { bytes, data: bytes, ecn: 0, class: PACKET, single: false, ports: None };
         match self.mesh.offer(ends, item, now, &frame) {
             // The receiver drops what a checksum shows to be damaged.
-            Ok(how) if how.is_damaged => self.send_again(ends, frame, lost, now),
+            Ok(how) if how.is_damaged => self.send_again(ends, frame, losses, now),
             Ok(how) => {
                 for _ in 1..how.times {
-                    self.fly(ends, Flight::Arrives(frame.clone()), now);
+                    self.schedule(ends, Flight::Arrives(frame.clone()), now);
                 }
-                self.fly(ends, Flight::Arrives(frame), now);
+                self.schedule(ends, Flight::Arrives(frame), now);
             }
-            Err(Gone::Lost) => self.send_again(ends, frame, lost, now),
+            Err(Gone::Lost) => self.send_again(ends, frame, losses, now),
+            // The mesh keeps these frames, and releases them in `arrivals`.
             Err(Gone::Late | Gone::Held) => {}
         }
     }
 
-    fn send_again(&mut self, ends: (usize, usize), frame: Frame, lost: u32, now: Duration) {
-        if lost < RESENDS_MAX {
-            let due = now + RESEND_PAUSE * 2_u32.pow(lost);
-            self.sent += 1;
-            self.flights.insert((due, self.sent), (ends, Flight::SetsOut(frame, lost + 1)));
+    /// Schedules a lost frame for resending with exponential backoff, or gives it up.
+    fn send_again(&mut self, ends: Ends, frame: Frame, losses: u32, now: Duration) {
+        if losses < RESENDS_MAX {
+            let due = now + RESEND_PAUSE * 2_u32.pow(losses);
+            self.sequence += 1;
+            self.flights.insert((due, self.sequence), (ends, Flight::Resend(frame, losses + 1)));
         }
     }
 
-    fn fly(&mut self, ends: (usize, usize), flight: Flight, now: Duration) {
+    /// Schedules an event after the latency of a link, which is random.
+    fn schedule(&mut self, ends: Ends, flight: Flight, now: Duration) {
         let slow = self.random.chance(SLOW_SHARE);
-        self.sent += 1;
+        self.sequence += 1;
         let due = now + if slow { 2 * LATENCY } else { LATENCY };
-        self.flights.insert((due, self.sent), (ends, flight));
+        self.flights.insert((due, self.sequence), (ends, flight));
     }
 }

@@ -19,8 +19,8 @@ use tokio::sync::{oneshot, watch};
 use super::host::{Host, HostInput, HostStart};
 use super::network::{Arrival, Frame, SimulatedNetwork};
 
-/// What a client hears of a call: which process responded, and its response. Without one, the
-/// process has opened a connection, or does not know the one that was used.
+/// The result of a client's call: the pid of the responding process, and its response. The response
+/// is None if the process has opened a connection, or does not know the one that was used.
 pub(super) type Heard = (u32, Option<Box<Response>>);
 
 /// A simulation, shared by all that act on it.
@@ -140,6 +140,8 @@ impl World {
             Frame::Request { call, pid, request } => {
                 let Some(process) = &self.hosts[to].process else { return };
                 let current = process.pid;
+                // A connection belongs to one process. For any other, the node only reports its
+                // pid, which opens a new connection.
                 if pid == Some(current) {
                     self.hosts[to].deliver(HostInput::Request(call, *request));
                 } else if !process.is_stopped {
@@ -156,6 +158,8 @@ impl World {
         }
     }
 
+    /// Puts the messages and responses of a node on the network. Node ids begin at 1, and the
+    /// numbers of hosts at 0.
     fn send(&mut self, from: usize, sent: Sent) {
         for (to, message) in sent.messages {
             let to = to.0 as usize - 1;
@@ -208,7 +212,7 @@ impl Links for SharedWorld {
         world.network.probe(now);
     }
 
-    /// There is nothing but data.
+    /// Counts all affected packets, because the simulation has no keep-alives.
     fn data_packets(&self, tally: &Tally) -> Option<u64> {
         let Counters { dropped, held, delayed, duplicated, corrupted, .. } = tally.counters;
         Some(dropped + held + delayed + duplicated + corrupted)

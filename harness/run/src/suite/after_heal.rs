@@ -30,17 +30,20 @@ impl SuiteRunner {
         let serving = self.serving.get_or_init(|| Serving { nodes, since: self.now(), has_leader });
         self.recorder.record(Line::nemesis(Serving::F, json!(serving)));
         lock(&self.untried).extend(self.pairs(serving));
+
         let deadline = self.recorder.slow.deadline(limit);
         let began = Instant::now();
         let mut was_complete = false;
         while self.awaits_drivers() {
             let has_tried_all = self.has_tried_all(serving);
             let is_complete = has_tried_all && self.has_evidence();
-            // Twice, because a response counts when it has stopped growing.
-            if std::mem::replace(&mut was_complete, is_complete) && is_complete {
+            // It must hold twice in a row, because a response counts when it has stopped growing.
+            if was_complete && is_complete {
                 // A rare request that failed later would have no time to succeed.
                 return lock(&self.responses).close();
             }
+            was_complete = is_complete;
+
             let had_their_time = deadline.has_passed() && has_tried_all;
             let is_overdue = began.elapsed() >= limit.max(2 * self.timeout);
             if had_their_time || is_overdue || self.drivers.kill.is_cancelled() {
@@ -53,7 +56,10 @@ impl SuiteRunner {
     /// Takes one of these commands that the client can be the first to run on a node since the
     /// heal. Random choices could take long to cover all nodes.
     pub(super) fn take_untried(&self, commands: &[Command], client: usize) -> Option<Command> {
-        let mut untried = Some(lock(&self.untried)).filter(|pairs| !pairs.is_empty())?;
+        let mut untried = lock(&self.untried);
+        if untried.is_empty() {
+            return None;
+        }
         commands.iter().find_map(|command| {
             let mut pairs = self.pairs_of(command, client).into_iter();
             let (_, target) = pairs.find(|pair| untried.remove(pair))?;
@@ -73,6 +79,7 @@ impl SuiteRunner {
         Some(ask(&Work { outline: &self.outline, executions, first_fault, healed, serving }))
     }
 
+    /// Whether the check still misses a success after the heal. True before the heal.
     pub(super) fn lacks_work(&self) -> bool {
         self.work(|work| work.missing().is_some()).unwrap_or(true)
     }
@@ -94,7 +101,9 @@ impl SuiteRunner {
             "changed": responses.changed_setup(),
         });
         self.recorder.record(Line::nemesis(RESPONSES, value));
-        responses.veto().into_iter().for_each(|why| self.prevent_pass(&why));
+        if let Some(why) = responses.veto() {
+            self.prevent_pass(&why);
+        }
     }
 
     /// Samples twice, because a response counts when it has stopped growing.
@@ -111,6 +120,7 @@ impl SuiteRunner {
         !self.lacks_work() && !lock(&self.responses).are_incomplete()
     }
 
+    /// Whether each command has begun and ended on each of its nodes since they were ready.
     fn has_tried_all(&self, serving: &Serving) -> bool {
         self.pairs(serving).iter().all(|(command, target)| {
             let is_attempt = |it: &Execution| {

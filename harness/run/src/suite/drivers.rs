@@ -17,15 +17,17 @@ use super::{SuiteRunner, lock};
 /// Commands that several clients take turns with.
 struct Pool {
     deck: Mutex<Deck>,
-    /// A serial driver holds it alone.
+    /// Serial drivers lock it for writing, so that they run alone. All others lock it for reading.
     turn: RwLock<()>,
 }
 
 /// Deals every command once, in random order, before any is repeated.
 struct Deck {
     all: Vec<Command>,
+    /// The commands that were not yet dealt in this round.
     left: Vec<Command>,
     random: Random,
+    /// Limits the rate at which commands start.
     pace: Interval,
 }
 
@@ -36,6 +38,7 @@ impl SuiteRunner {
         let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
         let _idle = AbortOnDropHandle::new(tokio::spawn(self.clone().record_idle_times()));
         let mut clients = JoinSet::new();
+        // Drivers share one pool, and the `anytime_` commands have another.
         for prefixes in [&[Prefix::Parallel, Prefix::Serial][..], &[Prefix::Anytime]] {
             let Some(pool) = self.pool(prefixes, seed) else { continue };
             for client in self.clients_of(prefixes[0]) {
@@ -56,6 +59,7 @@ impl SuiteRunner {
         }
     }
 
+    /// Creates the pool of the commands with these prefixes. None if there are no such commands.
     fn pool(&self, prefixes: &[Prefix], seed: u64) -> Option<Arc<Pool>> {
         let all: Vec<_> = self.suite.with(prefixes).into_iter().cloned().collect();
         let random = stream(seed, all.first()?.prefix.f());
@@ -65,6 +69,7 @@ impl SuiteRunner {
         Some(Arc::new(Pool { deck, turn: RwLock::new(()) }))
     }
 
+    /// Runs one client, which executes commands from the pool until `stop`.
     async fn repeat(self: Arc<Self>, pool: Arc<Pool>, client: usize, stop: CancellationToken) {
         let next = async || {
             let mut deck = pool.deck.lock().await;
@@ -72,6 +77,7 @@ impl SuiteRunner {
             self.take_untried(&deck.all, client).unwrap_or_else(|| deck.deal())
         };
         while let Some(command) = stop.run_until_cancelled(next()).await {
+            // The two guards differ in type, so a pair holds whichever was taken.
             let _turn = match command.prefix {
                 Prefix::Serial => (None, Some(pool.turn.write().await)),
                 _ => (Some(pool.turn.read().await), None),

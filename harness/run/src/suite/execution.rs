@@ -18,7 +18,8 @@ use crate::cluster::Host;
 
 /// The most commands that have ended and still have background processes.
 const LINGERING_MAX: usize = 32;
-const WITH_NODE: &str = "killed with its node";
+/// The status of a command that ended because its node did.
+const KILLED_WITH_NODE: &str = "killed with its node";
 
 /// A command that is to be executed.
 pub(super) struct Job {
@@ -54,12 +55,14 @@ impl Job {
         execution.target = self.node.clone().or_else(pinned);
         // A node may be ready when the execution ends, and not have been when it began.
         self.runner.extend_grace_period();
-        (execution.end, execution.status) = match self.host.family.join(|| self.start(&execution)) {
+
+        let started = self.host.family.join(|| self.start(&execution));
+        (execution.end, execution.status) = match started {
             Some(Ok((processes, file))) => return self.follow(processes, file, done),
             Some(Err(error)) if self.host.family.ending().is_none() => {
                 (End::Disturbed, format!("not started: {error:#}"))
             }
-            _ => (End::Killed, WITH_NODE.into()),
+            _ => (End::Killed, KILLED_WITH_NODE.into()),
         };
         self.complete(execution, &[], done);
     }
@@ -154,13 +157,14 @@ impl Job {
 
     /// Waits for a singleton, whose output counts as work only after the last fault.
     fn follow_faults(&self, processes: &mut Processes) {
-        let mut seen = None;
+        let mut marked_fault = None;
         let mut is_running = true;
         while is_running && !self.group.kill.is_cancelled() {
+            // `is_running` waits briefly, so this loop does not spin.
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();
-            if seen != last {
-                seen = last;
+            if marked_fault != last {
+                marked_fault = last;
                 processes.output.mark();
             }
         }
@@ -171,7 +175,7 @@ impl Job {
     fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
         let runner = &self.runner;
         if self.host.family.ending().is_some() {
-            return (End::Killed, WITH_NODE.into());
+            return (End::Killed, KILLED_WITH_NODE.into());
         }
         let Some(status) = status else {
             if self.group.kill.is_cancelled() {

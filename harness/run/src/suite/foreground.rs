@@ -31,7 +31,7 @@ impl SuiteRunner {
             let command = self.suite.with(&[Prefix::Test])[0];
             let mut execution = self.journal().begin(0, command, None);
             let mut output = Output::default();
-            let status = self.attend(command, &execution, limit, owns_output, &mut output);
+            let status = self.run_session(command, &execution, limit, owns_output, &mut output);
             execution.output = ESCAPES.replace_all(&output.text(), "").into();
             execution.has_ok_output = self.rules.shows_work(&execution.output);
             (execution.end, execution.status) = match status {
@@ -52,8 +52,9 @@ impl SuiteRunner {
         spawn_blocking(run).await.expect("recording a test does not panic");
     }
 
-    /// Starts the test, and relays its input and output until it ends. None if it was ended.
-    fn attend(
+    /// Starts the test, and relays its input and output until it ends. None if it timed out or
+    /// was interrupted.
+    fn run_session(
         &self,
         command: &Command,
         execution: &Execution,
@@ -70,29 +71,34 @@ impl SuiteRunner {
         let (mut streams, theirs) = Streams::open(owns_output)?;
         let mut session =
             Session::start(&self.suite.spawner, placement, program.session_command(), theirs)?;
-        let mut wait = |session: &mut Session, is_up: &dyn Fn() -> bool| loop {
+
+        let mut relay_until = |session: &mut Session, must_stop: &dyn Fn() -> bool| loop {
             // Output is read last, so it is complete after an exit.
             let status = session.status();
             streams.relay(|stream, bytes| {
                 output.push(bytes);
                 let stream = if owns_output { stream } else { Stream::Errors };
-                if stream
+                let is_reader_gone = stream
                     .write(&masked_bytes(bytes))
-                    .is_err_and(|it| it.kind() == ErrorKind::BrokenPipe)
-                {
+                    .is_err_and(|it| it.kind() == ErrorKind::BrokenPipe);
+                if is_reader_gone {
                     self.interrupt.cancel();
                 }
             });
-            if status.is_some() || is_up() {
+            if status.is_some() || must_stop() {
                 break status;
             }
         };
         let deadline = Instant::now() + limit;
-        let status =
-            wait(&mut session, &|| self.interrupt.is_cancelled() || Instant::now() > deadline);
+        let status = relay_until(&mut session, &|| {
+            self.interrupt.is_cancelled() || Instant::now() > deadline
+        });
+
+        // Let whatever still runs clean up, and relay its last output.
         session.signal(Signal::TERM);
         let deadline = Instant::now() + GRACE;
-        wait(&mut session, &|| Instant::now() > deadline);
+        relay_until(&mut session, &|| Instant::now() > deadline);
+
         // On a terminal only the test gets the signal, and many then exit as if they had failed.
         if streams.is_interrupted() && status.is_some_and(|status| !status.success()) {
             self.interrupt.cancel();

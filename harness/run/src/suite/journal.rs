@@ -15,8 +15,8 @@ use super::outcome::error_line;
 use super::requesters::Requesters;
 
 /// The most bytes of output in the history, for a success and for any other end.
-const OF_SUCCESS_MAX: usize = 500;
-const OF_OTHERS_MAX: usize = 2_000;
+const SUCCESS_OUTPUT_MAX: usize = 500;
+const OTHER_OUTPUT_MAX: usize = 2_000;
 /// The most characters of the line that names an error.
 const ERROR_MAX: usize = 200;
 /// From this size on, the log takes only failures. At twice that, it ends.
@@ -24,7 +24,7 @@ const LOG_MAX: usize = 32 << 20;
 
 /// The record of all executions of test commands in a run.
 pub(super) struct Journal {
-    /// Those that have ended, without their output.
+    /// The executions that have ended, without their output.
     pub(super) executions: Vec<Execution>,
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
@@ -79,7 +79,7 @@ impl Journal {
     /// Records a completion. `printed` has the time of each line of its output.
     pub(super) fn end(&mut self, client: usize, mut execution: Execution, printed: &[u64]) {
         self.requesters.end(&execution);
-        // Before it is shortened, because half of a secret is not recognised.
+        // Mask the output before it is shortened, because half of a secret is not recognised.
         execution.output = secrets::masked(&execution.output).into_owned();
         if execution.end != End::Ok {
             execution.error = error_line(&execution.output).chars().take(ERROR_MAX).collect();
@@ -92,13 +92,13 @@ impl Journal {
         let (outcome, kept) = match execution.end {
             End::Ok if self.lacks_ok_output(&execution) => {
                 execution.status += ", but no match for `ok_output`";
-                (EventType::Info, OF_SUCCESS_MAX)
+                (EventType::Info, SUCCESS_OUTPUT_MAX)
             }
-            End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
+            End::Ok => (EventType::Ok, SUCCESS_OUTPUT_MAX),
             // A load generator may never exit.
-            End::TimedOut if execution.has_ok_output => (EventType::Ok, OF_SUCCESS_MAX),
-            End::Failed => (EventType::Fail, OF_OTHERS_MAX),
-            _ => (EventType::Info, OF_OTHERS_MAX),
+            End::TimedOut if execution.has_ok_output => (EventType::Ok, SUCCESS_OUTPUT_MAX),
+            End::Failed => (EventType::Fail, OTHER_OUTPUT_MAX),
+            _ => (EventType::Info, OTHER_OUTPUT_MAX),
         };
         execution.ended = self.record(client, &execution, outcome);
         self.log(&execution, printed);
@@ -133,6 +133,7 @@ impl Journal {
             cause: has_error.then_some(cause),
             ..Line::nemesis(&execution.f, execution.id.into())
         });
+        // An *info* operation may still take effect, so the client goes on as a new process.
         if event_type == EventType::Info {
             *process += self.clients;
         }
@@ -161,6 +162,8 @@ impl Journal {
         if self.logged >= limit {
             text += "=== the log is full, and omits executions from here on\n";
         }
+
+        // The header gets the time of the end, and each line of output the time it was printed.
         let end = self.recorder.epoch() + execution.ended;
         let mut times = std::iter::repeat_n(&end, command.split('\n').count()).chain(printed);
         for line in text.split_inclusive('\n') {

@@ -77,7 +77,7 @@ pub(crate) struct SuiteRunner {
     heal_began: OnceLock<u64>,
     /// Set when the nodes are ready after the heal.
     serving: OnceLock<Serving>,
-    /// What no client has begun since then.
+    /// The pairs of command and node that no client has begun since then.
     untried: Mutex<BTreeSet<Pair>>,
     grace_period: Mutex<GracePeriod>,
     responses: Mutex<Responses>,
@@ -106,14 +106,18 @@ impl Group {
 pub(crate) fn time_limit(workload: &Workload) -> Duration {
     workload.workload.suite().map_or(Duration::ZERO, |suite| {
         // A final command runs again as a control.
-        let once = 3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
+        let one_off_commands =
+            3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
         let controls = 4 * (workload.duration + workload.clients.timeout);
-        suite.await_setup.unwrap_or_default() + once + controls + 6 * workload.clients.timeout
+        suite.await_setup.unwrap_or_default()
+            + one_off_commands
+            + controls
+            + 6 * workload.clients.timeout
     })
 }
 
 impl SuiteRunner {
-    /// `stop` kills all commands.
+    /// Creates the runner and its log. Cancelling `stop` kills all commands.
     pub(crate) fn new(
         suite: Arc<InstalledSuite>,
         workload: &Workload,
@@ -210,10 +214,11 @@ impl SuiteRunner {
     /// Waits for the drivers that still run, whose task ends with `ended`. They get time even
     /// before an `eventually_` command, because many check their work at their end.
     pub(crate) async fn stop_drivers<T>(&self, ended: impl Future<Output = T>) -> T {
-        let kills = self.suite.template.is_some()
+        let must_kill_early = self.suite.template.is_some()
             && self.final_commands().iter().any(|it| it.prefix == Prefix::Eventually);
         let mut ended = std::pin::pin!(ended);
-        let limit = if kills { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE };
+        let limit =
+            if must_kill_early { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE };
         let in_time = timeout(limit, &mut ended).await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
         self.record_responses();
@@ -261,7 +266,8 @@ impl SuiteRunner {
         self.awaits_drivers() && self.repeated().count() == all.count()
     }
 
-    /// A template gets only one, because each may destroy the data.
+    /// Selects the final commands. `finally_` commands run only if none was cut short. A template
+    /// gets only one, because each may destroy the data.
     fn final_commands(&self) -> Vec<&Command> {
         let journal = self.journal();
         let had_kills =
@@ -287,6 +293,7 @@ impl SuiteRunner {
         true
     }
 
+    /// Runs a command as soon as one of its nodes is up. Returns whether it succeeded.
     async fn run_once(self: &Arc<Self>, command: &Command, group: &Group) -> bool {
         let began = Instant::now();
         while !group.kill.is_cancelled() {
@@ -325,7 +332,7 @@ impl SuiteRunner {
         Some(Job { runner, command, client, node, host, group, had_disk_error: Arc::default() })
     }
 
-    /// A singleton driver runs for the whole duration.
+    /// Returns the time limit of a command. A singleton has none: it runs for the whole duration.
     fn timeout(&self, prefix: Prefix) -> Option<Duration> {
         if prefix == Prefix::Singleton {
             return None;
@@ -367,11 +374,9 @@ impl SuiteRunner {
             && self.avoided.borrow().is_empty();
         let has_healed = are_nodes_back && !self.recorder.has_active_fault();
         if let Some(last_fault) = self.recorder.last_fault() {
-            lock(&self.grace_period).note_disturbance(if has_healed {
-                last_fault
-            } else {
-                self.now()
-            });
+            let mut grace_period = lock(&self.grace_period);
+            let disturbed_until = if has_healed { last_fault } else { self.now() };
+            grace_period.note_disturbance(disturbed_until);
         }
     }
 

@@ -23,11 +23,15 @@ const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
 /// How long killed processes may take to end.
 const KILL_LIMIT: Duration = Duration::from_secs(5);
 
+/// A command and its background processes, which run under a keeper process.
 pub(super) struct Processes {
     kept: Kept,
+    /// Standard output and standard error, as long as they are open. They do not block.
     pipes: Vec<OwnedFd>,
     pub(super) output: Output,
+    /// The exit status of the command itself, once it has ended.
     status: Option<ExitStatus>,
+    /// Whether all processes have ended.
     are_gone: bool,
     /// Whether a process has crashed that had no parent left to notice it.
     pub(super) has_crashed_orphan: bool,
@@ -55,11 +59,11 @@ impl Processes {
         })
     }
 
-    /// Waits for the command itself. None if it was killed because its time `is_up`.
-    pub(super) fn wait(&mut self, is_up: impl Fn() -> bool) -> Option<ExitStatus> {
+    /// Waits for the command itself. Kills it and returns None once `must_stop` holds.
+    pub(super) fn wait(&mut self, must_stop: impl Fn() -> bool) -> Option<ExitStatus> {
         while self.status.is_none() {
             self.step();
-            if self.status.is_none() && is_up() {
+            if self.status.is_none() && must_stop() {
                 self.kill();
                 return None;
             }
@@ -73,10 +77,10 @@ impl Processes {
         self.status.is_none()
     }
 
-    /// Waits for its background processes. Returns whether any were killed because their time
-    /// `is_up`.
-    pub(super) fn finish(&mut self, is_up: impl Fn() -> bool) -> bool {
-        while !self.are_gone && !is_up() {
+    /// Waits for its background processes. Once `must_stop` holds, it kills them. Returns whether
+    /// any were left then.
+    pub(super) fn finish(&mut self, must_stop: impl Fn() -> bool) -> bool {
+        while !self.are_gone && !must_stop() {
             self.step();
         }
         let has_leftovers = !self.are_gone && self.kept.has_processes();
@@ -97,6 +101,7 @@ impl Processes {
         let all = [self.kept.as_fd()].into_iter().chain(self.pipes.iter().map(AsFd::as_fd));
         let mut polled: Vec<_> =
             all.map(|it| PollFd::from_borrowed_fd(it, PollFlags::IN)).collect();
+        // The first descriptor is that of the keeper, which reports exits.
         if poll(&mut polled, Some(&POLL)).is_ok() && !polled[0].revents().is_empty() {
             match self.kept.next_report(None) {
                 Report::Program(status) => self.status = Some(status),

@@ -1,5 +1,8 @@
-//! The veto for load generators that always exit with 0: after the heal, a kind of request must get
-//! the status again that it got just before the first fault, or succeed.
+//! Reads the responses that test commands get, because a load generator may always exit with 0.
+//!
+//! For example, `POST /orders` succeeded before the first fault, and gets only 503 after the heal.
+//! That is a *veto*, which keeps the run from passing. After the heal, each kind of request must
+//! succeed, or get the status that it got just before the first fault.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
@@ -24,7 +27,7 @@ const RECENT: usize = 10;
 /// The most kinds that a message names.
 const NAMED_MAX: usize = 2;
 
-/// None is a success.
+/// The status code of a response. None is a success.
 type Code = Option<String>;
 
 /// The part of a run in which responses are read.
@@ -41,8 +44,9 @@ pub(super) enum Phase {
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
-    /// Those that got a response before the first fault, and the number of those responses.
+    /// The kinds of request that got a response before the first fault.
     kinds: BTreeMap<String, Kind>,
+    /// The number of those responses.
     early_responses: usize,
     phase: Phase,
     /// The hashes of the requests that have succeeded before the first fault.
@@ -50,6 +54,7 @@ pub(super) struct Responses {
     hasher: RandomState,
     /// Whether any response on a connection could be read, by the port of its client.
     connections: BTreeMap<u16, bool>,
+    /// The prepared statements of each connection.
     prepared: BTreeMap<u16, Statements>,
 }
 
@@ -58,8 +63,9 @@ pub(super) struct Responses {
 struct Kind {
     /// Its last statuses before the first fault.
     recent: VecDeque<Code>,
+    /// How many responses it got before the first fault.
     early_responses: usize,
-    /// The number of the last of them among all responses.
+    /// The position of its last such response among those of all kinds.
     last_seen: usize,
     /// Whether the very same request has succeeded twice before the first fault, as a login does.
     is_repeatable: bool,
@@ -90,7 +96,7 @@ impl Kind {
         !self.is_repeatable && !matches!(code, Some(500..600))
     }
 
-    /// Says so if it has got only other statuses since the heal.
+    /// Describes the change of status, if it has got only other statuses since the heal.
     fn change(&self, name: &str) -> Option<String> {
         if self.is_back {
             return None;
@@ -124,6 +130,7 @@ impl Kind {
         let is_back = code.is_none() || code.as_deref() == self.usual();
         self.is_back |= is_back;
         if let Some(node_is_back) = server.and_then(|node| self.nodes.get_mut(&node)) {
+            // None < Some(false) < Some(true), so one good response outweighs any errors.
             *node_is_back = (*node_is_back).max(Some(is_back));
         }
         self.other_code = code;
@@ -164,8 +171,8 @@ impl Responses {
         changes(self.required_kinds())
     }
 
-    /// The same for one that was sent only at the start. That is no veto, because a request that
-    /// creates a table rightly succeeds only once.
+    /// Names a kind of request that was sent only at the start, and whose status has changed. That
+    /// is no veto, because a request that creates a table rightly succeeds only once.
     pub(super) fn changed_setup(&self) -> Option<String> {
         changes(self.kinds.iter().filter(|(_, kind)| self.may_be_setup(kind)))
     }

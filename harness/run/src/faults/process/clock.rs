@@ -44,18 +44,18 @@ impl Inject for ClockChange {
         let mut nodes = Vec::new();
         let mut actions = Vec::new();
         for name in &names {
-            let own = clock_change(self, name, seed);
-            let action = words(&own, &roles.describe(name));
+            let change = clock_change(self, name, seed);
+            let action = describe_change(&change, &roles.describe(name));
             let began = if is_reset {
                 cluster.reset_clocks(name).await
             } else {
-                cluster.change_clocks(name, own, recorder.clone()).await
+                cluster.change_clocks(name, change, recorder.clone()).await
             };
             match began {
                 Ok(began) => {
                     let mut line = NodeLine::new(name).pid(began.pid);
-                    line = note(line, "before_ns", &began.before);
-                    line = note(line, "during_ns", &began.during);
+                    line = add_offsets(line, "before_ns", &began.before);
+                    line = add_offsets(line, "during_ns", &began.during);
                     let name = name.clone();
                     let before = began.before;
                     let during = began.during;
@@ -88,7 +88,8 @@ impl Injected for ChangedClocks {
             let Node { name, before, during, mut line } = node;
             if self.is_reset {
                 report.effective &= differ(&before, &during);
-                report.words.push(format!("{name} reset: {}", course(&[&before, &during])));
+                let course = describe_offsets(&[&before, &during]);
+                report.words.push(format!("{name} reset: {course}"));
                 report.nodes.push(line);
                 continue;
             }
@@ -103,12 +104,12 @@ impl Injected for ChangedClocks {
                 Ok((end, after)) => {
                     let changed = differ(&before, &during) || differ(&before, &end);
                     report.effective &= changed && asked > 0;
-                    line = note(line, "end_ns", &end);
-                    line = note(line, "after_ns", &after);
-                    let course = course(&[&before, &during, &end, &after]);
+                    line = add_offsets(line, "end_ns", &end);
+                    line = add_offsets(line, "after_ns", &after);
+                    let course = describe_offsets(&[&before, &during, &end, &after]);
                     report.words.push(format!("{name} {asked_words}, {course}"));
                 }
-                // Its successor starts with the right time.
+                // The node's next process starts with the right time.
                 Err(error) => {
                     report.effective &= differ(&before, &during) && asked > 0;
                     report.words.push(format!("{name} {asked_words}, then: {error}"));
@@ -120,7 +121,7 @@ impl Injected for ChangedClocks {
     }
 }
 
-/// Whether a clock was off by another amount at two moments.
+/// Whether any clock's offset differs between two moments by more than the measurement error.
 fn differ(one: &Measurements, other: &Measurements) -> bool {
     one.iter().zip(other).any(|((_, one), (_, other))| {
         one.offset_ns.abs_diff(other.offset_ns) > (one.error_ns + other.error_ns).unsigned_abs()
@@ -128,29 +129,30 @@ fn differ(one: &Measurements, other: &Measurements) -> bool {
 }
 
 /// Adds to the evidence how far each clock was off, and how exactly that was measured.
-fn note(mut line: NodeLine, key: &str, measured: &Measurements) -> NodeLine {
+fn add_offsets(mut line: NodeLine, key: &str, measured: &Measurements) -> NodeLine {
     for (clock, Measured { offset_ns, error_ns }) in measured {
-        let mut offsets = Value::from(line.clone())[name(*clock)].take();
+        // Keep the offsets that the line already has for this clock, and the largest error.
+        let mut offsets = Value::from(line.clone())[clock_name(*clock)].take();
         offsets[key] = json!(offset_ns);
         offsets["error_ns"] = offsets["error_ns"].as_i64().unwrap_or(0).max(*error_ns).into();
-        line = line.detail(name(*clock), offsets);
+        line = line.detail(clock_name(*clock), offsets);
     }
     line
 }
 
 /// Describes how far each clock was off over time: `wall clock +0 ms, +86400000 ms, +0 ms`.
-fn course(moments: &[&Measurements]) -> String {
+fn describe_offsets(moments: &[&Measurements]) -> String {
     let of = |place: usize, clock: Clock| {
         let offsets = moments.iter().filter_map(|measured| measured.get(place));
         let words =
             offsets.map(|(_, measured)| format!("{:+.1} ms", measured.offset_ns as f64 / 1e6));
-        format!("{} clock {}", name(clock), words.collect::<Vec<_>>().join(", "))
+        format!("{} clock {}", clock_name(clock), words.collect::<Vec<_>>().join(", "))
     };
     let clocks = moments[0].iter().enumerate();
     clocks.map(|(place, (clock, _))| of(place, *clock)).collect::<Vec<_>>().join("; ")
 }
 
-fn name(clock: Clock) -> &'static str {
+fn clock_name(clock: Clock) -> &'static str {
     match clock {
         Clock::Wall => "wall",
         Clock::Monotonic => "monotonic",
@@ -158,7 +160,7 @@ fn name(clock: Clock) -> &'static str {
 }
 
 /// Describes a change without ranges: `change the wall clock of n1: set by +1d`.
-fn words(change: &ClockChange, node: &str) -> String {
+fn describe_change(change: &ClockChange, node: &str) -> String {
     if change.reset {
         return format!("set the clocks of {node} right");
     }

@@ -32,6 +32,7 @@ enum Stage {
 /// The end of a process, and what was done to its files then.
 struct Damage {
     ended: Ended,
+    /// The damaged files, and where their originals are kept.
     files: anyhow::Result<(Damaged, String)>,
 }
 
@@ -132,11 +133,14 @@ impl Injected for DamagedNodes {
             };
             let (done, changed) = damage.describe();
             is_effect |= changed;
-            let healed = report.healed;
+
+            // `bring_back` counts a failed start as not healed. Undo that if the program may
+            // refuse its damaged data.
+            let was_healed = report.healed;
             report.bring_back(cluster, &name, done, damage.line(&name)).await;
             let Some(line) = report.nodes.last_mut() else { continue };
             if !repairs_itself && line.tolerate_failed_start() {
-                report.healed = healed;
+                report.healed = was_healed;
             }
         }
         report.effective = is_effect;

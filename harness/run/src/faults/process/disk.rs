@@ -16,6 +16,7 @@ use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
 
+// Remarks that explain why a fault had no effect.
 const NOTHING_LOST: &str = ", but no write could be discarded (without FUSE, `lose` only follows \
      plain writes through one descriptor; it never follows syncfs and sync_file_range)";
 const NO_SPACE_NEEDED: &str =
@@ -86,9 +87,9 @@ impl Node {
 
     /// Names the mechanism that injects a fault on this node.
     fn mechanism(&self, fault: &Disk) -> &'static str {
-        let is_only_call =
+        let needs_seccomp_only =
             fault.short || matches!(fault.on, FileOperation::Open | FileOperation::Rename);
-        if !self.calls.has_fuse_disk() || is_only_call {
+        if !self.calls.has_fuse_disk() || needs_seccomp_only {
             "seccomp"
         } else if fault.needs_no_seccomp() {
             "FUSE"
@@ -148,7 +149,8 @@ impl Disturbed {
 }
 
 impl DisturbedNodes {
-    /// Where a node gave up, the others may have had nothing to write.
+    /// Whether the fault had an effect on every node, or made one exit. After such an exit, the
+    /// others may have had nothing to write.
     fn had_effect(&self, ended: &[Disturbed]) -> bool {
         self.nodes.iter().any(|node| node.gave_up.is_some())
             || ended.iter().all(Disturbed::has_effect)

@@ -19,6 +19,7 @@ use crate::faults::system::TestedSystem;
 /// The error message of a program that gets no file descriptor (EMFILE). The C libraries, Rust and
 /// Go all use this text.
 const COMPLAINT: &str = "too many open files";
+
 /// Nodes that were limited.
 struct LimitedNodes {
     nodes: Vec<Node>,
@@ -64,10 +65,11 @@ impl Node {
 
     /// Counts the complaints in the logs of the node since the limit was set.
     fn complaints(&self) -> usize {
-        let count = |(path, length): &(PathBuf, u64)| -> std::io::Result<usize> {
+        // `offset` is the length of the log when the limit was set. An unreadable log counts as 0.
+        let count = |(path, offset): &(PathBuf, u64)| -> std::io::Result<usize> {
             let mut log = std::fs::File::open(path)?;
             let mut text = Vec::new();
-            log.seek(SeekFrom::Start(*length))?;
+            log.seek(SeekFrom::Start(*offset))?;
             log.read_to_end(&mut text)?;
             let text = String::from_utf8_lossy(&text).to_lowercase();
             Ok(text.lines().filter(|line| line.contains(COMPLAINT)).count())

@@ -23,7 +23,7 @@ const NAMED_MAX: usize = 5;
 /// Nodes that lost their power.
 struct PowerlessNodes {
     nodes: Vec<PowerLost>,
-    /// Whether it was to tear a write, and there was none.
+    /// Whether the fault was meant to tear a write, but found none.
     has_missed: bool,
 }
 
@@ -55,9 +55,9 @@ impl Inject for PowerLoss {
             }
         }
 
-        let are_whole =
+        let nothing_torn =
             nodes.iter().filter_map(|it| it.loss.as_ref()).all(|loss| loss.torn.is_empty());
-        let has_missed = torn.is_some() && are_whole && !cluster.is_simulated();
+        let has_missed = torn.is_some() && nothing_torn && !cluster.is_simulated();
         let action = format!("cut the power of {}", roles.describe_all(&names));
         let lines = nodes.iter().map(line).collect();
         Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes, has_missed }))
@@ -84,7 +84,7 @@ impl Injected for PowerlessNodes {
         for lost in self.nodes {
             let PowerLost { node, ended, loss, .. } = &lost;
             report.effective &= is_wanted(EndedBy::Kill, &ended.status);
-            let loss = loss.as_ref().map_or_else(|| "kept its disk".into(), words);
+            let loss = loss.as_ref().map_or_else(|| "kept its disk".into(), describe_loss);
             let done = format!("pid {} killed ({}), {loss}", ended.pid, ended.status);
             report.bring_back(cluster, node, done, line(&lost)).await;
         }
@@ -92,6 +92,7 @@ impl Injected for PowerlessNodes {
     }
 }
 
+/// Warns if a node was writing a file that the power loss did not cover.
 fn warning(lost: &PowerLost) -> Option<String> {
     let node = &lost.node;
     let file = lost.spared.as_ref()?.display();
@@ -101,7 +102,8 @@ fn warning(lost: &PowerLost) -> Option<String> {
     ))
 }
 
-fn words(loss: &Loss) -> String {
+/// Describes what a disk lost.
+fn describe_loss(loss: &Loss) -> String {
     let Loss { bytes, names, syncs, writes, torn, .. } = loss;
     let mut words = format!(
         "{} and {} lost after {} and {}",
@@ -187,7 +189,7 @@ mod tests {
             let file = disk.create(name.as_ref()).unwrap();
             disk.write(file, 0, b"1").unwrap();
         }
-        let words = words(&disk.lose_power(None).unwrap());
+        let words = describe_loss(&disk.lose_power(None).unwrap());
         assert!(words.contains("0 syncs (a is missing, b is missing, "), "{words}");
         assert!(words.ends_with("e is missing, and 2 more files)"), "{words}");
     }

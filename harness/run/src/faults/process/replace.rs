@@ -23,7 +23,7 @@ use crate::faults::system::TestedSystem;
 
 /// How long to repeat a request. etcd, for one, adds no member while a node was seen to be away in
 /// the last five seconds, and an election of NATS alone takes up to nine.
-const INSIST_LIMIT: Duration = Duration::from_secs(30);
+const RETRY_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The response of the system, or why it has not changed its members.
@@ -33,6 +33,7 @@ type Response = Result<String, String>;
 struct ReplacedNode {
     node: String,
     ended: Ended,
+    /// Where the node's old data was moved, or why that failed.
     aside: Result<String, String>,
     operator: MemberOperator,
     removal: AbortOnDropHandle<Response>,
@@ -46,22 +47,25 @@ struct ReplacedNode {
 impl Inject for Replace {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let system = context.system.system.clone();
-        let all = context.system.layout.voters();
+        let voters = context.system.layout.voters();
         let (cluster, names, roles) = context.resolve(&self.node)?;
         let [node] = names.as_slice() else { bail!("one node is meant") };
         cluster.ensure_up(&names)?;
         let ended = cluster.kill(node).await?;
         let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
-        let others = all.into_iter().filter(|name| name != node).collect();
+
+        // The removal may take many seconds, so it runs in a task. The heal awaits it.
+        let others = voters.into_iter().filter(|name| name != node).collect();
         let operator = MemberOperator { system, node: node.clone(), others };
-        let removal = operator.clone();
-        let removal = tokio::spawn(async move { removal.insist(MemberChange::Remove).await });
-        let removal = AbortOnDropHandle::new(removal);
+        let remover = operator.clone();
+        let task =
+            tokio::spawn(async move { remover.request_with_retries(MemberChange::Remove).await });
+        let removal = AbortOnDropHandle::new(task);
+
         let node = node.clone();
-        let removed = None;
-        let added = None;
         let action = format!("kill and remove {}", roles.describe(&node));
-        let replaced = ReplacedNode { node, ended, aside, operator, removal, removed, added };
+        let replaced =
+            ReplacedNode { node, ended, aside, operator, removal, removed: None, added: None };
         Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))
     }
 }
@@ -95,7 +99,7 @@ impl Injected for ReplacedNode {
     /// Waits until the node is removed, and has it added again.
     async fn ask(&mut self, _operator: &OperatorActions) {
         self.added = Some(match self.removed().await {
-            Ok(_) => self.operator.insist(MemberChange::Add).await,
+            Ok(_) => self.operator.request_with_retries(MemberChange::Add).await,
             // With an empty disk it must not rejoin as the member that it was.
             Err(_) => Err("it is still a member".into()),
         });
@@ -146,19 +150,19 @@ struct MemberOperator {
 
 impl MemberOperator {
     /// Asks one node after the other until one has made the change.
-    async fn insist(&self, change: MemberChange) -> Response {
-        let deadline = Instant::now() + INSIST_LIMIT;
-        let mut last = String::new();
+    async fn request_with_retries(&self, change: MemberChange) -> Response {
+        let deadline = Instant::now() + RETRY_LIMIT;
+        let mut last_error = String::new();
         for through in self.others.iter().cycle() {
             match self.system.change_member(change, &self.node, through).await {
                 Ok(response) => return Ok(format!("{through}: {response}")),
-                Err(why) => last = format!("{through}: {why}"),
+                Err(why) => last_error = format!("{through}: {why}"),
             }
             if Instant::now() + PAUSE >= deadline {
                 break;
             }
             tokio::time::sleep(PAUSE).await;
         }
-        Err(last)
+        Err(last_error)
     }
 }

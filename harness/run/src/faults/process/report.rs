@@ -10,11 +10,13 @@ use crate::faults::effect::Effect;
 pub(super) struct Report {
     pub(super) effective: bool,
     pub(super) healed: bool,
+    /// The parts of the description, which [`Self::effect`] joins.
     pub(super) words: Vec<String>,
     pub(super) nodes: Vec<NodeLine>,
 }
 
 impl Report {
+    /// An empty report. It is effective and healed until a node shows otherwise.
     pub(super) fn new() -> Self {
         Self { effective: true, healed: true, words: Vec::new(), nodes: Vec::new() }
     }
@@ -97,6 +99,7 @@ pub(super) fn is_wanted(how: EndedBy, status: &ProcessEnd) -> bool {
     }
 }
 
+/// The verb in the past tense, for descriptions.
 pub(super) fn past(how: EndedBy) -> &'static str {
     match how {
         EndedBy::Kill => "killed",

@@ -42,12 +42,14 @@ impl Inject for Restart {
     async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
         let (cluster, names, roles) = context.resolve(&self.node)?;
         cluster.ensure_running(&names)?;
-        let new = |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
+        let not_yet_restarted =
+            |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
         let how = self.how;
         let every = self.every;
-        let nodes = names.iter().map(new).collect();
+        let nodes = names.iter().map(not_yet_restarted).collect();
         let mut restarting = RestartedNodes { how, every, next: Instant::now(), nodes };
         restarting.round(cluster).await;
+
         let verb = match how {
             EndedBy::Kill => "kill",
             EndedBy::Terminate => "terminate",
@@ -103,8 +105,9 @@ impl Injected for RestartedNodes {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
         for restarted in self.nodes {
-            let status = |round: &Round| is_wanted(self.how, &round.ended.status);
-            report.effective &= !restarted.rounds.is_empty() && restarted.rounds.iter().all(status);
+            let ended_by_fault = |round: &Round| is_wanted(self.how, &round.ended.status);
+            report.effective &=
+                !restarted.rounds.is_empty() && restarted.rounds.iter().all(ended_by_fault);
             let Restarted { node, rounds, .. } = &restarted;
             let count = match rounds.len() {
                 1 => "once".to_string(),

@@ -28,7 +28,7 @@ struct Node {
 struct Started {
     pid: u32,
     incarnation: u64,
-    /// Whether it runs the new program.
+    /// Whether it runs the requested version, which is the original one after a downgrade.
     runs_next: bool,
 }
 
@@ -97,6 +97,7 @@ impl Injected for UpgradedNodes {
                 }
                 Err(why) => {
                     report.effective = false;
+                    // Go back to the version that the fault tried to replace.
                     cluster.set_upgraded(&node.name, self.to == Version::Original);
                     let which = match self.to {
                         Version::Next => "next",

@@ -42,14 +42,17 @@ struct ResponseFault {
 
 struct Counts {
     random: Random,
+    /// Requests that matched, and whose response can be replaced.
     matches: u64,
     /// Matches that cannot get the status, because their response is not HTTP.
     not_http: u64,
     /// Whether a request that did not match was encrypted.
     has_seen_tls: bool,
+    /// Matches whose response was replaced.
     hits: u64,
-    /// The first different names of the requests that were hit, and how many had those.
+    /// The first [`NAMED_MAX`] distinct names of the requests that were hit.
     names: Vec<String>,
+    /// Hits that have one of these names.
     named: u64,
 }
 
@@ -98,6 +101,7 @@ impl Selector for ResponseFault {
             counts.not_http += 1;
             return None;
         }
+
         counts.matches += 1;
         let is_due = nth.is_none_or(|nth| nth.contains(counts.matches));
         let is_hit = is_due && counts.random.chance(share);
@@ -156,7 +160,7 @@ impl ResponseFault {
         }
     }
 
-    /// Says what there was instead, so that the user can correct the pattern.
+    /// Lists the kinds of request that were seen, so that the user can correct the pattern.
     fn without_match(&self, counts: &Counts) -> String {
         let kinds = self.census.kinds();
         let seen = kinds.iter().take(NAMED_MAX).map(|(kind, count)| {

@@ -74,7 +74,7 @@ impl Kind {
 pub struct ByKind {
     pub recipe: Tally,
     pub generic: Tally,
-    /// Nothing for programs that cannot be simulated.
+    /// Empty for programs that cannot be simulated.
     #[serde(default)]
     pub simulated: Tally,
 }
@@ -127,12 +127,14 @@ impl Detection {
 
     /// Returns all runs of bugs of a kind together.
     pub fn all(&self, kind: Kind) -> Tally {
-        self.bugs.values().map(|sets| sets.of(kind)).fold(Tally::default(), |sum, tally| Tally {
-            runs: sum.runs + tally.runs,
-            found: sum.found + tally.found,
-            unknown: sum.unknown + tally.unknown,
-            first: None,
-        })
+        let mut sum = Tally::default();
+        for bug in self.bugs.values() {
+            let tally = bug.of(kind);
+            sum.runs += tally.runs;
+            sum.found += tally.found;
+            sum.unknown += tally.unknown;
+        }
+        sum
     }
 
     /// Fails if a recipe or a harness mutant went undetected, or on a false positive.
@@ -169,7 +171,7 @@ impl Detection {
     }
 }
 
-/// Returns the lower bound of a probability after `hits` of `trials` (Clopper and Pearson, 1934).
+/// Returns the lower bound of a probability after `hits` of `runs` (Clopper and Pearson, 1934).
 pub(crate) fn lower_bound(hits: u64, runs: u64) -> f64 {
     match hits {
         0 => 0.0,
@@ -177,7 +179,7 @@ pub(crate) fn lower_bound(hits: u64, runs: u64) -> f64 {
     }
 }
 
-/// Returns the upper bound of a probability. After 0 hits it is about 3 / `trials`.
+/// Returns the upper bound of a probability. After 0 hits it is about 3 / `runs`.
 pub(crate) fn upper_bound(hits: u64, runs: u64) -> f64 {
     match runs - hits {
         0 => 1.0,

@@ -71,8 +71,8 @@ impl AuditList {
     }
 
     /// Returns the runs of every bug, those of the correct program under the same workloads and
-    /// seeds, and those of broken harnesses. Without `kind` all kinds. Only the reference node can
-    /// be simulated.
+    /// seeds, and those of broken harnesses. `kind` restricts them to one kind. Only the reference
+    /// node can be simulated.
     pub fn series(
         &self,
         kind: Option<Kind>,
@@ -80,27 +80,29 @@ impl AuditList {
         seeds: &RangeInclusive<u64>,
     ) -> Vec<Series> {
         type Names = BTreeSet<String>;
-        let all = |subject: Subject, expect: Names, recipes: &[PathBuf], variant: Variant| {
-            Kind::ALL.map(|kind| {
-                let simulated = kind == Kind::Simulated;
-                let files = match kind {
-                    Kind::Recipe => recipes,
-                    Kind::Simulated if variant.program.is_some() => &[],
-                    Kind::Generic | Kind::Simulated => generic,
-                };
-                Series {
-                    subject: subject.clone(),
-                    kind,
-                    expect: expect.clone(),
-                    plans: plans(files, seeds, &Variant { simulated, ..variant.clone() }),
-                }
-            })
-        };
+        let series_of_each_kind =
+            |subject: Subject, expect: Names, recipes: &[PathBuf], variant: Variant| {
+                Kind::ALL.map(|kind| {
+                    let simulated = kind == Kind::Simulated;
+                    let files = match kind {
+                        Kind::Recipe => recipes,
+                        Kind::Simulated if variant.program.is_some() => &[],
+                        Kind::Generic | Kind::Simulated => generic,
+                    };
+                    Series {
+                        subject: subject.clone(),
+                        kind,
+                        expect: expect.clone(),
+                        plans: plans(files, seeds, &Variant { simulated, ..variant.clone() }),
+                    }
+                })
+            };
+
         let unmodified = Variant { program: self.program.clone(), ..Variant::default() };
         let bugs = self.bugs.iter().flat_map(|(name, bug)| {
             let expect = self.expect.union(&bug.expect).cloned().collect();
             let variant = bug.variant(name, &unmodified);
-            all(Subject::Bug(name.clone()), expect, bug.recipe.as_slice(), variant)
+            series_of_each_kind(Subject::Bug(name.clone()), expect, bug.recipe.as_slice(), variant)
         });
         let mutants = self.harness.iter().map(|(mutant, file)| Series {
             subject: Subject::Mutant(*mutant),
@@ -112,9 +114,12 @@ impl AuditList {
                 &Variant { sabotage: Some(*mutant), ..unmodified.clone() },
             ),
         });
+
+        // The correct program runs each recipe once, even if several bugs share it.
         let recipes: Vec<_> =
             self.recipes().cloned().collect::<BTreeSet<_>>().into_iter().collect();
-        let correct = all(Subject::Correct, Names::new(), &recipes, unmodified.clone());
+        let correct =
+            series_of_each_kind(Subject::Correct, Names::new(), &recipes, unmodified.clone());
         let series = bugs.chain(mutants).chain(correct);
         series.filter(|series| kind.is_none_or(|kind| kind == series.kind)).collect()
     }
@@ -151,6 +156,7 @@ impl AuditList {
         Ok(sha256(workloads.as_bytes())[..16].into())
     }
 
+    /// Returns every path in the list.
     fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         let bugs =
             self.bugs.values_mut().flat_map(|bug| bug.program.iter_mut().chain(&mut bug.recipe));
@@ -158,6 +164,7 @@ impl AuditList {
         self.program.iter_mut().chain(&mut self.generic).chain(bugs).chain(mutants)
     }
 
+    /// Finds unknown names, and bugs without an expected check. `map` locates them in the file.
     fn problems(&self, map: &Node, checks: &[String]) -> Vec<Diagnostic> {
         let planted = PlantedBug::ALL.map(|bug| bug.name().to_string());
         let unknown = |word: &str, known: &[String], what: &str, place| {
@@ -168,17 +175,17 @@ impl AuditList {
             let message = format!("unknown {what} `{word}`{}", suggest(word, &known));
             Some(Diagnostic { place: Some(place), message })
         };
-        let wrong = |check: &String, place| unknown(check, checks, "check", place);
+        let unknown_check = |check: &String, place| unknown(check, checks, "check", place);
         let place = map.at(&[Segment::Key("expect".into())]).place;
         let mut problems: Vec<_> =
-            self.expect.iter().filter_map(|check| wrong(check, place)).collect();
+            self.expect.iter().filter_map(|check| unknown_check(check, place)).collect();
         for (name, bug) in &self.bugs {
             let path = [Segment::Key("bugs".into()), Segment::Key(name.clone())];
             let place = map.at(&path).place;
             if bug.is_planted() {
                 problems.extend(unknown(name, &planted, "planted bug", place));
             }
-            problems.extend(bug.expect.iter().filter_map(|check| wrong(check, place)));
+            problems.extend(bug.expect.iter().filter_map(|check| unknown_check(check, place)));
             if bug.expect.is_empty() && self.expect.is_empty() {
                 let message = "name at least one check that detects this bug".into();
                 problems.push(Diagnostic { place: Some(place), message });

@@ -44,7 +44,9 @@ impl Audit {
                     earlier == inputs,
                     "the binaries or workloads have changed since; use another --out"
                 ),
-                Line::Ended { plan, outcome } => drop(outcomes.insert(plan, outcome)),
+                Line::Ended { plan, outcome } => {
+                    outcomes.insert(plan, outcome);
+                }
             }
             Ok(())
         })?;
@@ -65,7 +67,8 @@ impl Audit {
         show: &dyn Fn(&str),
     ) -> anyhow::Result<()> {
         let longest = series.iter().map(|series| series.plans.len()).max().unwrap_or_default();
-        let round = |round| series.iter().filter_map(move |one| Some((one, one.plans.get(round)?)));
+        // Interleave the series: the first run of each, then the second, and so on.
+        let round = |index| series.iter().filter_map(move |one| Some((one, one.plans.get(index)?)));
         let plans = Box::new((0..longest).flat_map(round));
         let out = self.directory.clone();
         let mut planner = AuditPlanner { audit: self, series, plans, until_found, show };
@@ -82,7 +85,9 @@ impl Audit {
                 Subject::Bug(bug) => {
                     *detection.bugs.entry(bug.clone()).or_default().of_mut(series.kind) = tally;
                 }
-                Subject::Mutant(mutant) => drop(detection.harness.insert(mutant.name(), tally)),
+                Subject::Mutant(mutant) => {
+                    detection.harness.insert(mutant.name(), tally);
+                }
             }
         }
         detection
@@ -96,6 +101,7 @@ impl Audit {
     }
 }
 
+/// Gives the runner the runs that have no result yet, and records their outcomes.
 struct AuditPlanner<'a> {
     audit: &'a mut Audit,
     series: &'a [Series],
@@ -108,14 +114,14 @@ impl Planner for AuditPlanner<'_> {
     fn next(&mut self) -> Option<RunPlan> {
         let outcomes = &self.audit.outcomes;
         let (_, plan) = self.plans.find(|(series, plan)| {
-            let is_enough = || match series.subject {
+            let has_enough_runs = || match series.subject {
                 Subject::Correct => plan.seed != series.plans[0].seed,
                 Subject::Bug(_) | Subject::Mutant(_) => series.tally(outcomes).found > 0,
             };
             if outcomes.contains_key(*plan) {
                 return false;
             }
-            !self.until_found || !is_enough()
+            !self.until_found || !has_enough_runs()
         })?;
         Some(plan.clone())
     }

@@ -15,7 +15,7 @@ pub fn markdown(detection: &Detection) -> String {
     );
     for (bug, sets) in &detection.bugs {
         let cells = Kind::ALL.map(|kind| sets.of(kind));
-        let cells = cells.map(|tally| format!("{} | {}", share(tally), first(tally)));
+        let cells = cells.map(|tally| format!("{} | {}", found_cell(tally), first_cell(tally)));
         let _ = writeln!(text, "| `{bug}` | {} |", cells.join(" | "));
     }
     text
@@ -49,6 +49,7 @@ pub fn summary(detection: &Detection) -> String {
     text
 }
 
+/// Describes how many bugs were found, and with how much effort.
 fn detections(tallies: &[&Tally]) -> String {
     let found = tallies.iter().filter(|tally| tally.first.is_some()).count();
     let runs = tallies.iter().map(|tally| tally.runs).sum::<u64>();
@@ -75,13 +76,15 @@ fn false_positives(Tally { runs, found, unknown, .. }: &Tally) -> String {
 /// than all others.
 fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     let rank = (efforts.len() * percent).div_ceil(100).max(1) - 1;
-    let mut at = |value: fn(&Effort) -> f64| {
-        let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, value);
+
+    // Runs and seconds are ranked separately, so they may be those of different bugs.
+    let mut quantile_of = |measure: fn(&Effort) -> f64| {
+        let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, measure);
         efforts.shared_sort_by(|a, b| value(a).total_cmp(&value(b)));
         value(&efforts[rank])
     };
-    let runs = at(|effort| effort.runs as f64);
-    let seconds = at(|effort| effort.seconds);
+    let runs = quantile_of(|effort| effort.runs as f64);
+    let seconds = quantile_of(|effort| effort.seconds);
     if runs.is_finite() {
         format!("{} and {seconds:.0} s", counted(runs as u64, "run"))
     } else {
@@ -89,14 +92,14 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     }
 }
 
-fn share(tally: &Tally) -> String {
+fn found_cell(tally: &Tally) -> String {
     match tally.runs {
         0 => "–".into(),
         runs => format!("{} of {runs}", tally.found),
     }
 }
 
-fn first(tally: &Tally) -> String {
+fn first_cell(tally: &Tally) -> String {
     let text = |effort: Effort| format!("run {}, {:.0} s", effort.runs, effort.seconds);
     tally.first.map_or_else(|| "–".into(), text)
 }

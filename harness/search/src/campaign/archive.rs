@@ -12,9 +12,10 @@ use super::results::{Line, Results};
 use super::summary::Summary;
 use crate::runner::{self, Contents, Log, Owner, Run, copy_runs};
 
-/// How many run directories are kept of the same failure, and in all. They bound the disk space.
-/// The first run of a failure is kept until there are twice as many.
+/// The most run directories that are kept of the same failure.
 const SAME_KEPT_MAX: usize = 5;
+/// The most run directories in all, which bounds the disk space. The first run of a failure is
+/// still kept until there are twice as many.
 const KEPT_MAX: usize = 200;
 
 /// The directory of a campaign.
@@ -69,7 +70,9 @@ impl Archive {
         let is_of_interest =
             record.outcome != RunOutcome::Valid || record.is_flaky() || !record.warnings.is_empty();
         let keeps = is_of_interest && self.state.has_room_for(&record);
-        record.run_directory.take_if(|_| !keeps);
+        if !keeps {
+            record.run_directory = None;
+        }
         self.append(&Line::Run(Box::new(record.clone())))?;
         run.note_logs(self.directory());
         if !keeps {
@@ -135,6 +138,7 @@ impl Archive {
             directories.find_map(|directory| Some((directory, record.run_within(directory)?)))
         };
 
+        // Select each run whose directory exists, and that has a violation not seen so far.
         let mut seen = BTreeSet::new();
         let mut wanted = self.state.runs();
         wanted.retain(|record| {
@@ -163,16 +167,19 @@ impl Archive {
         current: &[Case],
         mut is_other_build: impl FnMut(&Case) -> bool,
     ) -> anyhow::Result<()> {
-        let named = BTreeSet::from_iter(current.iter().map(|case| &case.workload));
+        let current_workloads = BTreeSet::from_iter(current.iter().map(|case| &case.workload));
         let current = BTreeSet::from_iter(current);
-        let before = &self.state.replaced;
+        let already_replaced = &self.state.replaced;
         let mut earlier = BTreeSet::from_iter(self.state.plans.iter().flat_map(|plan| &plan.cases));
         // A violation of an unknown build is merged without its plan.
         let executed = BTreeSet::from_iter(self.state.runs.values().map(|it| Case::of(&it.plan)));
         earlier.extend(&executed);
         earlier.retain(|case| !current.contains(case));
-        earlier
-            .retain(|it| named.contains(&it.workload) || before.contains(it) || is_other_build(it));
+        earlier.retain(|it| {
+            current_workloads.contains(&it.workload)
+                || already_replaced.contains(it)
+                || is_other_build(it)
+        });
         self.append(&Line::Replaced(earlier.into_iter().cloned().collect()))
     }
 }
@@ -206,6 +213,7 @@ impl Results {
     }
 }
 
+/// Returns all reasons to keep a run: its cause, its violations and its kinds of warnings.
 fn causes(record: &Record) -> impl Iterator<Item = &str> {
     let violations = record.violations.iter().map(String::as_str);
     let warnings = record.warnings.iter().map(|warning| warning.kind.name());

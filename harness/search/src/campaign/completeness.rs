@@ -12,7 +12,7 @@ use super::results::Results;
 use super::shard::Shard;
 use crate::runner::RunPlan;
 
-/// No more shards are looked for.
+/// The most shards that are checked for results. The count in a log is untrusted.
 const SHARDS_MAX: u64 = 1 << 20;
 
 /// What the results lack.
@@ -43,8 +43,7 @@ impl Completeness {
             }
         }
 
-        let untested = untested.iter().map(|title| format!("no run of {title} finished"));
-        let list = listed(untested);
+        let list = listed(untested.iter().map(|title| format!("no run of {title} finished")));
         if !list.is_empty() {
             shortfalls.push(format!("Within --time, {list}."));
         }
@@ -52,14 +51,15 @@ impl Completeness {
     }
 }
 
-/// Counts the planned runs without a result. A time limit plans only one run of each workload, and
-/// those without any are named.
+/// Counts the planned runs without a result. A campaign with a time limit requires only one run of
+/// each workload, so this also returns the titles of its workloads that had none.
 fn missing_runs(
     results: &Results,
     plans: &[&CampaignPlan],
     part: Option<Shard>,
 ) -> (u64, BTreeSet<String>) {
-    // Only one build counts. Without it, shards of an older Faultline complete those of this one.
+    // Only one build counts, so cases are compared without it. Shards of an older Faultline, which
+    // recorded no build, can then complete those of this one.
     let case_of = |run: &RunPlan| Case::of(run).without_build();
     let excluded = results.excluded();
     let counts = |run: &RunPlan| !excluded.contains(&Case::of(run));
@@ -67,6 +67,7 @@ fn missing_runs(
     for record in results.runs() {
         seeds.entry(case_of(&record.plan)).or_default().insert(record.plan.seed);
     }
+
     let mut missing = BTreeSet::new();
     let mut untested = BTreeMap::new();
     for plan in plans {
@@ -76,11 +77,12 @@ fn missing_runs(
             untested.extend(first.map(|run| (case_of(&run), run.title())));
         } else {
             let runs = plan.runs_of(part).filter(counts).map(|run| (case_of(&run), run.seed));
-            let has =
+            let has_result =
                 |(case, seed): &(Case, u64)| seeds.get(case).is_some_and(|it| it.contains(seed));
-            missing.extend(runs.filter(|run| !has(run)));
+            missing.extend(runs.filter(|run| !has_result(run)));
         }
     }
+
     let counted_already = BTreeSet::from_iter(missing.iter().map(|(case, _)| case));
     let more = untested.keys().filter(|case| !counted_already.contains(case)).count();
     ((missing.len() + more) as u64, untested.into_values().collect())
@@ -89,6 +91,7 @@ fn missing_runs(
 /// Names the shards without results, and those that were killed. A campaign with a last seed
 /// lacks a shard only if it lacks runs: a shard may have had none.
 fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) -> Vec<String> {
+    // Collect the shards that each campaign has, and the latest plan of each shard.
     let mut campaigns = BTreeMap::<_, BTreeSet<u64>>::new();
     let mut latest = BTreeMap::new();
     let mut plans = Vec::from(plans);
@@ -101,6 +104,7 @@ fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) 
             campaigns.entry(campaign).or_default().insert(shard.index);
         }
     }
+
     let mut shortfalls = BTreeSet::new();
     let is_only_campaign = campaigns.len() == 1;
     for ((cases, first_seed, _, count), present) in campaigns {
@@ -111,27 +115,36 @@ fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) 
         } else {
             format!(" of {} from seed {first_seed}", listed(cases.iter().map(Case::title)))
         };
-        let absent = shards(absent.map(|index| Shard { index, count }));
+        let absent = list_shards(absent.map(|index| Shard { index, count }));
         shortfalls.extend(absent.map(|shards| format!("No results of shard {shards}{which}.")));
     }
+
     let open = latest.into_iter().filter(|(_, plan)| may_be_cut_short(results, plan));
-    let open = shards(open.map(|((_, shard), _)| shard));
+    let open = list_shards(open.map(|((_, shard), _)| shard));
     shortfalls.extend(open.map(|shards| format!("Stopped before its --time: shard {shards}.")));
     shortfalls.into_iter().collect()
 }
 
-fn shards(shards: impl Iterator<Item = Shard>) -> Option<String> {
-    Some(listed(shards.map(|it| it.to_string()))).filter(|list| !list.is_empty())
+/// Lists shards in words. None if there are none.
+fn list_shards(shards: impl Iterator<Item = Shard>) -> Option<String> {
+    let list = listed(shards.map(|it| it.to_string()));
+    if list.is_empty() { None } else { Some(list) }
 }
 
-/// With a time limit, no missing run shows that a campaign was killed or interrupted.
+/// Whether a campaign with a time limit lacks its end line. Only that shows that it was killed or
+/// interrupted, because it has no planned runs that could be missing.
 fn may_be_cut_short(results: &Results, plan: &CampaignPlan) -> bool {
     plan.is_timed() && plan.origin.as_ref().is_some_and(|origin| !results.ended.contains(origin))
 }
 
-/// A merge of several builds never passes: the user may have meant any of them.
+/// Describes the results of outdated builds, if there are any. A merge of several builds never
+/// passes, because the user may have meant any of them.
 fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
-    let outdated = Some(results.outdated()).filter(|cases| !cases.is_empty())?;
+    let outdated = results.outdated();
+    if outdated.is_empty() {
+        return None;
+    }
+
     let is_outdated = |plan: &&CampaignPlan| plan.cases.iter().any(|it| outdated.contains(it));
     let others = results.plans.iter().filter(is_outdated).filter_map(|plan| plan.origin.as_ref());
     let latest = plans.iter().filter_map(|plan| plan.origin.as_ref()).max();
@@ -143,11 +156,12 @@ fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
     });
     Some(format!(
         "The shards tested different builds, and only the latest counts. Not counted: {} of {}.",
-        count(&runs_of(results, &outdated)),
+        describe_runs(&runs_of(results, &outdated)),
         build.as_deref().unwrap_or("an older Faultline, which recorded no label"),
     ))
 }
 
+/// Returns remarks on the results of other builds and of older versions of Faultline.
 fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     let mut notes = Vec::new();
     let open = results.violations_of_unknown_build();
@@ -155,7 +169,7 @@ fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     let open_runs = BTreeSet::from_iter(open.iter().map(|record| &record.plan));
     replaced.retain(|record| !open_runs.contains(&record.plan));
     if !replaced.is_empty() {
-        let runs = count(&replaced);
+        let runs = describe_runs(&replaced);
         notes.push(format!("Not counted: {runs} that this directory has of other builds."));
     }
     if !open.is_empty() {
@@ -181,7 +195,7 @@ fn runs_of<'a>(results: &'a Results, cases: &BTreeSet<Case>) -> Vec<&'a Record> 
 }
 
 /// Counts runs: `16 runs (2 with a violation)`.
-fn count(runs: &[&Record]) -> String {
+fn describe_runs(runs: &[&Record]) -> String {
     let all = counted(runs.len() as u64, "run");
     match runs.iter().filter(|record| record.outcome == RunOutcome::Violation).count() {
         0 => all,

@@ -17,7 +17,7 @@ use super::record::{Record, RunOutcome};
 use super::results::Results;
 
 /// The chance that the interval misses the median.
-const ERROR: f64 = 0.05;
+const MISS_CHANCE: f64 = 0.05;
 /// The figure of which more is better.
 const OPERATIONS: &str = "succeeded_operations";
 
@@ -100,7 +100,7 @@ impl Difference {
 /// What two runs must have in common to be compared.
 type Input<'a> = (&'a Path, u64, &'a [String]);
 
-/// Returns the runs that passed.
+/// Returns the runs that passed, by their inputs.
 fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
     let runs = results.runs().into_iter().filter(|record| record.outcome == RunOutcome::Valid);
     runs.map(|record| {
@@ -123,6 +123,7 @@ fn violations(results: &Results, before: &BTreeMap<String, usize>) -> BTreeMap<S
     counts
 }
 
+/// Computes the change of each figure over all pairs of an old and a new run.
 fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
     let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.figures.keys()).collect();
     let effect = |name: &String| {
@@ -154,16 +155,17 @@ fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
 /// a limit that fails with the chance of fewer than k heads in as many throws of a coin.
 fn median_interval(sorted: &[f64]) -> Option<[f64; 2]> {
     let count = sorted.len();
-    let mut logarithm = -(count as f64) * std::f64::consts::LN_2;
-    let mut chance = 0.0;
+    // The binomial probabilities are kept as logarithms, because 2^-count can underflow.
+    let mut log_probability = -(count as f64) * std::f64::consts::LN_2;
+    let mut tail_probability = 0.0;
     let mut outside = 0;
     for heads in 0..count {
-        chance += f64::exp(logarithm);
-        if chance > ERROR / 2.0 {
+        tail_probability += f64::exp(log_probability);
+        if tail_probability > MISS_CHANCE / 2.0 {
             break;
         }
         outside = heads + 1;
-        logarithm += ((count - heads) as f64 / (heads + 1) as f64).ln();
+        log_probability += ((count - heads) as f64 / (heads + 1) as f64).ln();
     }
     if outside == 0 {
         return None;

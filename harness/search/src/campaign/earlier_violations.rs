@@ -61,6 +61,8 @@ impl Results {
             return Vec::new();
         }
         let starts = self.last_starts();
+        // Of the runs with the same input, the current build's counts, then the one that started
+        // last, then the one with the worse outcome.
         let recency = |record: &Record| {
             let case = Case::of(&record.plan);
             let is_current = !self.replaced.contains(&case);
@@ -81,6 +83,7 @@ impl Results {
         violations.filter(|it| self.replaced.contains(&Case::of(&it.plan))).collect()
     }
 
+    /// Returns the latest start of a campaign with each case.
     fn last_starts(&self) -> BTreeMap<&Case, &Origin> {
         let mut starts = BTreeMap::new();
         for plan in &self.plans {

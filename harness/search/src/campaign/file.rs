@@ -54,17 +54,25 @@ impl CampaignFile {
         self.seeds.as_deref().and_then(|text| seeds(text).ok())
     }
 
+    /// Finds malformed seeds and settings. `map` locates them in the file.
     fn problems(&self, map: &Node) -> Vec<Diagnostic> {
         let problem =
             |path: &[Segment], message| Diagnostic { place: Some(map.at(path).place), message };
-        let seeds = self.seeds.as_deref().and_then(|text| seeds(text).err());
-        let seeds = seeds.map(|message| problem(&[Segment::Key("seeds".into())], message));
-        let settings = self.set.iter().enumerate().flat_map(|(place, list)| {
-            let path = [Segment::Key("set".into()), Segment::Index(place)];
-            let wrong = list.iter().filter_map(|text| Setting::from_argument(text).err());
-            wrong.map(move |message| problem(&path, message)).collect::<Vec<_>>()
-        });
-        seeds.into_iter().chain(settings).collect()
+        let mut problems = Vec::new();
+        if let Some(text) = &self.seeds
+            && let Err(message) = seeds(text)
+        {
+            problems.push(problem(&[Segment::Key("seeds".into())], message));
+        }
+        for (index, settings) in self.set.iter().enumerate() {
+            let path = [Segment::Key("set".into()), Segment::Index(index)];
+            for text in settings {
+                if let Err(message) = Setting::from_argument(text) {
+                    problems.push(problem(&path, message));
+                }
+            }
+        }
+        problems
     }
 }
 

@@ -23,12 +23,12 @@ pub struct Inventory {
     pub(super) inputs: Hashes,
     /// The fingerprint of each system, by its [`identity`].
     pub(super) systems: BTreeMap<String, String>,
-    /// Many workloads share one large program.
+    /// A cache of the files' hashes, because many workloads share one large program.
     files: BTreeMap<PathBuf, String>,
 }
 
 impl Inventory {
-    /// Returns an empty one, for the build that the user has given this label.
+    /// Returns an empty inventory, for the build that the user has given this label.
     pub fn new(label: Option<String>) -> Self {
         Self { label, ..Self::default() }
     }
@@ -128,6 +128,7 @@ pub(super) fn hash(text: &str) -> String {
     short(&sha256(text.as_bytes()))
 }
 
+/// Returns the first 16 digits of a hash.
 pub(super) fn short(hash: &str) -> String {
     hash.chars().take(16).collect()
 }

@@ -23,7 +23,7 @@ const QUOTES: [char; 3] = ['`', '"', '\''];
 pub struct Known {
     /// The file that lists them.
     path: PathBuf,
-    /// Each with its line.
+    /// The fingerprints, each with the number of its line.
     lines: BTreeMap<String, usize>,
     /// The numbers of the lines that had [`ANY_DETAIL`].
     deliberately_broad: BTreeSet<usize>,
@@ -71,6 +71,7 @@ impl Known {
         lines.map(warning).collect()
     }
 
+    /// Whether some line accepts this fingerprint, exactly or in a broader form.
     pub(crate) fn contains(&self, fingerprint: &str) -> bool {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
     }
@@ -141,10 +142,11 @@ fn without_needs(line: &str) -> &str {
 
 /// Returns the fingerprint on a line, without comment, bullet and quotes.
 fn fingerprint(line: &str) -> &str {
-    let end = line
+    // A `#` begins a comment only at the start of the line, or after whitespace.
+    let comment = line
         .match_indices('#')
         .find(|(at, _)| line[..*at].chars().next_back().is_none_or(char::is_whitespace));
-    let line = end.map_or(line, |(at, _)| &line[..at]).trim();
+    let line = comment.map_or(line, |(at, _)| &line[..at]).trim();
     let bullet = ["- ", "* ", "+ ", "• "].into_iter().find_map(|bullet| line.strip_prefix(bullet));
     bullet.unwrap_or(line).trim_matches(|c: char| c.is_whitespace() || QUOTES.contains(&c))
 }

@@ -83,23 +83,23 @@ impl Origin {
 
     /// Says in one sentence what the shards have tested. None if there are none.
     pub fn describe(all: &[Self]) -> Option<String> {
-        let each = |part: fn(&Self) -> String| listed(all.iter().map(part));
+        let list_all = |part: fn(&Self) -> String| listed(all.iter().map(part));
         let latest = all.iter().max()?;
-        let build = each(|it| it.build.to_string());
+        let build = list_all(|it| it.build.to_string());
         let date = latest.date();
-        let shards = all.iter().map(|it| it.shard).filter(|it| it.count == latest.shard.count);
-        let shards = BTreeSet::from_iter(shards);
-        let shards = match shards.first()? {
+        let same_split = all.iter().map(|it| it.shard).filter(|it| it.count == latest.shard.count);
+        let shards = BTreeSet::from_iter(same_split);
+        let shard_words = match shards.first()? {
             shard if shards.len() == 1 && *shard == Shard::WHOLE => String::new(),
             shard if shards.len() == 1 => format!(", shard {shard}"),
             _ => format!(", {}", counted(shards.len() as u64, "shard")),
         };
-        let seeds = each(Self::seeds);
-        let hosts = each(|it| it.host.clone());
-        let version = each(Self::version);
+        let seeds = list_all(Self::seeds);
+        let hosts = list_all(|it| it.host.clone());
+        let version = list_all(Self::version);
         Some(format!(
-            "Tested build {build} at {date}: seeds {seeds}{shards}, on {hosts}, with Faultline \
-             {version}."
+            "Tested build {build} at {date}: seeds {seeds}{shard_words}, on {hosts}, with \
+             Faultline {version}."
         ))
     }
 
@@ -117,7 +117,7 @@ impl Origin {
     }
 }
 
-/// Lists the first few different items.
+/// Lists the first few different items: `a, b, c, d and 3 more`.
 pub(super) fn listed(items: impl Iterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut items = Vec::from_iter(items.filter(|item| seen.insert(item.clone())));

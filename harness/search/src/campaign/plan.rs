@@ -25,7 +25,7 @@ pub struct CampaignPlan {
     pub origin: Option<Origin>,
 }
 
-/// A workload and what is changed of it.
+/// A workload with its changes, such as settings or another program.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Case {
     pub workload: PathBuf,
@@ -39,8 +39,8 @@ impl Case {
         Self { workload: plan.workload.clone(), variant: plan.variant.clone() }
     }
 
-    /// Notes the build that the workload in a file tests, so that a campaign takes no result of an
-    /// old build for one of the new.
+    /// Creates the case of a workload file, and adds its inputs to the inventory. The case names
+    /// its build, so that a result of an old build never counts for a new one.
     pub fn of_build(
         file: &Path,
         workload: &Workload,
@@ -53,7 +53,7 @@ impl Case {
         Ok(case)
     }
 
-    /// Notes the versions of workload and program.
+    /// Creates a case whose revision is the hash of its workload, followed by that of its program.
     pub(super) fn new(workload: &Path, variant: Variant) -> anyhow::Result<Self> {
         let version = |path: &Path| {
             anyhow::Ok(match shipped::text(path) {
@@ -82,7 +82,7 @@ impl Case {
         self
     }
 
-    /// Returns what the command line says of it, which is the same for every build.
+    /// Returns the case as the command line names it, without its revision and build.
     pub fn as_named(&self) -> Self {
         let variant = Variant { revision: None, build: None, ..self.variant.clone() };
         Self { workload: self.workload.clone(), variant }

@@ -93,7 +93,7 @@ struct CampaignPlanner<'a> {
 
 impl Planner for CampaignPlanner<'_> {
     fn next(&mut self) -> Option<RunPlan> {
-        // The plan may be endless.
+        // The plan may be endless, and `find` would never return if it excluded every run.
         if self.starts.excludes_all(&self.cases) {
             return None;
         }
@@ -117,6 +117,7 @@ impl Planner for CampaignPlanner<'_> {
 }
 
 impl CampaignPlanner<'_> {
+    /// Counts a result, and updates the progress line.
     fn count(&mut self, record: &Record) {
         if let Some(given_up) = self.starts.add(record) {
             self.progress.above(|| err!("faultline: {}", sanitize::line(&given_up)));

@@ -40,16 +40,16 @@ pub struct Record {
     /// The fingerprints of all violations. The first one is that of the report's first violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub violations: Vec<String>,
-    /// The crashes that have two of them.
+    /// The crashes that have two fingerprints: that of the exit, and that of a log line.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) logged_crashes: BTreeSet<LoggedCrash>,
-    /// The fingerprints that earlier releases wrote in place of some of them.
+    /// The fingerprints that earlier releases wrote for some violations, by the current one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) former_fingerprints: BTreeMap<String, String>,
     /// The violated checks that the workload leaves out.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) skipped_violations: BTreeSet<String>,
-    /// Why nothing was decided.
+    /// Why the run was unknown, or failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Availability, latencies and operations. A name ends with its unit.

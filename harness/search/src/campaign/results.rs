@@ -34,11 +34,15 @@ pub(super) enum Line {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Results {
     pub(super) plans: BTreeSet<CampaignPlan>,
+    /// The worst record of each run, by the id of its plan.
     pub(super) runs: BTreeMap<String, Record>,
-    /// Those of them whose directory was kept.
+    /// The ids of the runs whose directory was kept.
     pub(super) kept: BTreeSet<String>,
+    /// The origins of the plans that have run until their end.
     pub(super) ended: BTreeSet<Origin>,
+    /// The cases whose results no longer count ([`Line::Replaced`]).
     pub(super) replaced: BTreeSet<Case>,
+    /// The errors of the last command ([`Line::Errors`]).
     pub(super) errors: Vec<String>,
 }
 
@@ -48,8 +52,16 @@ impl Results {
         match line {
             Line::Plan(plan) => self.plans.insert(*plan),
             Line::Ended(origin) => self.ended.insert(*origin),
-            Line::Replaced(cases) => std::mem::replace(&mut self.replaced, cases) != self.replaced,
-            Line::Errors(errors) => std::mem::replace(&mut self.errors, errors) != self.errors,
+            Line::Replaced(cases) => {
+                let is_new = cases != self.replaced;
+                self.replaced = cases;
+                is_new
+            }
+            Line::Errors(errors) => {
+                let is_new = errors != self.errors;
+                self.errors = errors;
+                is_new
+            }
             Line::Run(record) => {
                 let id = record.plan.id();
                 let is_new = self.runs.get(&id).is_none_or(|known| known < &*record);
@@ -65,7 +77,7 @@ impl Results {
         }
     }
 
-    /// Returns what a merge takes of them, as the lines of a log.
+    /// Returns the results that a merge takes over, as the lines of a log.
     pub(super) fn lines(&self) -> impl Iterator<Item = Line> + '_ {
         let plans = self.plans_without(&self.replaced).into_iter();
         let plans = plans.flat_map(|plan| {
@@ -106,8 +118,10 @@ impl Results {
         plans.shared_sort_by_key(|plan| &plan.origin);
         let origins = plans.iter().filter_map(|plan| plan.origin.as_ref());
         let label = origins.clone().next_back().and_then(|it| it.build.label.as_deref());
-        let systems = BTreeMap::from_iter(origins.flat_map(|origin| &origin.systems));
-        let systems = BTreeSet::from_iter(systems.into_values());
+
+        // The plans are in order of time, so these maps keep the latest value of each key.
+        let by_identity = BTreeMap::from_iter(origins.flat_map(|origin| &origin.systems));
+        let systems = BTreeSet::from_iter(by_identity.into_values());
         let cases = plans.iter().flat_map(|it| &it.cases).filter(|it| !self.replaced.contains(it));
         let latest = BTreeMap::from_iter(cases.clone().map(|case| (case.as_named(), case)));
         let is_latest = |case: &Case| {
@@ -128,8 +142,8 @@ impl Results {
         self.runs.contains_key(&plan.id())
     }
 
-    /// A plan with one of these cases still counts for its other cases, unless a plan without any
-    /// has taken those over.
+    /// Returns the plans that still count if these cases are excluded. A plan with an excluded case
+    /// counts for its other cases, unless a plan without any excluded case has taken those over.
     fn plans_without(&self, cases: &BTreeSet<Case>) -> Vec<&CampaignPlan> {
         let is_whole = |plan: &&CampaignPlan| !plan.cases.iter().any(|it| cases.contains(it));
         let planned =
@@ -138,6 +152,7 @@ impl Results {
         self.plans.iter().filter(|plan| is_whole(plan) || plan.cases.iter().any(is_left)).collect()
     }
 
+    /// Returns the runs of all other cases, and the open violations of unknown builds.
     fn runs_without(&self, cases: &BTreeSet<Case>) -> Vec<&Record> {
         let counts =
             |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));

@@ -13,8 +13,8 @@ pub struct Shard {
     pub(crate) count: u64,
 }
 
-/// The variables in which engines say which of several equal jobs this is: the number of the job,
-/// the first number, and how many jobs there are. Slurm says it in another way.
+/// How CI systems and schedulers identify one of several parallel jobs: the variable with the job's
+/// number, the number of the first job, and the variable with the count. Slurm works differently.
 const ENGINES: [(&str, u64, &str); 4] = [
     ("FAULTLINE_SHARD_INDEX", 0, "FAULTLINE_SHARDS"),
     ("BUILDKITE_PARALLEL_JOB", 0, "BUILDKITE_PARALLEL_JOB_COUNT"),
@@ -35,10 +35,10 @@ impl Shard {
     /// Returns the part that an engine gives to this process.
     fn detect(variable: &dyn Fn(&str) -> Option<String>) -> Result<Self, String> {
         let engine = ENGINES.into_iter().find(|(index, ..)| variable(index).is_some());
-        let Some((index, first, count)) = engine else { return Self::of_slurm(variable) };
-        let number = |name| number(variable, index, name);
-        let index = number(index)?.checked_sub(first).ok_or("the job index is too small")?;
-        Self::new(index, number(count)?)
+        let Some((index_name, first, count_name)) = engine else { return Self::of_slurm(variable) };
+        let number = |name| number(variable, index_name, name);
+        let index = number(index_name)?.checked_sub(first).ok_or("the job index is too small")?;
+        Self::new(index, number(count_name)?)
     }
 
     /// Returns the part of a task of a Slurm array. If some tasks of an array run again, Slurm
@@ -55,7 +55,7 @@ impl Shard {
 
         let first = number("SLURM_ARRAY_TASK_MIN")?;
         let count = number("SLURM_ARRAY_TASK_COUNT")?;
-        // Without the last number, there are no gaps.
+        // If the last number is not given, assume that the array has no gaps.
         let last = number("SLURM_ARRAY_TASK_MAX").unwrap_or_else(|_| first + count - count.min(1));
         let step = number("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
         let has_gaps = last.saturating_sub(first) / step + 1 != count;

@@ -95,13 +95,13 @@ pub struct Counts {
     /// The attempts that were unknown and repeated. The other numbers count last attempts.
     #[serde(skip_serializing_if = "is_zero")]
     pub repeated: u64,
-    /// Those of the unknown runs that only a slow host made unknown.
+    /// The unknown runs that only a slow host made unknown.
     #[serde(skip_serializing_if = "is_zero")]
     pub slow_host: u64,
     /// Whether these are within the limit of `--allow-slow-host`.
     #[serde(skip)]
     pub tolerates_slow_host: bool,
-    /// Those of the valid runs that `--deny-warnings` does not let pass.
+    /// The valid runs that `--deny-warnings` does not let pass.
     #[serde(skip)]
     pub denied: u64,
     /// Whether any run passed, apart from its known violations.
@@ -141,6 +141,7 @@ impl Summary {
         if part.is_some() {
             shortfalls.extend(results.missing_repetitions(known));
         }
+
         let counts = Counts {
             valid: with(RunOutcome::Valid).count() as u64,
             violation: new.len() as u64,
@@ -155,6 +156,7 @@ impl Summary {
             has_pass: with(RunOutcome::Valid).next().is_some()
                 || accepted.iter().any(|record| record.passes_otherwise()),
         };
+
         let mut summary = Self {
             format: FORMAT,
             exit_code: counts.exit_code(shortfalls.is_empty()),
@@ -177,7 +179,9 @@ impl Summary {
             skipped_violations: skipped_violations(&runs),
             miss_probability: miss_probability(&runs),
         };
-        results.errors.iter().for_each(|error| summary.add_error(ExitCode::Usage, error));
+        for error in &results.errors {
+            summary.add_error(ExitCode::Usage, error);
+        }
         summary
     }
 
@@ -256,7 +260,7 @@ impl Summary {
             }
             (0, None) => "No run passed.".into(),
             (1, _) => "Found 1 distinct violation.".into(),
-            (ways, _) => format!("Found {ways} distinct violations."),
+            (count, _) => format!("Found {count} distinct violations."),
         };
         let skipped = self.skipped_violations.iter().map(|(name, runs)| {
             format!("Left out by `checks`, and VIOLATED in {runs} of the runs: {name}. ")
@@ -309,8 +313,8 @@ impl Group {
 }
 
 impl Counts {
-    /// Returns that of the worst run. A run without a result is unknown, and so is a campaign
-    /// without a pass, or without all of its shards.
+    /// Returns the exit code of the worst run. A run without a result is unknown, and so is a
+    /// campaign without a pass, or without all of its shards.
     fn exit_code(self, is_complete: bool) -> ExitCode {
         let Self { violation, unknown, failed, missing, has_pass, .. } = self;
         let tolerated = if self.tolerates_slow_host { self.slow_host } else { 0 };
@@ -352,6 +356,7 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
+/// Groups runs by their kinds of warning. The example has a run directory, if any run has one.
 fn warnings(runs: &[&Record]) -> Vec<Group> {
     let mut groups = BTreeMap::new();
     for record in runs {

@@ -105,8 +105,9 @@ impl<C: Contents> Archive<C> {
     /// Adds the lines of another directory, if all of them are valid.
     pub(crate) fn append_all(&mut self, other: &Path) -> anyhow::Result<()> {
         let log = C::OWNER.log(other);
-        let mut alone = C::default();
-        Log::read(&log, |line| alone.add_line(line).map(drop))?;
+        // Validate all lines on a scratch state first, so that a bad log changes nothing.
+        let mut scratch = C::default();
+        Log::read(&log, |line| scratch.add_line(line).map(drop))?;
         Log::read(&log, |line| self.append_text(line)).map(drop)
     }
 
@@ -145,13 +146,15 @@ pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Fails if the directory has the other kind of log, or files that opening it would remove.
 fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
     let name = directory.display();
     let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
     ensure!(!other.log(directory).exists(), "{name} has a {}: name another --out", other.name());
 
-    // A campaign starts over without its log, and removes all directories there.
-    let is_run = |path: &Path| {
+    // Without its log, a campaign starts over and removes all directories in `trials`. So these
+    // must be empty, or look like runs.
+    let is_disposable = |path: &Path| {
         let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
         if owner != Owner::Campaign {
             return false;
@@ -160,7 +163,7 @@ fn refuse_others(directory: &Path, owner: Owner) -> anyhow::Result<()> {
     };
     let mut entries = directory.join(RUNS).read_dir().into_iter().flatten().flatten();
     ensure!(
-        owner.log(directory).exists() || entries.all(|it| is_run(&it.path())),
+        owner.log(directory).exists() || entries.all(|it| is_disposable(&it.path())),
         "{name}/{RUNS} is not empty: name another --out"
     );
     Ok(())

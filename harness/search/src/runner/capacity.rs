@@ -18,6 +18,7 @@ const WAITING_MAX: f64 = 2.0;
 /// The seconds after which a measurement counts half.
 const HALF_LIFE: f64 = 8.0;
 
+/// Measures the host, and estimates how many runs fit on it.
 pub(super) struct Capacity {
     directory: PathBuf,
     meter: Meter,
@@ -56,14 +57,17 @@ struct Estimate {
     cpus: usize,
     /// The bytes of memory and of disk that were free before the first run.
     free: [u64; 2],
+    /// The number of runs in progress.
     runs: f64,
-    /// The CPUs that the runs keep busy, and those that are idle.
+    /// The CPUs that the runs keep busy.
     busy: f64,
+    /// The CPUs that are idle.
     idle: f64,
     /// The threads that wait for a CPU.
     waiting: f64,
     /// How much all earlier measurements still count.
     weight: f64,
+    /// The result: how many runs fit on the host.
     fitting: usize,
 }
 
@@ -72,7 +76,9 @@ impl Estimate {
         Self { cpus, free, fitting: cpus, ..Self::default() }
     }
 
+    /// Adds a measurement that covers so many seconds, and estimates anew how many runs fit.
     fn add(&mut self, usage: Usage, seconds: f64, running: usize) {
+        // Exponential moving averages, in which each measurement is weighted by its duration.
         self.weight = self.weight * 0.5_f64.powf(seconds / HALF_LIFE) + seconds;
         let share = seconds / self.weight;
         let cpus = self.cpus as f64;
@@ -82,12 +88,14 @@ impl Estimate {
         // With a quota, not every idle CPU is ours.
         self.idle += share * ((usage.idle / seconds).min(cpus - busy) - self.idle);
         self.waiting += share * (usage.waited / seconds - self.waiting);
-        // The cost of a new run shows only after a while.
+
+        // The cost of a new run shows only after a while, so add at most one run per CPU.
         let by_cpu = self.by_cpu().clamp(self.cpus, running + self.cpus);
         self.fitting = by_cpu.min(self.by_space(usage.free, running.max(1))).max(1);
     }
 
-    /// Runs that starve use little CPU time, and must not be taken for cheap ones.
+    /// Returns how many runs the CPUs allow. It also limits the waiting threads, because runs that
+    /// starve use little CPU time, and must not be taken for cheap ones.
     fn by_cpu(&self) -> usize {
         let cpus = self.cpus as f64;
         let available = (self.busy + self.idle - SPARE * cpus).max(OWN_MIN * cpus);
@@ -95,7 +103,8 @@ impl Estimate {
         scaled(runs, available, self.busy).min(scaled(runs, WAITING_MAX * runs, self.waiting))
     }
 
-    /// The runs may take half of the memory and of the disk that was free, because they grow.
+    /// Returns how many runs memory and disk allow. They may take only half of what was free at the
+    /// start, because they grow.
     fn by_space(&self, free: [u64; 2], running: usize) -> usize {
         let fitting = |(first, now): (&u64, u64)| {
             scaled(running as f64, *first as f64 / 2.0, first.saturating_sub(now) as f64)

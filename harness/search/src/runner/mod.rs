@@ -53,7 +53,7 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
         true
     }
 
-    /// Whether a run that passes should measure that, which takes a tenth of its CPU time.
+    /// Whether a run that passes should measure its mutation score, at a tenth of its CPU time.
     fn needs_mutation_score(&self) -> bool {
         true
     }
@@ -121,6 +121,7 @@ impl Runner {
         std::thread::scope(|scope| {
             let _interrupts_on_panic = stop.clone().drop_guard();
             loop {
+                // Start runs while there is room. Their panics are passed on to this thread.
                 while running < self.jobs && !stop.is_cancelled() && !self.is_past_deadline() {
                     let Some(plan) = planner.next() else { break };
                     let sender = sender.clone();
@@ -137,6 +138,8 @@ impl Runner {
                 if running == 0 {
                     return result;
                 }
+
+                // Record the next result.
                 let Some(output) = self.wait(&outputs, stop) else { continue };
                 let output = output.unwrap_or_else(|panic| resume_unwind(panic));
                 running -= 1;

@@ -51,11 +51,13 @@ impl Runner {
     }
 }
 
+/// Wraps a planner, to limit the parallel runs and to repeat those that a slow host made unknown.
 struct Paced<'a> {
     planner: &'a mut dyn Planner,
     runner: &'a Runner,
     pace: Pace,
     running: usize,
+    /// The runs that wait for their next attempt.
     again: Vec<RunPlan>,
     /// The last attempt of each run that is being repeated.
     pending: BTreeMap<RunPlan, Run>,
@@ -82,6 +84,7 @@ impl Planner for Paced<'_> {
             }
             run.earlier = earlier.into_attempts();
         }
+
         let can_repeat = !run.was_interrupted
             && !self.runner.is_past_deadline()
             && run.result.as_ref().is_some_and(|result| may_repeat(&result.run_verdict));
@@ -90,10 +93,10 @@ impl Planner for Paced<'_> {
             self.pace.jobs = self.pace.jobs.min(self.running + 1);
         }
         if !run.is_unknown_on_slow_host() {
-            self.pace.with_verdict();
+            self.pace.note_verdict();
         } else if !can_repeat {
-            self.pace.slower();
-        } else if self.pace.repeats(run.plan.id()) && self.planner.needs_verdict(&run) {
+            self.pace.slow_down();
+        } else if self.pace.grant_repeat(run.plan.id()) && self.planner.needs_verdict(&run) {
             self.again.push(run.plan.clone());
             self.pending.insert(run.plan.clone(), run);
             return Ok(());
@@ -112,45 +115,47 @@ struct Pace {
     jobs: usize,
     jobs_max: usize,
     /// Runs that were checked since the last change.
-    with_verdict: u32,
+    verdicts: u32,
     /// How often runs were repeated although they ran alone, by their ids.
     repeats: BTreeMap<String, u32>,
 }
 
 impl Pace {
     fn new(jobs: usize) -> Self {
-        Self { capacity: None, jobs, jobs_max: jobs, with_verdict: 0, repeats: BTreeMap::new() }
+        Self { capacity: None, jobs, jobs_max: jobs, verdicts: 0, repeats: BTreeMap::new() }
     }
 
     fn has_room(&mut self, running: usize) -> bool {
         self.capacity.as_mut().is_none_or(|it| running < it.runs(running)) && running < self.jobs
     }
 
-    /// Whether to repeat a run for which the host was too slow. Other programs may have made it
-    /// slow, so one that ran alone is repeated too, but not for ever.
-    fn repeats(&mut self, id: String) -> bool {
-        self.slower() || {
-            let repeats = self.repeats.entry(id).or_default();
-            *repeats += 1;
-            *repeats <= REPEATS_ALONE_MAX
+    /// Slows down, and returns whether to repeat a run for which the host was too slow. Other
+    /// programs may have made it slow, so one that ran alone is repeated too, but not for ever.
+    fn grant_repeat(&mut self, id: String) -> bool {
+        if self.slow_down() {
+            return true;
         }
+        let repeats = self.repeats.entry(id).or_default();
+        *repeats += 1;
+        *repeats <= REPEATS_ALONE_MAX
     }
 
     /// Allows one parallel run less. Returns false if there is only one.
-    fn slower(&mut self) -> bool {
+    fn slow_down(&mut self) -> bool {
         let can_slow = self.jobs > 1;
         self.jobs -= usize::from(can_slow);
-        self.with_verdict = 0;
+        self.verdicts = 0;
         can_slow
     }
 
-    fn with_verdict(&mut self) {
-        self.with_verdict += 1;
+    /// Counts a run that could be checked. After enough of them, allows one more parallel run.
+    fn note_verdict(&mut self) {
+        self.verdicts += 1;
         // With `Capacity`, this is only the emergency brake.
         let needed = if self.capacity.is_some() { 1 } else { VERDICTS_BEFORE_FASTER };
-        if self.with_verdict >= needed && self.jobs < self.jobs_max {
+        if self.verdicts >= needed && self.jobs < self.jobs_max {
             self.jobs += 1;
-            self.with_verdict = 0;
+            self.verdicts = 0;
         }
     }
 }
@@ -224,20 +229,20 @@ mod tests {
     #[test]
     fn slow_host_gets_fewer_jobs_until_it_keeps_up() {
         let mut pace = Pace::new(3);
-        assert!(pace.slower() && pace.slower());
-        assert!(!pace.slower(), "one job always remains");
-        (1..VERDICTS_BEFORE_FASTER).for_each(|_| pace.with_verdict());
+        assert!(pace.slow_down() && pace.slow_down());
+        assert!(!pace.slow_down(), "one job always remains");
+        (1..VERDICTS_BEFORE_FASTER).for_each(|_| pace.note_verdict());
         assert_eq!(pace.jobs, 1);
-        pace.with_verdict();
+        pace.note_verdict();
         assert_eq!(pace.jobs, 2);
-        (0..3 * VERDICTS_BEFORE_FASTER).for_each(|_| pace.with_verdict());
+        (0..3 * VERDICTS_BEFORE_FASTER).for_each(|_| pace.note_verdict());
         assert_eq!(pace.jobs, 3);
     }
 
     #[test]
     fn run_that_ran_alone_on_a_slow_host_is_repeated_twice() {
         let mut pace = Pace::new(1);
-        assert_eq!([(); 3].map(|()| pace.repeats("a".into())), [true, true, false]);
-        assert!(pace.repeats("b".into()));
+        assert_eq!([(); 3].map(|()| pace.grant_repeat("a".into())), [true, true, false]);
+        assert!(pace.grant_repeat("b".into()));
     }
 }

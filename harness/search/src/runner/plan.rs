@@ -81,13 +81,14 @@ impl RunPlan {
         sanitize::line(&self.workload.file_stem().unwrap_or_default().to_string_lossy())
     }
 
-    /// Returns the workload with what is changed of it: all but the seed.
+    /// Returns the name of the workload with its changes, as in `swarm (double-vote, simulated)`.
     pub fn title(&self) -> String {
         let Variant { plant, sabotage, simulated, program, settings, .. } = &self.variant;
-        let program = program.iter().map(|program| program.display().to_string());
-        let sabotage = sabotage.map(|mutant| mutant.name());
-        let changes = plant.iter().cloned().chain(sabotage).chain(program).chain(settings.clone());
-        let mut changes: Vec<_> = changes.collect();
+        let mut changes: Vec<String> = Vec::new();
+        changes.extend(plant.iter().cloned());
+        changes.extend(sabotage.map(|mutant| mutant.name()));
+        changes.extend(program.iter().map(|path| path.display().to_string()));
+        changes.extend_from_slice(settings);
         if *simulated {
             changes.push("simulated".to_string());
         }

@@ -80,7 +80,7 @@ pub struct RunResult {
     pub run_verdict: RunVerdict,
 }
 
-/// What it says of a run that failed.
+/// What `faultline run --json` says of a run that failed.
 #[derive(Deserialize)]
 struct FailedRun {
     error: String,
@@ -108,11 +108,11 @@ impl RunPlan {
 
         let mut command = self.child(&directory, &out.join(PREPARED), tests_mutants)?;
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
-        let clock = Instant::now();
+        let began = Instant::now();
         let status = wait(command.spawn()?, stop)?;
         // A scheduler terminates all processes of a job, and may reach this one after its child.
         let was_terminated = status.signal() == Some(Signal::TERM.as_raw());
-        let took = clock.elapsed();
+        let took = began.elapsed();
         let was_interrupted = stop.is_cancelled() || was_terminated;
 
         let result: Option<RunResult> = last_line(&output);
@@ -120,9 +120,12 @@ impl RunPlan {
             Some(_) => None,
             None => {
                 let reported = run_error(&output)?;
-                // It may have lacked the means to say so.
+                // A shortage may have kept the run from reporting it, so check the host again.
                 resources::check(out)?;
-                let message = reported.map_or_else(|| last_message(&messages), Ok)?;
+                let message = match reported {
+                    Some(message) => message,
+                    None => last_message(&messages)?,
+                };
                 Some(format!("{status}: {}", without_directory(&message, &directory)))
             }
         };
@@ -135,6 +138,7 @@ impl RunPlan {
         Ok(Run { plan: self, exit_code, took, earlier, directory, result, error, was_interrupted })
     }
 
+    /// Builds the command that executes the run with this same binary.
     fn child(&self, directory: &Path, prepared: &Path, tests_mutants: bool) -> io::Result<Command> {
         let mut arguments = self.arguments();
         // A run that passed leaves one line.
@@ -280,7 +284,7 @@ fn without_directory<'a>(message: &'a str, directory: &Path) -> &'a str {
     rest.and_then(|rest| rest.split_once(": ")).map_or(message, |(_, error)| error)
 }
 
-/// Returns the first of the last messages of a process, in one line.
+/// Returns the first line that is not blank in the last [`MESSAGES_MAX`] bytes of a file.
 fn last_message(messages: &Path) -> io::Result<String> {
     let mut file = File::open(messages)?;
     let length = file.metadata()?.len();

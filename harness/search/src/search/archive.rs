@@ -29,8 +29,11 @@ impl Contents for State {
         {
             bail!("this is a search of another build, which differs in {difference}");
         }
-        self.kept.extend(directory(&line)?.map(PathBuf::from));
-        let is_new = self.lines.insert(sha256(&serde_json::to_vec(&line)?)) || !self.is_merged;
+        self.kept.extend(validated_directory(&line)?.map(PathBuf::from));
+
+        // Only a merge drops repeated lines, because it may add the same shard twice.
+        let is_first_copy = self.lines.insert(sha256(&serde_json::to_vec(&line)?));
+        let is_new = is_first_copy || !self.is_merged;
         if is_new {
             self.add(&line);
         }
@@ -42,6 +45,7 @@ impl Contents for State {
     }
 
     fn kept(&self) -> BTreeSet<PathBuf> {
+        // The paths are `trials/NAME/RUN`, and the archive needs each NAME.
         self.kept.iter().filter_map(|run| run.iter().nth(1)).map(PathBuf::from).collect()
     }
 
@@ -112,7 +116,7 @@ impl Archive {
 }
 
 /// Validates a line that may come from anybody, and returns its run directory.
-fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
+fn validated_directory(line: &Line) -> anyhow::Result<Option<&Path>> {
     let run = match line {
         Line::Search(header) => {
             let Header { format, shard, .. } = &**header;

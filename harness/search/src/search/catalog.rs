@@ -46,6 +46,7 @@ pub(super) fn scenarios(
     .concat();
     all.extend(subject.swarms().into_iter().map(|name| swarm(usual, name)));
 
+    // Clusters of other sizes get only the returns and the crashes.
     for writer in &writers[1..] {
         let resized = |scenario: Scenario| {
             let name = format!("{} nodes: {}", writer.nodes, scenario.name);
@@ -73,6 +74,7 @@ pub(super) fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scen
     all
 }
 
+/// Returns the scenario of a swarm, prepared for the disk faults that its name mentions.
 fn swarm(writer: &Writer<'_>, name: &str) -> Scenario {
     let mut scenario = writer.scenario(Family::Swarm, name.into(), vec![]);
     let kinds = [("power", "power_loss"), ("disks", "disk")].into_iter();

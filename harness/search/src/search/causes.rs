@@ -20,6 +20,7 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
         (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced())
     });
 
+    // Merge repetitions and further symptoms into the first group of their cause.
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
@@ -29,14 +30,16 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
         }
     }
 
-    while let Some((first, other)) = link(&groups, known) {
+    // The remaining groups stay separate, but those with one cause get the same title.
+    while let Some((title, other)) = link(&groups, known) {
         for group in groups.iter_mut().filter(|it| are_variants(it, &other, known)) {
-            group.title.clone_from(&first);
+            group.title.clone_from(&title);
         }
     }
     groups
 }
 
+/// Whether two groups are shown as variants of one finding.
 fn are_variants(one: &Group, other: &Group, known: &Known) -> bool {
     one.title == other.title && are_alike(one, other, known)
 }
@@ -55,7 +58,7 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
     if first.is_reproduced() || other.is_reproduced() || is_kept_outage {
         return false;
     }
-    has(first, &other.fingerprint)
+    has_fingerprint(first, &other.fingerprint)
         && first.needs.losses() == other.needs.losses()
         && first.observation == other.observation
 }
@@ -80,8 +83,9 @@ fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
     has_fault(first) && is_same_run && !is_crash
 }
 
+/// Merges a group into another: as more occurrences of its fingerprint, or as a further symptom.
 fn absorb(first: &mut Group, other: Group) {
-    if has(first, &other.fingerprint) {
+    if has_fingerprint(first, &other.fingerprint) {
         first.count += other.count;
         let next = first.next.take().into_iter().chain(other.next);
         first.next = next.min_by_key(|(stage, _)| *stage);
@@ -109,7 +113,7 @@ fn have_one_cause(one: &Group, other: &Group) -> bool {
     // Until its own faults are known, the fewer faults of the other may be all that it needs.
     let may_shrink_to_same = !other.is_shrunk && one.needs.is_subset(&other.needs);
     let may_need_same_faults = one.needs == other.needs || may_shrink_to_same;
-    let is_same_anomaly = has(one, &other.fingerprint) || may_need_same_faults;
+    let is_same_anomaly = has_fingerprint(one, &other.fingerprint) || may_need_same_faults;
     is_same_anomaly && have_one_check(one, other) && loses_data(one) == loses_data(other)
 }
 
@@ -135,7 +139,7 @@ fn signature(group: &Group) -> Option<&str> {
     fingerprint.strip_prefix(without_signature(fingerprint)).filter(|rest| !rest.is_empty())
 }
 
-fn has(group: &Group, fingerprint: &str) -> bool {
+fn has_fingerprint(group: &Group, fingerprint: &str) -> bool {
     group.fingerprint == fingerprint || group.also.contains(fingerprint)
 }
 

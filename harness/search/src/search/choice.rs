@@ -48,7 +48,9 @@ struct Contender<'a> {
     family: Family,
     /// Its scenarios that can start now.
     open: Vec<&'a Shuffled>,
+    /// Its clusters without a complete scenario, up to [`ATTEMPTS_MAX`] ([`Chooser::attempts`]).
     attempts: u64,
+    /// The time that it has had, relative to its weight.
     share_used: f64,
 }
 
@@ -116,7 +118,8 @@ impl Chooser<'_> {
     fn scenarios(&self, family: Family, open: Vec<&Shuffled>) -> Vec<Scenario> {
         let each = self.seconds_each(family);
         // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
-        let seconds = (self.life(family) + each / 2.0).min(TIME_LEFT_FRACTION * self.jobs.left);
+        let seconds =
+            (self.cluster_seconds(family) + each / 2.0).min(TIME_LEFT_FRACTION * self.jobs.left);
         let fitting = (seconds / each) as usize;
         let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
         match family {
@@ -137,9 +140,9 @@ impl Chooser<'_> {
         if is_served { ATTEMPTS_MAX } else { state.spent(purpose).runs.min(ATTEMPTS_MAX) }
     }
 
-    /// Returns the seconds of a cluster. Every family should have had its turn after a third of the
-    /// search, unless most of that time would go to starts.
-    fn life(&self, family: Family) -> f64 {
+    /// Returns how long a cluster should live. Every family should have had its turn after a third
+    /// of the search, unless most of that time would go to starts.
+    fn cluster_seconds(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
         let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
         let turn = turns * time * family.weight() / SEARCH_SECONDS_PER_WEIGHT;
@@ -147,6 +150,7 @@ impl Chooser<'_> {
         turn.clamp(LIFE_STARTS_MIN * start, (LIFE_STARTS_MAX * start).max(ALLOWED_LIFE_SECONDS))
     }
 
+    /// Whether a scenario can start now.
     fn is_available(&self, scenario: &Scenario) -> bool {
         let choices = Vec::from_iter(scenario.requirements().choices());
         let is_given_up = |choice: &String| self.uses(choice).and_then(Uses::failure).is_some();
@@ -174,6 +178,7 @@ impl Chooser<'_> {
     /// Estimates how long a scenario of a family takes: at first as long as those of the others.
     fn seconds_each(&self, family: Family) -> f64 {
         let state = self.jobs.state;
+        // The guess counts as one more scenario, so it matters less as measurements come in.
         let mean = |guess: f64, spent: &[Spent]| {
             let seconds: f64 = spent.iter().map(|it| it.scenario_seconds).sum();
             (guess + seconds) / (1 + spent.iter().map(|it| it.scenarios).sum::<u64>()) as f64
@@ -193,7 +198,8 @@ impl Chooser<'_> {
         let running = self.jobs.running.iter().filter(|job| job.purpose == purpose).count();
         let rounds = scenarios.iter().map(|(scenario, _)| self.tries(scenario)).min();
         let is_repeat = rounds > Some(0) && !matches!(family, Family::Swarm | Family::Message);
-        let seconds = self.jobs.state.spent(purpose).seconds + running as f64 * self.life(family);
+        let seconds =
+            self.jobs.state.spent(purpose).seconds + running as f64 * self.cluster_seconds(family);
         let penalty = if is_repeat { 2.0 } else { 1.0 };
         seconds / family.weight() * penalty
     }

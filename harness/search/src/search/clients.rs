@@ -86,7 +86,9 @@ pub(super) fn offered(
             Err(why) if !own_keys(subject, name).is_null() => {
                 bail!("`search.workloads.{name}`: {why}")
             }
-            Err(why) => drop(omitted.insert(name.to_string(), why)),
+            Err(why) => {
+                omitted.insert(name.to_string(), why);
+            }
         }
     }
     if clients.is_empty() {
@@ -107,6 +109,7 @@ fn client(subject: &Subject, name: &str) -> Result<Client, String> {
         ),
     };
     for mut work in workloads(name, &own) {
+        // The user's mix replaces ours, instead of being merged with it.
         if own["mix"].is_object() || subject.overrides["workload"]["mix"].is_object() {
             work["mix"] = Value::Null;
         }
@@ -119,7 +122,7 @@ fn client(subject: &Subject, name: &str) -> Result<Client, String> {
             Err(error) => errors.push(error.to_string()),
         }
     }
-    // The shortest one is not about operations that another mix would avoid.
+    // Report the shortest error: it is not about operations that another mix would avoid.
     Err(errors.into_iter().min_by_key(String::len).unwrap_or(unusable))
 }
 
@@ -139,21 +142,21 @@ fn workloads(kind: &str, own: &Value) -> Vec<Value> {
         return vec![json!({ "keys": 10 })];
     }
 
-    let of = |keys: u32, mix: Value| json!({ "kind": kind, "keys": keys, "mix": mix });
-    let any_mix = |keys| vec![of(keys, Value::Null)];
+    let with_mix = |keys: u32, mix: Value| json!({ "kind": kind, "keys": keys, "mix": mix });
+    let any_mix = |keys| vec![with_mix(keys, Value::Null)];
     match kind {
         // With many keys, a lost write is read before the next one hides it.
         "register" => vec![
-            of(40, json!({ "read": 3, "write": 2, "cas": 1 })),
-            of(40, json!({ "read": 1, "write": 1 })),
-            of(40, json!({ "read": 1, "cas": 1 })),
+            with_mix(40, json!({ "read": 3, "write": 2, "cas": 1 })),
+            with_mix(40, json!({ "read": 1, "write": 1 })),
+            with_mix(40, json!({ "read": 1, "cas": 1 })),
         ],
         "list-append" | "rw-register" => any_mix(100),
-        "set-full" => vec![of(3, json!({ "add": 19, "read": 1 }))],
-        "stream" => vec![of(2, json!({ "send": 3, "poll": 1 }))],
+        "set-full" => vec![with_mix(3, json!({ "add": 19, "read": 1 }))],
+        "stream" => vec![with_mix(2, json!({ "send": 3, "poll": 1 }))],
         "set" => vec![
-            of(10, json!({ "add": 1, "remove": 1, "contains": 1 })),
-            of(10, json!({ "add": 1, "read": 1 })),
+            with_mix(10, json!({ "add": 1, "remove": 1, "contains": 1 })),
+            with_mix(10, json!({ "add": 1, "read": 1 })),
         ],
         "commands" => vec![json!({ "kind": kind })],
         "lock" | "lease" => any_mix(5),

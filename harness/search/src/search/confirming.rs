@@ -62,11 +62,11 @@ fn has_decisive_stall(group: &Group) -> bool {
 /// The cluster seconds of a search so far.
 struct Budget<'a> {
     jobs: &'a Jobs<'a>,
-    /// Of all runs that have ended.
+    /// The seconds of all runs that have ended.
     total: f64,
-    /// Of confirming runs, with an estimate for those in progress.
+    /// The seconds of confirming runs, with an estimate for those in progress.
     confirming: f64,
-    /// Of an average confirming run.
+    /// The seconds of an average confirming run.
     per_run: f64,
 }
 

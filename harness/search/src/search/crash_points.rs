@@ -19,11 +19,11 @@ use crate::shrink::list;
 /// The most points of one phase. The rarest ones are kept.
 const POINTS_MAX: usize = 100;
 /// A phase with up to so many operations of a point also has a crash at a later one.
-const FEW: u64 = 50;
+const LATER_CRASH_COUNT_MAX: u64 = 50;
 /// How long each phase is observed.
-const OBSERVED: Duration = Duration::from_secs(2);
+const OBSERVATION_TIME: Duration = Duration::from_secs(2);
 /// The shortest wait for a point.
-const REACHED: Duration = Duration::from_secs(5);
+const POINT_WAIT_MIN: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
 const LOAD: &str = "load";
 const ELECTION: &str = "an election";
@@ -32,7 +32,9 @@ const ELECTION: &str = "an election";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct CrashPoint {
     phase: String,
+    /// The operation, such as `fsync`.
     pub(super) on: String,
+    /// The pattern of the files, such as `*.wal`.
     pub(super) files: String,
     /// How often one node executed it in this phase.
     count: u64,
@@ -65,8 +67,8 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
 pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut tour = Vec::new();
     for (place, (phase, steps)) in phases(writer).into_iter().enumerate() {
-        let load = if place == 0 { wait(2 * OBSERVED) } else { vec![] };
-        let stay = [writer.ready(), wait(OBSERVED.max(writer.timing.t(1.0)))].concat();
+        let load = if place == 0 { wait(2 * OBSERVATION_TIME) } else { vec![] };
+        let stay = [writer.ready(), wait(OBSERVATION_TIME.max(writer.timing.t(1.0)))].concat();
         let steps = vec![load, name("victim", &writer.follower()), steps, stay];
         tour.push(writer.scenario(Family::CrashPoint, phase, steps));
     }
@@ -78,6 +80,7 @@ pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
 
 /// Finds the points in the nemesis lines of a tour, whose rules are the `phases`.
 pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
+    // Count each operation by phase and node, and in total. The history numbers rules from 1.
     let mut counts = BTreeMap::<_, BTreeMap<_, u64>>::new();
     let mut totals = BTreeMap::<_, u64>::new();
     let mut phase = None;
@@ -137,7 +140,9 @@ struct Crash<'a> {
     point: &'a CrashPoint,
     /// `kill`, `power_loss`, `tear`, or `fail` for a disk error.
     how: &'a str,
+    /// Whether the fault comes after the operation, and not before it.
     is_after: bool,
+    /// Which occurrence of the operation triggers the fault. None for the first.
     nth: Option<u64>,
     /// The fault that keeps a third node behind, so that only the leader has the victim's data too.
     third: Option<&'a str>,
@@ -154,10 +159,11 @@ pub(super) fn scenarios(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scena
     all
 }
 
+/// Returns all ways to fail at a point.
 fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
     // Each setting is an `nth` and a `third`.
     let mut settings = vec![(None, None)];
-    if (2..=FEW).contains(&point.count) && point.phase != LOAD {
+    if (2..=LATER_CRASH_COUNT_MAX).contains(&point.count) && point.phase != LOAD {
         // The count varies from run to run, so the very last one often does not come.
         settings.push((Some((2 * point.count / 3).max(2)), None));
     }
@@ -225,11 +231,13 @@ impl Crash<'_> {
         [names.concat(), inject(fault, "$third"), writer.run_on()].concat()
     }
 
+    /// Returns the step that waits for the file operation, and injects the fault there.
     fn step(&self, writer: &Writer<'_>) -> Vec<Value> {
         let CrashPoint { on, files, .. } = self.point;
         let mut file = json!({ "node": VICTIM, "on": on, "files": files });
         merge(&mut file, &json!({ "nth": self.nth, "after": self.is_after.then_some(true) }));
-        let mut step = await_event(json!({ "file": file }), writer.timing.t(2.0).max(REACHED));
+        let mut step =
+            await_event(json!({ "file": file }), writer.timing.t(2.0).max(POINT_WAIT_MIN));
         let error = if on == "write" { "ENOSPC" } else { "EIO" };
         let fault = match self.how {
             "fail" => {

@@ -25,12 +25,14 @@ pub(super) fn is_stale_read(fingerprint: &str) -> bool {
     of_checker(fingerprint) == STALE_READ
 }
 
+/// An acknowledged write that a node has lost.
 pub(super) struct Loss {
     pub(super) summary: String,
     /// From the acknowledgement to the read that missed the write.
     pub(super) time: Range<u64>,
-    /// The node that lacks it, and when that accepted a new write.
+    /// The node that lacks the write.
     node: String,
+    /// When a newer write began that this node acknowledged.
     accepting: u64,
 }
 
@@ -64,6 +66,8 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
 
     let mut missed_before = BTreeSet::new();
     let lost = reads.iter().filter_map(|read| {
+        // The last acknowledged write is gone if the read returns an older value, and no later read
+        // returns it. The initial value counts as written at time 0.
         let missed = by_key.last(&read.key, read.time.start)?;
         let written = if read.value.is_some() { *sources.get(&read.version())? } else { 0 };
         let is_gone = written < missed.time.start
@@ -72,9 +76,11 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
             return None;
         }
 
+        // The node has acknowledged a newer write, and a fault began or ended between the two.
         let newer = by_node.last(read.node, read.time.start)?;
         let mut changes = faults.iter().flat_map(|it| it.began.into_iter().chain(it.ended));
         changes.find(|time| (missed.time.end..newer.time.start).contains(time))?;
+
         let is_first_miss = missed_before.insert(missed.version());
         if is_first_miss {
             return None;
@@ -125,7 +131,7 @@ impl<'a> Operation<'a> {
         })
     }
 
-    /// Values are unique within a key.
+    /// Identifies the write of its value, because values are unique within a key.
     fn version(&self) -> (&str, Option<i64>) {
         (&self.key, self.value)
     }
@@ -137,10 +143,13 @@ struct Writes<'a>(BTreeMap<&'a str, Vec<&'a Operation<'a>>>);
 impl<'a> Writes<'a> {
     fn by(writes: &[&'a Operation<'a>], group: fn(&'a Operation<'a>) -> &'a str) -> Self {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        writes.iter().for_each(|write| groups.entry(group(write)).or_default().push(*write));
+        for &write in writes {
+            groups.entry(group(write)).or_default().push(write);
+        }
         Self(groups)
     }
 
+    /// Returns the last write of a group that was acknowledged before a time.
     fn last(&self, group: &str, before: u64) -> Option<&'a Operation<'a>> {
         let writes = self.0.get(group)?;
         writes[..writes.partition_point(|it| it.time.end < before)].last().copied()

@@ -35,7 +35,7 @@ pub(super) struct Findings {
     seen: Vec<Seen>,
     /// The results of confirming runs, by workload.
     repetitions: BTreeMap<String, Repetitions>,
-    /// Follows from the two, and is needed for every choice.
+    /// A cache of the groups, which follow from the other fields. Every choice needs them.
     groups: OnceCell<Vec<Group>>,
 }
 
@@ -113,25 +113,29 @@ pub(super) struct Group {
     /// The fingerprints that come with it.
     pub(super) also: BTreeSet<String>,
     pub(super) needs: Needs,
+    /// When it was first seen, in seconds into the search.
     pub(super) first: f64,
+    /// How often it was seen, without the confirming runs.
     pub(super) count: u64,
     /// The smallest workload that has shown it.
     pub(super) workload: Value,
     /// Whether every smaller workload has run without it.
     pub(super) is_shrunk: bool,
-    /// How often `workload` has shown it, and how often all workloads that were tried for it have.
+    /// How often `workload` has shown it.
     pub(super) rate: Rate,
+    /// How often all workloads that were tried for it have shown it.
     pub(super) confirming: Rate,
     /// Whether one of those runs had a verdict.
     pub(super) was_checked: bool,
     pub(super) example: Example,
+    /// The next confirming run that it needs, with its workload.
     pub(super) next: Option<(Stage, Value)>,
 }
 
 impl Findings {
     pub(super) fn add(&mut self, record: &Record) {
         if record.purpose == Purpose::Confirm || !record.violations.is_empty() {
-            self.groups.take();
+            self.groups.take(); // The cache is out of date.
         }
 
         let is_cut_short = record.outcome == Outcome::Interrupted && record.violations.is_empty();
@@ -292,6 +296,8 @@ impl Findings {
         group
     }
 
+    /// Updates a group from its confirming runs: descends to the smallest workload that has
+    /// reproduced it, and plans its next run.
     fn follow(&self, group: &mut Group, reproducers: &[Value]) {
         let fingerprint = &group.fingerprint.clone();
         let stall = group.stall();
@@ -359,6 +365,7 @@ impl Findings {
 
     /// Chooses the next run of a group that none of these smaller workloads has reproduced yet.
     fn plan_shrinking(&self, group: &mut Group, candidates: &[Value]) {
+        // A violation that shows in one of n runs needs about n tries of each candidate.
         let tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
         let next = self.least_tried(candidates, tries);
         let has_served =
@@ -370,7 +377,8 @@ impl Findings {
         };
     }
 
-    /// Every workload gets its first try before any gets its second.
+    /// Returns the workload with the fewest runs, unless all have had `tries`. So every workload
+    /// gets its first try before any gets its second.
     fn least_tried(&self, workloads: &[Value], tries: u32) -> Option<Value> {
         let runs = |workload: &Value| self.repetitions_of(workload).map_or(0, |it| it.runs);
         let open = workloads.iter().filter(|it| runs(it) < tries);

@@ -24,9 +24,9 @@ pub(super) struct Job {
     /// The scenario of each rule.
     pub(super) scenarios: Vec<Scenario>,
     pub(super) workload: Value,
-    /// Whether the user has set `recovers_within`, and `progress`. The search's own limits are only
-    /// guesses.
+    /// Whether the user has set a limit for recovery. The search's own limits are only guesses.
     pub(super) requires_recovery: bool,
+    /// Whether the user has set `progress`.
     pub(super) requires_progress: bool,
     /// Whether the search itself expects a healthy majority to serve.
     pub(super) expects_failover: bool,
@@ -54,7 +54,7 @@ fn in_seconds(duration: Duration) -> Value {
     duration_words(Duration::from_secs(duration.as_secs())).into()
 }
 
-/// Writes the next job.
+/// Everything that the next job depends on. Its methods build jobs.
 pub(super) struct Jobs<'a> {
     pub(super) subject: &'a Subject,
     pub(super) known: &'a Known,
@@ -79,8 +79,8 @@ impl Jobs<'_> {
         groups.any(|it| !is_suspicion(it) && !it.is_known(self.known) && !is_open(it))
     }
 
-    /// A second baseline is longer and lighter, in case the first saw too few operations, or too
-    /// many to check.
+    /// Returns the run without faults. A second one is longer and lighter, in case the first saw
+    /// too few operations, or too many to check.
     pub(super) fn baseline(&self) -> Job {
         let setup = self.subject.default_setup();
         let mut workload = self.subject.without_faults(&setup);
@@ -90,7 +90,7 @@ impl Jobs<'_> {
                 format!("{}/s", self.subject.client(&setup).rate_max() / 2).into();
         }
         let workload = self.observing_requests(workload, &setup);
-        self.on(setup, Purpose::Baseline, workload)
+        self.with_setup(setup, Purpose::Baseline, workload)
     }
 
     /// Lets a run show the kinds of request of its client, unless they are known or invisible.
@@ -123,7 +123,7 @@ impl Jobs<'_> {
         let timing = &self.state.timing;
         if purpose == Purpose::Explore(Family::Swarm) {
             let swarm = subject.swarm(&scenarios[0].name, &setup, timing, self.seed);
-            return Job { scenarios, ..self.on(setup, purpose, swarm) };
+            return Job { scenarios, ..self.with_setup(setup, purpose, swarm) };
         }
 
         // The run ends with its last rule. This limit only has to exceed what that may take.
@@ -144,11 +144,11 @@ impl Jobs<'_> {
             }
             workload = self.observing_requests(workload, &setup);
         }
-        Job { scenarios, full_duration: Some(full), ..self.on(setup, purpose, workload) }
+        Job { scenarios, full_duration: Some(full), ..self.with_setup(setup, purpose, workload) }
     }
 
-    /// A run that the end of the search interrupts loses all its scenarios. So its faults end in
-    /// time for a last recovery, even if its start was slow.
+    /// Returns a duration that leaves time for a last recovery, even after a slow start. A run that
+    /// the end of the search interrupts would lose all its scenarios.
     fn fitting_duration(&self, scenarios: &[Scenario], full: Duration) -> Duration {
         let timing = &self.state.timing;
         let left = Duration::try_from_secs_f64(self.left - timing.start).unwrap_or_default();
@@ -173,7 +173,8 @@ impl Jobs<'_> {
         }
     }
 
-    fn on(&self, setup: Setup, purpose: Purpose, workload: Value) -> Job {
+    /// Returns a job for a workload that was written for this setup.
+    fn with_setup(&self, setup: Setup, purpose: Purpose, workload: Value) -> Job {
         let job = self.of_workload(purpose, self.supported(workload, &setup));
         Job { setup, ..job }
     }
@@ -187,8 +188,8 @@ impl Jobs<'_> {
         workload
     }
 
-    /// The user may have set another limit for progress. A system with `recover` has declared that
-    /// a majority is not always enough.
+    /// Whether the search may require a healthy majority to serve. It may not if the user has set
+    /// `progress`, or if the system has `recover`, which says that a majority is not always enough.
     fn expects_failover(&self) -> bool {
         self.state.timing.ever_fails_over()
             && !self.state.timing.shortens_waits

@@ -87,6 +87,7 @@ impl Jobs<'_> {
             return Vec::new();
         }
 
+        // Make no second try while the first half of the search has nothing else to run.
         let holds_up_search = self.running.is_empty() && 2.0 * self.left > self.time.as_secs_f64();
         let tries = if state.timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
         let is_open = |fault: &&str| {
@@ -98,7 +99,8 @@ impl Jobs<'_> {
         FAILOVERS.into_iter().filter(is_open).collect()
     }
 
-    /// Each needs its own cluster: a leader that has just returned can delay the next failover.
+    /// Returns the run that measures one failover. Each needs its own cluster, because a leader
+    /// that has just returned can delay the next failover.
     fn failover(&self) -> Option<Job> {
         let mut open = self.open_failovers().into_iter().map(|fault| self.failover_after(fault));
         let scenario = open.find(|it| !self.is_running(it))?;
@@ -189,6 +191,7 @@ impl Jobs<'_> {
         Some(self.of_scenarios(Purpose::Effects, setup, scenarios))
     }
 
+    /// Whether a purpose has tries left, and no run in progress.
     fn may_start(&self, purpose: Purpose, tries: u64) -> bool {
         self.state.spent(purpose).runs < tries
             && self.running.iter().all(|job| job.purpose != purpose)

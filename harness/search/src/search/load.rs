@@ -55,24 +55,27 @@ impl Subject {
 
         // More processes of a slow library would only compete, until none starts in time.
         let tests_library = self.tests_library(setup, client);
-        let more_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
-        let more = (writes / timing.sustainable_writes()).clamp(1.0, more_max);
-        let served = writes.min(more * timing.sustainable_writes()) / client.write_share();
-        let accepted = if routing == "leader" { 1.0 } else { timing.accepting.unwrap_or(1.0) };
+        let client_factor_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
+        let client_factor = (writes / timing.sustainable_writes()).clamp(1.0, client_factor_max);
+        let served = writes.min(client_factor * timing.sustainable_writes()) / client.write_share();
+
+        // Followers may refuse writes, so send more operations than are meant to be served.
+        let accepted_share =
+            if routing == "leader" { 1.0 } else { timing.accepting.unwrap_or(1.0) };
         let served = served.min(client.rate_max().into());
-        let rate = (served / accepted).min(served.max(WITH_REFUSALS_MAX)).ceil();
+        let rate = (served / accepted_share).min(served.max(WITH_REFUSALS_MAX)).ceil();
 
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
         let may_be_crowd = !tests_library && routing == "pinned";
-        let has_refusals = accepted < 1.0;
+        let has_refusals = accepted_share < 1.0;
         let is_crowd = may_be_crowd && (has_refusals || random.chance(0.5));
-        let few = self.client_count(setup);
+        let base_count = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD_RATE) as usize).min(CROWD_MAX) } else { 0 };
-        let count = crowd.max(few * more.round() as usize);
+        let count = crowd.max(base_count * client_factor.round() as usize);
 
         let may_retry = needs.has("responses") && self.is_program(client);
         let retries = if may_retry { RETRIES } else { Duration::ZERO };
-        let timeout = duration_words(timing.timeout(few) + retries);
+        let timeout = duration_words(timing.timeout(base_count) + retries);
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
         let reroute_after =

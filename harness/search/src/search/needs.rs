@@ -15,7 +15,7 @@ const NEW_CLUSTER: &str = "(new cluster)";
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Needs(BTreeSet<Need>);
 
-/// One of them. It is stored and sorted as its text.
+/// A kind of fault, or a condition. It is stored and sorted as its text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 struct Need {
@@ -64,10 +64,12 @@ impl Needs {
             for (kind, fault) in faults.filter(|(kind, _)| *kind != "weight") {
                 needs.insert(Need { text: describe(kind, fault), role: Role::Fault(kind.clone()) });
             }
-            if let [Some(on), Some(files)] =
-                ["on", "files"].map(|key| step["on"]["file"][key].as_str())
+
+            let trigger = &step["on"]["file"];
+            if let Some(on) = trigger["on"].as_str()
+                && let Some(files) = trigger["files"].as_str()
             {
-                let end = if step["on"]["file"]["after"] == true { "the end of " } else { "" };
+                let end = if trigger["after"] == true { "the end of " } else { "" };
                 let text = format!("(at {end}{on} of {files})");
                 needs.insert(Need { text, role: Role::CrashPoint });
             }
@@ -83,7 +85,7 @@ impl Needs {
         self.kinds().any(|own| own == kind)
     }
 
-    /// Returns which of the faults that take data away are among them.
+    /// Returns whether it has each fault that can lose data: power loss, disk faults and damage.
     pub(super) fn losses(&self) -> [bool; 3] {
         ["power_loss", "disk", "damage"].map(|kind| self.has(kind))
     }
@@ -141,6 +143,7 @@ impl From<Need> for String {
     }
 }
 
+/// Returns the text of a fault, such as `disk error` or `kill of all nodes`.
 fn describe(kind: &str, fault: &Value) -> String {
     match kind {
         "hook" => format!("hook {}", fault["name"].as_str().unwrap_or_default()),

@@ -143,7 +143,8 @@ impl Observed<'_> {
             self.run_verdict.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
 
-        record.suspicions = log_lines::crash_messages(self.directory, &self.with_known_crashes());
+        record.suspicions =
+            log_lines::crash_messages(self.directory, &self.nodes_with_known_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
         self.fill_for_purpose(record);
 
@@ -155,6 +156,8 @@ impl Observed<'_> {
         }
     }
 
+    /// Returns the outcome of the run, given the violations in `record`. A check that may have seen
+    /// a violation makes it unknown.
     fn final_outcome(&self, record: &Record) -> (Outcome, Option<UnknownCause>) {
         let is_outage =
             self.stall().is_some_and(|it| it.observation.certainty == Certainty::Violation);
@@ -193,6 +196,7 @@ impl Observed<'_> {
         }
     }
 
+    /// Adds the stall of the run, and what a learning run was meant to find out.
     fn fill_for_purpose(&self, record: &mut Record) {
         match self.job.purpose {
             Purpose::Baseline => {
@@ -245,7 +249,7 @@ impl Observed<'_> {
     }
 
     /// Returns the nodes whose crash messages are no news: a fault or a violation explains them.
-    fn with_known_crashes(&self) -> BTreeSet<&str> {
+    fn nodes_with_known_crashes(&self) -> BTreeSet<&str> {
         let mut nodes = BTreeSet::from_iter(self.with_broken_disks());
         if self.is_violated(nodes_alive::NAME) {
             nodes.extend(self.lines(Note::NodeDied).filter_map(|event| event.node.as_deref()));
@@ -306,6 +310,7 @@ impl Observed<'_> {
             |check: &&Report| check.verdict != Verdict::Valid && check.name != durable_copies::NAME;
         // Missing evidence decides the search. A cluster that did not recover explains the others.
         let cause = Unknown::of(self.run_verdict).map(|unknown| &unknown.check.name);
+        // `false` sorts first: the evidence check, then violated checks, then the unknown one.
         let rank = |check: &&Report| {
             (
                 check.name != evidence::NAME,
@@ -362,6 +367,7 @@ impl Observed<'_> {
         timing
     }
 
+    /// Adds the failover time of each fault to `timing`, or that no failover came.
     fn measure_failover(&self, timing: &mut Timing) {
         for event in self.lines(Note::Waited) {
             let wait = FaultLine::of(event);
@@ -402,6 +408,7 @@ impl Observed<'_> {
         seconds(waits.filter_map(|wait| wait.waited_ns()).chain(last).max().unwrap_or_default())
     }
 
+    /// Returns the scenarios that began, in a run that took so many seconds.
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
         if self.job.purpose == Purpose::Explore(Family::Swarm) {
@@ -448,7 +455,8 @@ impl Observed<'_> {
     }
 }
 
-/// Returns the rule of a nemesis line, counted from 0.
+/// Returns the rule of a nemesis line, counted from 0. A line without a rule gives `usize::MAX`,
+/// which matches none.
 fn rule_of(event: &Event) -> usize {
     (FaultLine::of(event).rule().unwrap_or_default() as usize).wrapping_sub(1)
 }

@@ -42,6 +42,7 @@ pub(super) struct Ending {
     pub(super) skipped: Vec<String>,
 }
 
+/// The first line of a shard's log: what it searches.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Header {
     pub(super) format: u32,
@@ -66,13 +67,9 @@ impl Header {
             (Some(one), None) | (None, Some(one)) if one.build.label.is_some() => {
                 Some("label".into())
             }
-            _ => {
-                if self.revision == other.revision {
-                    None
-                } else {
-                    Some("system file, program or --set".into())
-                }
-            }
+            // An older search has no origin, so only the revisions can be compared.
+            _ if self.revision == other.revision => None,
+            _ => Some("system file, program or --set".into()),
         }
     }
 }
@@ -174,10 +171,10 @@ pub(super) struct Record {
     /// The seconds of earlier attempts, which lacked evidence on a slow host.
     #[serde(default)]
     pub(super) discarded: f64,
-    /// Why each of them was unknown.
+    /// Why each earlier attempt was unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) earlier: Vec<String>,
-    /// The start of every run, and what a learning run is for.
+    /// How long its start took, and what a learning run has measured.
     pub(super) timing: Timing,
     /// The scenarios that began.
     pub(super) scenarios: Vec<Played>,
@@ -218,6 +215,7 @@ impl Record {
     }
 }
 
+/// What happened to one scenario in a run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Played {
     pub(super) name: String,

@@ -52,6 +52,7 @@ impl Family {
         self.row().1
     }
 
+    /// Returns its label and its weight.
     fn row(self) -> (&'static str, f64) {
         match self {
             Self::Commit => ("lost commits", 80.0),
@@ -108,6 +109,7 @@ pub(super) struct Scenario {
 }
 
 impl Scenario {
+    /// Adds to the choices by which its novelty is rated.
     pub(super) fn choosing(mut self, choices: &[&str]) -> Self {
         self.choices.extend(choices.iter().map(ToString::to_string));
         self
@@ -234,7 +236,8 @@ impl<'a> Writer<'a> {
         role.map_or_else(|| self.voters(), |role| role.nodes.len())
     }
 
-    /// No target means any voter of several roles, so the largest one has to do.
+    /// Returns a target for any voter. No target spans several roles, so if some nodes do not vote,
+    /// it uses the largest voting role.
     pub(super) fn any_voter(&self) -> String {
         let voting = self.layout.roles.iter().filter(|role| role.votes);
         let has_non_voters = self.voters() < self.layout.nodes.len();
@@ -285,7 +288,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Gives time to a failover that was never seen, and so is not required. A system that has
-    /// none at all gets only a multiple of T.
+    /// none at all gets only a multiple of the assumed failover time.
     fn allow_for(&self, served: Value, factor: f64) -> Vec<Value> {
         if self.timing.has_no_failover() {
             return self.wait(factor);
@@ -295,6 +298,7 @@ impl<'a> Writer<'a> {
         [step, self.wait(0.3)].concat()
     }
 
+    /// Waits until the cluster has acknowledged some writes.
     pub(super) fn served(&self) -> Vec<Value> {
         await_event(json!({ "served": { "writes": WRITES } }), self.wait_limit())
     }
@@ -336,7 +340,7 @@ impl<'a> Writer<'a> {
         [self.restart(), self.ready(), self.depend_on(victim)].concat()
     }
 
-    /// The same in a scenario that has named the `other` node already.
+    /// Like [`Self::expose`], in a scenario that has named the `other` node already.
     pub(super) fn expose_again(&self) -> Vec<Value> {
         if !self.subject.allows("kill") {
             return Vec::new();
@@ -362,6 +366,7 @@ impl<'a> Writer<'a> {
     }
 }
 
+/// Returns the step that gives a name to the node that a target means, for use as `$name`.
 pub(super) fn name(name: &str, target: &str) -> Vec<Value> {
     vec![json!({ "name": { name: target } })]
 }
@@ -389,7 +394,7 @@ pub(super) fn timed(time: Duration, fault: Value) -> Vec<Value> {
     vec![json!({ "for": duration_words(time), "all_of": [fault] })]
 }
 
-/// The same, while the next steps go on.
+/// Injects a fault for some time, while the next steps go on.
 pub(super) fn meanwhile(time: Duration, fault: Value) -> Vec<Value> {
     vec![json!({ "for": duration_words(time), "next": "0s", "all_of": [fault] })]
 }

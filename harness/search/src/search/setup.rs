@@ -189,6 +189,8 @@ impl Subject {
         size.map_or(0, |(_, layout)| layout.serving().len())
     }
 
+    /// Builds a workload in layers. Later ones win: the system and the client, the keys of this run
+    /// (`own`), the choices of the setup, and the user's `--set`.
     fn workload(&self, setup: &Setup, client: &Client, own: &Value) -> Value {
         let clients = json!({ "count": self.client_count(setup) });
         let mut workload = json!({});
@@ -211,6 +213,7 @@ impl Subject {
             }
             _ => {}
         }
+
         // As on Linux, files survive a power loss after half a minute. Those of the first start
         // survive anyway, or their loss would hide every other bug.
         if self.file.is_some() && Needs::of(&workload).has("power_loss") {
@@ -219,16 +222,13 @@ impl Subject {
                 &json!({ "writeback": "30s", "sync_after_start": true }),
             );
         }
+
         let is_setting = |key: &str| ![CLIENT, IDLE].contains(&key) && !key.starts_with(FAULTS);
         for (key, value) in setup.0.iter().filter(|(key, _)| is_setting(key)) {
-            let nested = key
-                .splitn(3, '.')
-                .collect::<Vec<_>>()
-                .into_iter()
-                .rfold(value.clone(), |value, key| json!({ key: value }));
-            merge(&mut workload, &nested);
+            merge(&mut workload, &nested(key, value));
         }
         merge(&mut workload, &self.overrides);
+
         // A user's limit for queues must not make the other clients invalid.
         if !["broker", "queue"].contains(&client.name.as_str()) {
             let limits = json!({ "redelivers_within": null, "drains_within": null });
@@ -238,6 +238,13 @@ impl Subject {
     }
 }
 
+/// Turns `system.with.a.b` and a value into `{ system: { with: { "a.b": value } } }`. Only the
+/// first two dots separate keys.
+fn nested(key: &str, value: &Value) -> Value {
+    let parts: Vec<_> = key.splitn(3, '.').collect();
+    parts.into_iter().rfold(value.clone(), |inner, part| json!({ part: inner }))
+}
+
 /// Returns the text of a workload file.
 pub(super) fn file_text(name: &str, workload: &Value) -> String {
     format!("name: {name}\n{}", workload_text(workload))
@@ -245,7 +252,10 @@ pub(super) fn file_text(name: &str, workload: &Value) -> String {
 
 /// Writes one value over another, key by key. Null removes a key, and so does an empty mapping.
 pub(super) fn merge(base: &mut Value, over: &Value) {
-    let Value::Object(changes) = over else { return *base = over.clone() };
+    let Value::Object(changes) = over else {
+        *base = over.clone();
+        return;
+    };
     if !base.is_object() {
         *base = json!({});
     }

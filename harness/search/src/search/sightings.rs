@@ -46,6 +46,7 @@ pub(super) fn sightings(
         }
     }
 
+    // Stale reads of a register may hide a loss of data, which gets a sighting of its own.
     let stale_read = found.values().find(|it| it.fingerprint == STALE_READ);
     let may_have_lost = job.workload["workload"]["kind"] == "register" && stale_read.is_some();
     let loss = if may_have_lost { first_loss(history, &run_verdict.faults) } else { None };
@@ -70,7 +71,7 @@ fn sighting(
     Sighting { is_timeout, ..attributed(job, fingerprint, summary, time, spans) }
 }
 
-/// Suspects the rules that were active at that time, or else all that began.
+/// Builds a sighting that suspects the rules that were active at that time, or else all that began.
 fn attributed(
     job: &Job,
     fingerprint: String,
@@ -84,7 +85,8 @@ fn attributed(
     };
     let mut rules = Vec::from_iter((0..spans.len()).filter(|rule| overlaps(&spans[*rule])));
     if rules.is_empty() {
-        rules = (0..if spans.is_empty() { all.len() } else { spans.len() }).collect();
+        let count = if spans.is_empty() { all.len() } else { spans.len() };
+        rules = (0..count).collect();
     }
     let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
     Sighting {

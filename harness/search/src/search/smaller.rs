@@ -27,6 +27,7 @@ pub(super) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
     }
     all.extend(fewer_faults(rules).into_iter().map(|rules| with_rules(workload, rules)));
 
+    // Then try a simpler cluster: one that syncs after its start, or has only three nodes.
     let system = &workload["system"];
     let with_system = |key: &str, value: Value| {
         let mut workload = workload.clone();
@@ -75,10 +76,12 @@ pub(super) fn with_rules(workload: &Value, rules: Vec<Value>) -> Value {
     if let Some(fields) = workload.as_object_mut() {
         fields.retain(|key, _| key != "swarm" && key != "seed");
     }
-    let without_faults = json!({ "duration": format!("{WITHOUT_FAULTS}s"), "faults": "none", "expect": { "faults": null } });
-    merge(
-        &mut workload,
-        &if rules.is_empty() { without_faults } else { json!({ "faults": rules }) },
-    );
+    let without_faults = json!({
+        "duration": format!("{WITHOUT_FAULTS}s"),
+        "faults": "none",
+        "expect": { "faults": null },
+    });
+    let changes = if rules.is_empty() { without_faults } else { json!({ "faults": rules }) };
+    merge(&mut workload, &changes);
     workload
 }

@@ -9,6 +9,7 @@ use faultline_spec::workload::duration_words;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+/// The kinds of stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stall {
     /// The healed cluster serves nothing.
@@ -110,12 +111,15 @@ pub(super) fn with_progress_limit(workload: Value) -> Value {
     if has_progress_limit(&workload) {
         return workload;
     }
-    let limits = time(&workload["expect"]["stall_limit"]).zip(time(&workload["duration"]));
+    let limits = parse_duration(&workload["expect"]["stall_limit"])
+        .zip(parse_duration(&workload["duration"]));
     let Some((wait, duration)) = limits else {
         return workload;
     };
     workload["expect"]["progress"] = json!({ "within": duration_words(wait / 2), "of": "writes" });
     workload["duration"] = duration_words(duration + wait).into();
+
+    // Every wait for writes must be long enough to exceed that limit.
     let rules = workload["faults"].as_array_mut().into_iter().flatten();
     let steps = rules.filter_map(|rule| rule.get_mut("sequence")?.as_array_mut()).flatten();
     for step in steps.filter(|step| step["on"]["served"].is_object()) {
@@ -128,11 +132,12 @@ pub(super) fn has_progress_limit(workload: &Value) -> bool {
     workload["expect"]["progress"]["of"] == "writes"
 }
 
+/// Whether a run waits out the whole limit for recovery, and no shorter `stall_limit` ends it.
 pub(super) fn has_full_recovery_time(workload: &Value) -> bool {
-    let limit = |key: &str| time(&workload["expect"][key]);
+    let limit = |key: &str| parse_duration(&workload["expect"][key]);
     limit("stall_limit").is_none_or(|stall| Some(stall) >= limit("recovers_within"))
 }
 
-fn time(text: &Value) -> Option<Duration> {
+fn parse_duration(text: &Value) -> Option<Duration> {
     humantime::parse_duration(text.as_str()?).ok()
 }

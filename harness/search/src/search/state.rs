@@ -41,8 +41,9 @@ pub struct State {
     pub(super) measured: BTreeMap<String, u64>,
     /// The kinds of faults that had no effect while the search learned.
     pub(super) pointless: BTreeSet<String>,
-    /// The situations so far, and the seeds of each random combination that reached a new one.
+    /// The hashes of the situations that runs have reached.
     pub(super) situations: BTreeSet<u64>,
+    /// The seeds of each random combination that reached a new situation.
     pub(super) fruitful: Vec<Vec<u64>>,
     /// The operations that a client lacks, each with that client.
     pub(super) unsupported: BTreeSet<(String, String)>,
@@ -57,13 +58,15 @@ pub struct State {
     /// Why the last baseline was unknown, as any other run would be.
     pub(super) cannot_pass: Option<String>,
     pub(super) spent: BTreeMap<Purpose, Spent>,
-    /// The seconds since the search began, and those of runs before their first operation.
+    /// The seconds since the search began.
     pub(super) clock: f64,
+    /// The seconds that runs took before their first operation.
     pub(super) starting: f64,
     /// The seconds of the runs that had a stall.
     pub(super) stalled: f64,
-    /// The attempts that were repeated on a slow host, and their seconds.
+    /// The number of attempts that were repeated on a slow host.
     pub(super) repeated: u64,
+    /// The seconds of those attempts.
     pub(super) discarded: f64,
     pub(super) next_number: u64,
     pub(super) scenarios: BTreeMap<String, Plays>,
@@ -83,8 +86,9 @@ pub struct State {
 /// The runs of one purpose.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Spent {
-    /// Those that were not interrupted, and those of them with a verdict.
+    /// The runs that were not interrupted.
     pub(super) runs: u64,
+    /// The runs with a verdict.
     pub(super) checked: u64,
     pub(super) seconds: f64,
     pub(super) scenarios: u64,
@@ -93,11 +97,13 @@ pub(super) struct Spent {
     pub(super) new_seconds: f64,
 }
 
+/// How one scenario has fared.
 #[derive(Debug)]
 pub(super) struct Plays {
     pub(super) family: Family,
-    /// How often it began, and how often all its faults took effect in a run with a verdict.
+    /// How often it began.
     pub(super) tries: u64,
+    /// How often all its faults took effect in a run with a verdict.
     pub(super) complete: u64,
     /// How often it stalled or was not reached.
     pub(super) futile: u64,
@@ -111,6 +117,7 @@ pub(super) struct Plays {
     pub(super) missed: Option<String>,
 }
 
+/// How one choice of a setup, such as a client or an option, has fared.
 #[derive(Debug, Default)]
 pub(super) struct Uses {
     pub(super) runs: BTreeMap<Purpose, u64>,
@@ -145,7 +152,7 @@ impl State {
             Line::Search(header) => self.headers.push(*header.clone()),
             Line::Scenarios(scenarios) => {
                 for (family, name) in scenarios {
-                    self.list(*family, name);
+                    self.register_scenario(*family, name);
                 }
             }
             Line::Run(record) => self.add_run(record),
@@ -173,7 +180,7 @@ impl State {
         self.points.is_none() && self.spent(Purpose::Files).runs > 0
     }
 
-    /// Whether they did not serve on a disk that can fail either.
+    /// Whether crash points are lacking, and no cluster has served on a disk that can fail either.
     pub(super) fn lacks_disk_faults(&self) -> bool {
         let works = |choice: String| self.choices.get(&choice).is_some_and(|uses| uses.works);
         let disks = Setup::default().prepared_for(["power_loss", "disk"]);
@@ -192,7 +199,7 @@ impl State {
         has_new_reason || has_new_suspicion() || has_new_violation()
     }
 
-    fn list(&mut self, family: Family, name: &str) {
+    fn register_scenario(&mut self, family: Family, name: &str) {
         self.scenarios.entry(name.into()).or_insert(Plays {
             family,
             tries: 0,
@@ -256,7 +263,7 @@ impl State {
             // No catalog lists a random combination. If it reached something new, others vary it.
             let is_random = !played.seeds.is_empty();
             if is_random {
-                self.list(Family::Random, &played.name);
+                self.register_scenario(Family::Random, &played.name);
                 if !played.situations.is_empty() {
                     self.fruitful.push(played.seeds.clone());
                 }
@@ -282,6 +289,7 @@ impl State {
             record.scenarios.iter().filter(is_new).map(|it| it.seconds).sum::<f64>();
     }
 
+    /// Remembers the first possible violation, and the first run that lacked evidence.
     fn note_unknown(&mut self, record: &Record) {
         let Some((cause, why)) = record.unknown() else { return };
         let first = match cause {
@@ -307,6 +315,7 @@ impl State {
         }
     }
 
+    /// Takes over what a run has measured or observed of the system.
     fn learn(&mut self, record: &Record) {
         self.timing.longest_wait = self.timing.longest_wait.max(record.timing.longest_wait);
         if let Some(client) = record.setup.0.get(CLIENT).and_then(|client| client.as_str()) {
@@ -414,6 +423,7 @@ fn reasons(record: &Record) -> impl Iterator<Item = Suspicion> {
 /// Returns why a run has no verdict. Those of one check, or with one error, form a group.
 fn reason(record: &Record) -> Option<Suspicion> {
     if let Outcome::Failed(why) = &record.outcome {
+        // Remove digits, so that errors that differ only in numbers form one group.
         let group = why.replace(|c: char| c.is_ascii_digit(), "");
         return Some(Suspicion { group, text: why.clone() });
     }

@@ -36,8 +36,9 @@ pub struct Subject {
     pub(super) variant: Variant,
     /// The keys of `system` that name it in a workload.
     pub(super) system: Value,
-    /// What the command line sets in every workload: as it was written, and as values.
+    /// What the command line sets in every workload, as it was written.
     settings: Vec<String>,
+    /// Those settings as a partial workload.
     pub(super) overrides: Value,
     /// The cluster sizes, the usual one first.
     pub(super) sizes: Vec<(u32, Layout)>,
@@ -69,9 +70,6 @@ impl Subject {
         omitted.extend(skipped.map(|name| (name.clone(), "`search.skip` lists it".into())));
         let name = file.as_ref().map_or(REFERENCE, |file| &file.name).to_string();
         let overrides = overrides(settings)?;
-        let options = BTreeMap::new();
-        let sizes = Vec::new();
-        let clients = Vec::new();
         let settings = settings.iter().map(|setting| setting.flag().1.into()).collect();
         let mut subject = Self {
             name,
@@ -80,11 +78,14 @@ impl Subject {
             system,
             settings,
             overrides,
-            sizes,
-            clients,
-            options,
+            sizes: Vec::new(),
+            clients: Vec::new(),
+            options: BTreeMap::new(),
             omitted,
         };
+
+        // The rest is filled in steps, because later steps validate workloads that need the earlier
+        // ones. The layouts come last: they are read from a whole workload, which needs a client.
         subject.options = subject.options();
         subject.sizes =
             subject.sizes().into_iter().map(|nodes| (nodes, Layout::default())).collect();
@@ -201,6 +202,7 @@ impl Subject {
         self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some())
     }
 
+    /// Whether a fault, client, hook or version of this name may be used.
     pub(super) fn allows(&self, name: &str) -> bool {
         !self.omitted.contains_key(name)
     }
@@ -223,6 +225,7 @@ impl Subject {
         }
     }
 
+    /// Returns the values that runs may choose, without the keys that `--set` has fixed.
     fn options(&self) -> BTreeMap<String, Vec<Value>> {
         let mut options = match &self.file {
             None => reference_options(),

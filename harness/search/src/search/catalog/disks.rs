@@ -9,6 +9,10 @@ use crate::search::scenario::{
     torn_power_loss,
 };
 
+/// The name of a scenario, and its steps in groups.
+type NamedSteps = (String, Vec<Vec<Value>>);
+
+/// Returns the scenarios with power losses, slow disks and failing disks.
 pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut all = power_losses(writer);
     let partitions = writer.absences().into_iter().filter(|(_, fault)| *fault == "partition");
@@ -21,7 +25,8 @@ pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
     all.chain(writer.victims().iter().flat_map(|victim| failing(writer, victim))).collect()
 }
 
-fn power_losses(writer: &Writer<'_>) -> Vec<(String, Vec<Vec<Value>>)> {
+/// All nodes or one victim lose power, with and without a torn write.
+fn power_losses(writer: &Writer<'_>) -> Vec<NamedSteps> {
     let mut all = Vec::new();
     for (words, is_torn) in [("", false), (", and tear a write", true)] {
         let cut = |node| {
@@ -71,7 +76,8 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
             let is_last = ending.is_empty();
             let scenario = writer.scenario(Family::Disk, name, vec![fail.concat(), ending]);
             // Only if later writes succeed can a failed one leave a hole, and a leader steps down.
-            let weight = match (disk["share"].is_null(), victim) {
+            let always_fails = disk["share"].is_null();
+            let weight = match (always_fails, victim) {
                 (true, _) => 1.0,
                 (false, "leader") => 2.0,
                 (false, _) => 8.0,
@@ -83,7 +89,7 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
 }
 
 /// A partitioned node returns while disks are slow or lose power.
-fn around_return(writer: &Writer<'_>, victim: &str) -> Vec<(String, Vec<Vec<Value>>)> {
+fn around_return(writer: &Writer<'_>, victim: &str) -> Vec<NamedSteps> {
     let away = [
         name("victim", victim),
         inject("partition", VICTIM),

@@ -13,7 +13,9 @@ use crate::search::setup::IDLE;
 
 /// How long connections are reset, because each reset is a race with the messages in flight.
 const RESETTING: Duration = Duration::from_secs(15);
+/// The name of the state in which links are slow.
 const SLOW: &str = "slow links";
+/// The duration of each reset fault.
 const RESET_TIME: Duration = Duration::from_millis(200);
 
 /// Packets are duplicated and late, and then connections break or the leader changes.
@@ -51,7 +53,7 @@ pub(super) fn links(writer: &Writer<'_>) -> Vec<Scenario> {
     all
 }
 
-/// Returns what may happen meanwhile. Each names a victim.
+/// Returns the events that happen while the links are impaired. Each names a victim.
 fn events(writer: &Writer<'_>) -> [(&'static str, Vec<Value>); 2] {
     let reset = timed(RESET_TIME, json!({ "connections": { "reset": true, "to": VICTIM } }));
     let count = (RESETTING.div_duration_f64(writer.timing.t(0.7)) as usize).clamp(3, 15);

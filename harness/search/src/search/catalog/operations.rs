@@ -50,10 +50,11 @@ pub(super) fn repairs(writer: &Writer<'_>) -> Vec<Scenario> {
     all
 }
 
+/// The victim's files are damaged, and another node is killed after its return.
 fn damages(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     let Some(files) = writer.subject.damage() else { return Vec::new() };
-    let scenario = |(how, much): (&str, Value)| {
-        let damage = json!({ "damage": { "node": VICTIM, "files": files, how: much } });
+    let scenario = |(how, amount): (&str, Value)| {
+        let damage = json!({ "damage": { "node": VICTIM, "files": files, how: amount } });
         // The node may refuse its data, so nothing has to be served without the other one.
         let steps = vec![
             name("victim", victim),
@@ -70,6 +71,7 @@ fn damages(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     [("bitflip", json!(10)), ("truncate", json!("1kB"))].map(scenario).into()
 }
 
+/// The victim rejoins with an empty disk, and another node is killed.
 fn replacements(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     if !writer.subject.file.as_ref().is_some_and(|file| file.changes_members()) {
         return Vec::new();
@@ -92,6 +94,7 @@ fn replacements(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     [("as it joins", vec![]), ("once it is ready", writer.ready())].map(scenario).into()
 }
 
+/// The victim is upgraded to each listed version, and the cluster then depends on it.
 fn upgrades(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     let versions = writer.subject.file.iter().flat_map(|file| &file.search.upgrades);
     let scenario = |version: &str| {

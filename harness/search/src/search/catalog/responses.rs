@@ -10,6 +10,7 @@ use crate::search::clients::Client;
 use crate::search::scenario::{Family, Scenario, Writer, timed};
 use crate::search::setup::CLIENT;
 
+/// What a sender may get instead of its response.
 const WAYS: [Instead; 3] = [Instead::Status(500), Instead::Close, Instead::Reset];
 /// Responses are lost for so many operations, but at most for so long. Most bugs need a race after
 /// the loss, so one hit is seldom enough.
@@ -54,6 +55,7 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
     all
 }
 
+/// Builds the scenario that replaces the responses to one kind of request in one way.
 fn scenario(
     writer: &Writer<'_>,
     family: Family,
@@ -83,6 +85,7 @@ fn scenario(
     Scenario { weight, setup, ..scenario }.choosing(&[&kind.name, &way.to_string()])
 }
 
+/// Selects requests by the kind's pattern, or without one, by their position.
 fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {
     let step = |limit, operations: u64, keys: &[(&str, Value)]| {
         let mut fault = fault.clone();
@@ -100,8 +103,8 @@ fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {
             &[("request", json!(pattern)), ("share", json!(SHARE))],
         ),
         None => {
-            let of = |nth: u64| step(POSITION_TIME, nth + 2, &[("nth", json!(nth))]);
-            (1..=POSITIONS).flat_map(of).collect()
+            let hit_nth = |nth: u64| step(POSITION_TIME, nth + 2, &[("nth", json!(nth))]);
+            (1..=POSITIONS).flat_map(hit_nth).collect()
         }
     }
 }

@@ -26,16 +26,19 @@ struct Faulty<'a> {
     name: &'a str,
     fault: &'a str,
     target: &'a str,
+    /// How many nodes it affects, including the target.
     nodes: usize,
 }
 
 impl Faulty<'_> {
+    /// Returns the names of the nodes: `victim`, `victim2` and so on.
     fn names(&self) -> impl Iterator<Item = String> {
         let numbered = (2..=self.nodes).map(|number| format!("{}{number}", self.name));
         [self.name.to_string()].into_iter().chain(numbered)
     }
 
-    fn name(&self, writer: &Writer<'_>) -> Vec<Value> {
+    /// Returns the steps that give the nodes their names.
+    fn naming_steps(&self, writer: &Writer<'_>) -> Vec<Value> {
         let target = |place| if place == 0 { self.target.into() } else { writer.follower() };
         self.names().enumerate().flat_map(|(place, it)| name(&it, &target(place))).collect()
     }
@@ -57,6 +60,7 @@ impl Faulty<'_> {
 
 /// A node falls behind, and returns around a second fault that makes it necessary for a majority.
 pub(super) fn returns(writer: &Writer<'_>) -> Vec<Scenario> {
+    // How many nodes the first and the second fault affect. Each affects at most a minority.
     let widths = match writer.voters().saturating_sub(1) / 2 {
         0 => vec![],
         1 => vec![(1, 1)],
@@ -79,6 +83,7 @@ pub(super) fn returns(writer: &Writer<'_>) -> Vec<Scenario> {
     all
 }
 
+/// Builds the scenario in which `second` begins at `moment`, which `when` describes.
 fn one_return(
     writer: &Writer<'_>,
     first: &Faulty<'_>,
@@ -96,10 +101,10 @@ fn one_return(
     };
     let behind = writer.fall_behind(first.target, first.fault);
     let steps = vec![
-        first.name(writer),
+        first.naming_steps(writer),
         first.inject(),
         behind,
-        second.name(writer),
+        second.naming_steps(writer),
         around,
         writer.depend(),
         if first.fault == "kill" {

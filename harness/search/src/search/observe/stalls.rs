@@ -65,6 +65,7 @@ impl Observed<'_> {
         Some(self.sighting_of(stalled.or_else(|| self.other_stall())?))
     }
 
+    /// Attributes a stall to the rule in which it showed, or else to the last one that began.
     fn sighting_of(&self, Stalled { kind, certainty, mut summary, wait }: Stalled) -> Sighting {
         let workload = &self.job.workload;
         let all = list(&self.job.workload["faults"]);
@@ -96,14 +97,16 @@ impl Observed<'_> {
         }
     }
 
-    /// Returns how much a check says about a wait that was in vain. If it `was_cut_short`, it is
-    /// worth a repetition, but none of a repetition.
+    /// Returns how much a check proves about a wait that was in vain. A wait that `was_cut_short`
+    /// is a suspicion, which causes a repetition, unless this run is a repetition itself.
     fn certainty(&self, check: Option<&Report>, was_cut_short: bool) -> Option<Certainty> {
         match check {
             Some(check) if check.verdict == Verdict::Invalid => Some(Certainty::Violation),
             Some(check) if check.is_excused() => Some(Certainty::Unexplained),
-            _ => (was_cut_short && self.job.purpose != Purpose::Confirm)
-                .then_some(Certainty::Suspected),
+            _ if was_cut_short && self.job.purpose != Purpose::Confirm => {
+                Some(Certainty::Suspected)
+            }
+            _ => None,
         }
     }
 
@@ -152,6 +155,7 @@ impl Observed<'_> {
         outages.max_by_key(|it| it.certainty)
     }
 
+    /// Returns the violation of `progress` that overlaps the second half of a wait.
     fn violation_during(&self, wait: &Wait<'_>) -> Option<(Certainty, &str)> {
         if !self.job.expects_failover {
             return None;
@@ -164,7 +168,8 @@ impl Observed<'_> {
         Some((Certainty::Violation, violation.summary.as_str()))
     }
 
-    /// Returns none if no majority was healthy, which explains the outage.
+    /// Returns an outage during a wait that violated no check. None if no majority was healthy,
+    /// which explains the outage.
     fn unproven_outage<'a>(&'a self, wait: &Wait<'a>) -> Option<(Certainty, &'a str)> {
         let missed = self.missed_writes(wait)?;
         if !wait.has_run_out() || self.had_operator() {
@@ -221,7 +226,8 @@ impl Observed<'_> {
         has_ended_below || self.check(recovery::NAME).is_some_and(degradation::is_violated_in)
     }
 
-    /// An index that does not move needs no repetition, because no luck explains it.
+    /// Returns the stall of a replica whose index does not move. It needs no repetition, because
+    /// bad luck cannot explain it.
     fn stuck_replica(&self) -> Option<Stalled> {
         let warning = self.warning(WarningKind::StuckReplica)?;
         Some(Stalled::new(Stall::Replica, Certainty::Violation, &warning.message))
@@ -246,6 +252,7 @@ impl Observed<'_> {
         self.lines(Note::NotReady).next().map(|_| stalled())
     }
 
+    /// Returns a stall that breaks no guarantee, such as a wait that was missed or long.
     fn other_stall(&self) -> Option<Stalled> {
         let of_wait = |wait: Wait<'_>| match wait.line.missed() {
             Some(missed) if wait.is_for_node() => Some(missed.to_string()),

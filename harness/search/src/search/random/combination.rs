@@ -19,7 +19,7 @@ const NODES: [&str; 5] = ["$a", "$b", "$c", "$d", "$e"];
 /// How often a move draws before it gives up.
 const DRAWS_MAX: usize = 30;
 /// A fault that lasts less may meet nothing to affect.
-const EFFECTIVE: Duration = Duration::from_millis(500);
+const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 /// The probability that the cluster is chosen at random, instead of being the first one.
 const ANY_CLUSTER_PROBABILITY: f64 = 0.25;
 /// How much each active fault adds to the probability that a move is a heal.
@@ -41,15 +41,18 @@ pub(super) fn scenario(jobs: &Jobs<'_>, pool: &Pool, seeds: &[u64]) -> Option<Sc
     Some(Scenario { seeds: seeds.into(), ..combination.finish(is_first, &mut random)? })
 }
 
+/// A scenario that is being built, move by move.
 struct Combination<'a> {
     jobs: &'a Jobs<'a>,
     pool: &'a Pool,
     writer: Writer<'a>,
     nodes: &'static [&'static str],
     steps: Vec<Value>,
+    /// The description of each move, from which the name is built.
     words: Vec<String>,
-    /// All faults so far, and those that await their heal, each with its node.
+    /// All faults so far.
     used: Vec<&'a Entry>,
+    /// The faults that await their heal, each with its node.
     active: Vec<(&'static str, &'a Entry)>,
 }
 
@@ -95,6 +98,9 @@ impl<'a> Combination<'a> {
     /// Draws a fault and its target. Returns none if they do not fit the faults so far.
     fn draw(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
         let entry = self.pool.draw(self.jobs, random).filter(|it| self.may_join(it))?;
+
+        // The first node, which is the leader, is listed twice to double its chance. A node takes a
+        // further fault only if its active ones just impair it, and are of other kinds.
         let mut targets = [self.nodes, &NODES[..1]].concat();
         targets.retain(|node| {
             let mut own = self.active.iter().filter(|(other, _)| other == node);
@@ -106,8 +112,9 @@ impl<'a> Combination<'a> {
         Some((entry, *random.pick(&targets)?))
     }
 
-    /// No system survives the loss of several copies, so a fault that may cost a node its data
-    /// excludes all others that may. A cluster has one version to upgrade to.
+    /// Whether a fault can be combined with those so far. No system survives the loss of several
+    /// copies, so a fault that may cost a node its data excludes all others that may. A cluster has
+    /// one version to upgrade to.
     fn may_join(&self, entry: &Entry) -> bool {
         let corrupts = |it: &Entry| matches!(it.effect, Effect::Breaks | Effect::Erases);
         let loses = |it: &Entry| corrupts(it) || it.kind == "power_loss";
@@ -135,6 +142,7 @@ impl<'a> Combination<'a> {
 
     fn add_fault(&mut self, entry: &'a Entry, target: &'static str, random: &mut Random) {
         let mut options = entry.options.clone();
+        // Replace the placeholder for the victim by the target.
         let place = options.as_object_mut().and_then(|it| it.values_mut().find(|it| *it == VICTIM));
         let can_heal_by_name = place.is_some() && NODES.contains(&target);
         if let Some(place) = place {
@@ -143,14 +151,15 @@ impl<'a> Combination<'a> {
 
         let words = format!("{} {}", entry.kind, in_line(&options));
         let fault = json!({ &entry.kind: options });
-        let time = self.writer.timing.t(if random.chance(0.5) { 0.3 } else { 1.5 }).max(EFFECTIVE);
+        let time =
+            self.writer.timing.t(if random.chance(0.5) { 0.3 } else { 1.5 }).max(FAULT_TIME_MIN);
         let steps = match entry.effect {
             Effect::Acts => timed(INSTANT, fault),
             Effect::Breaks => {
                 // The restart ends with a heal of its node.
                 self.active.retain(|(other, _)| *other != target);
                 [
-                    timed(time.max(4 * EFFECTIVE), fault),
+                    timed(time.max(4 * FAULT_TIME_MIN), fault),
                     self.writer.run_on(),
                     self.writer.restart_of(target),
                 ]
@@ -158,7 +167,8 @@ impl<'a> Combination<'a> {
             }
             Effect::Impairs | Effect::Stops if can_heal_by_name => {
                 self.active.push((target, entry));
-                let lasts = if entry.effect == Effect::Impairs { wait(EFFECTIVE) } else { vec![] };
+                let lasts =
+                    if entry.effect == Effect::Impairs { wait(FAULT_TIME_MIN) } else { vec![] };
                 [inject_fault(fault), lasts].concat()
             }
             _ => timed(time, fault),
@@ -197,6 +207,7 @@ impl<'a> Combination<'a> {
         self.add(format!("wait for {words}"), steps);
     }
 
+    /// Adds the ending that makes the cluster depend on its nodes. None if there was no fault.
     fn finish(mut self, is_first: bool, random: &mut Random) -> Option<Scenario> {
         if self.used.is_empty() {
             return None;

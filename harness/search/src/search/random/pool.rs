@@ -47,11 +47,13 @@ pub(super) struct Entry {
 /// The entries of each row of `faults.yaml`, with its weight.
 pub(in crate::search) struct Pool(Vec<(usize, Vec<Entry>)>);
 
+/// A row of `faults.yaml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Row {
     weight: usize,
     effect: Effect,
+    /// Another kind of fault that the search must allow for this row to be used.
     like: Option<String>,
     options: Vec<Value>,
 }
@@ -78,6 +80,7 @@ impl Pool {
 
     /// Draws a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
     pub(super) fn draw(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
+        // Each row gets as many lots as its weight.
         let lots =
             Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
         let entries = *random.pick(&lots)?;

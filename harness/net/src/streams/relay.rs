@@ -21,12 +21,14 @@ const PIECES_MAX: usize = 64;
 /// Pause after a connection could not be accepted, for want of descriptors for example.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 
-/// The way of connections from an observer to a node.
+/// The route that connections take from an observer to a node.
 #[derive(Clone, Debug)]
 pub(super) struct Route {
+    /// The link from the observer to the node.
     pub(super) there: Arc<Wire>,
+    /// The link from the node to the observer.
     pub(super) back: Arc<Wire>,
-    /// That of the observer, and that of the node.
+    /// The power states of the observer and of the node, in this order.
     pub(super) power: [watch::Receiver<Power>; 2],
     /// The address under which the node sees the observer.
     pub(super) from: SocketAddr,
@@ -54,34 +56,42 @@ pub(super) async fn serve(listener: TcpListener, route: Route) {
 
 /// Relays a connection until both ends have closed it. If one end resets it, so is the other.
 ///
-/// If an end has no power, the other is reset once that is back. It cannot be left to find out for
-/// itself, because the kernel acknowledges its keep-alives here.
+/// If an end loses power, the other is reset once the power is back. It would not notice the loss
+/// by itself, because the relay's kernel acknowledges its keep-alives.
 async fn relay(mut dialed: TcpStream, route: Route) {
     let [mut observer, mut node] = route.power.clone();
-    let boots = (observer.borrow().boot, node.borrow().boot);
+    let observer_boot = observer.borrow().boot;
+    let node_boot = node.borrow().boot;
+    // A changed boot count reveals a power loss that is already over.
     let is_lost = |power: &Power, boot| power.is_off || power.boot != boot;
     let mut onward = None;
     let is_closed = tokio::select! {
         biased;
-        _ = observer.wait_for(|power| is_lost(power, boots.0)) => false,
-        _ = node.wait_for(|power| is_lost(power, boots.1)) => false,
+        _ = observer.wait_for(|power| is_lost(power, observer_boot)) => false,
+        _ = node.wait_for(|power| is_lost(power, node_boot)) => false,
         is_closed = relay_unless_refused(&mut dialed, &mut onward, &route) => is_closed,
     };
     if is_closed {
         return;
     }
+
+    // Reset an end without power at once, so that its kernel frees the port.
     let mut ends = [(observer, Some(dialed)), (node, onward)];
-    // At once for an end without power, so that its kernel frees the port.
-    for (_, connection) in ends.iter_mut().filter(|(power, _)| power.borrow().is_off) {
-        connection.take().into_iter().for_each(reset);
+    for (power, connection) in &mut ends {
+        let is_off = power.borrow().is_off;
+        if is_off && let Some(connection) = connection.take() {
+            reset(connection);
+        }
     }
+
+    // Reset the remaining ends once both have power.
     for (power, _) in &mut ends {
         let _ = power.wait_for(|power| !power.is_off).await;
     }
     ends.into_iter().filter_map(|(_, connection)| connection).for_each(reset);
 }
 
-/// Returns whether both ends have closed the connection.
+/// Relays a connection until it ends or a fault refuses it. Returns whether both ends closed it.
 async fn relay_unless_refused(
     dialed: &mut TcpStream,
     onward: &mut Option<TcpStream>,
@@ -104,6 +114,8 @@ async fn relay_unless_refused(
     }
 }
 
+/// Connects to the node and copies data in both directions. The new connection is stored in
+/// `onward`, so that the caller can still reset it after this future is dropped.
 async fn connect_and_copy(
     dialed: &mut TcpStream,
     onward: &mut Option<TcpStream>,
@@ -115,11 +127,12 @@ async fn connect_and_copy(
     back.open().await;
     let socket = TcpSocket::new_v4()?;
     socket.bind(*from)?;
-    // The node may have accepted it before we know. If the link is refused then, the end must be a
-    // reset all the same.
+    // The node may accept the connection before `connect` returns. If the link is refused in
+    // between, the node must still see a reset, which a linger time of zero causes.
     set_socket_linger(&socket, Some(Duration::ZERO))?;
     let onward = onward.insert(socket.connect(*to).await?);
     set_socket_linger(&*onward, None)?;
+
     there.passed_on();
     back.passed_on();
     dialed.set_nodelay(true)?;
@@ -133,7 +146,7 @@ async fn connect_and_copy(
     Ok(())
 }
 
-/// Copies data over a link, and its end.
+/// Copies data over a link with the link's delay. An empty piece stands for the end of the stream.
 async fn copy(
     mut reader: impl AsyncRead + Unpin,
     mut writer: impl AsyncWrite + Unpin,
@@ -168,6 +181,6 @@ async fn copy(
 
 /// Closes a connection by a reset.
 fn reset(connection: TcpStream) {
-    // Without it the connection is closed in order, which is an end, too.
+    // If this fails, the connection is closed normally, which also ends it.
     let _ = set_socket_linger(&connection, Some(Duration::ZERO));
 }

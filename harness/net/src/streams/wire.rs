@@ -20,7 +20,9 @@ pub(super) struct Wire {
     faults: Mutex<Vec<Fault>>,
     /// Tells waiting relays that the faults have changed.
     changed: watch::Sender<()>,
+    /// The number of active faults that refuse connections.
     refusing: AtomicU32,
+    /// The number of handshakes and pieces of data that have passed.
     passed: AtomicU64,
     ignores_faults: AtomicBool,
 }
@@ -38,12 +40,13 @@ impl Fault {
     /// Returns how long the fault blocks the link from now on, unless it ends before.
     fn blocks_for(&self, now: Duration) -> Option<Duration> {
         let Rule::Cut { flapping, .. } = &self.rule else { return None };
-        let down = flapping.map(|flapping| flapping.down_for(now.saturating_sub(self.began)));
-        Some(down.unwrap_or(Duration::MAX)).filter(|down| !down.is_zero())
+        let Some(flapping) = *flapping else { return Some(Duration::MAX) };
+        let down = flapping.down_for(now.saturating_sub(self.began));
+        if down.is_zero() { None } else { Some(down) }
     }
 
-    /// Draws the delay of a piece of data.
-    fn delay(&mut self) -> Duration {
+    /// Draws the delay of a piece of data, and adds it to the tally.
+    fn draw_delay(&mut self) -> Duration {
         let Rule::Impair(Impairment { delay: Some(delay), .. }) = &self.rule else {
             return Duration::ZERO;
         };
@@ -79,6 +82,7 @@ impl Wire {
         self.lock().push(Fault { id: id.into(), rule, began, random, tally });
     }
 
+    /// Ends a fault, wakes the relays that it held, and returns its tally.
     pub(super) fn end(&self, id: &str) -> Option<Tally> {
         let mut faults = self.lock();
         let place = faults.iter().position(|fault| fault.id == id)?;
@@ -89,6 +93,7 @@ impl Wire {
         Some(tally)
     }
 
+    /// Starts to refuse connections. Each call needs a matching [`Wire::accept`].
     pub(super) fn refuse(&self) {
         self.refusing.fetch_add(1, Ordering::Relaxed);
         self.changed.send_replace(());
@@ -125,7 +130,7 @@ impl Wire {
         for fault in self.lock().iter_mut() {
             fault.tally.counters.seen += 1;
             fault.tally.counters.bytes += bytes as u64;
-            late += fault.delay();
+            late += fault.draw_delay();
         }
         late
     }
@@ -133,15 +138,17 @@ impl Wire {
     /// Waits until no fault blocks the link.
     pub(super) async fn open(&self) {
         let mut changed = self.changed.subscribe();
-        let mut is_held = false;
-        while let Some(blocked_for) = self.blocked_for(!is_held) {
-            is_held = true;
-            // Whatever comes first. The sender lives as long as this link.
+        let mut is_new = true;
+        while let Some(blocked_for) = self.blocked_for(is_new) {
+            is_new = false;
+            // Check again when the block expires or the faults change.
+            // The sender lives as long as this link.
             let _ = tokio::time::timeout(blocked_for, changed.changed()).await;
         }
     }
 
-    /// Returns how long the link is blocked from now on. Counts what is held if it `is_new`.
+    /// Returns how long the link is blocked from now on. If the waiting data `is_new`, each
+    /// blocking fault counts it as held.
     fn blocked_for(&self, is_new: bool) -> Option<Duration> {
         if self.ignores_faults() {
             return None;

@@ -21,7 +21,7 @@ const PREFIX_BITS: u8 = 24;
 /// Multicast and limited broadcast, for senders that name no interface. There is no default route,
 /// so that packets to the outside world fail at once.
 const ROUTES: [(Ipv4Addr, u8); 2] = [(Ipv4Addr::new(224, 0, 0, 0), 4), (Ipv4Addr::BROADCAST, 32)];
-/// How link-layer addresses begin that no manufacturer has given away.
+/// The prefix of locally administered link-layer addresses, which no manufacturer assigns.
 const LOCALLY_ADMINISTERED: [u8; 2] = [0x02, 0x00];
 
 /// The network namespace in which the harness was started. None of its interfaces are ours.
@@ -83,8 +83,8 @@ pub(super) fn renew(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
     end.replace(&new)
 }
 
-/// Returns the link-layer address of an end. Ends with the same address have the same one, so that
-/// they can stand in for each other.
+/// Returns the link-layer address of an end. It is derived from the IP address, so that ends with
+/// the same IP address can stand in for each other.
 pub(super) fn link_layer_address(address: Ipv4Addr) -> [u8; 6] {
     let [first, second] = LOCALLY_ADMINISTERED;
     let [a, b, c, d] = address.octets();
@@ -149,7 +149,9 @@ async fn set_up(netlink: &Handle, interface: &str) -> io::Result<()> {
     netlink.link().set(link).execute().await.map_err(io::Error::other)
 }
 
+/// Returns the index of an interface in this thread's network namespace.
 pub(super) fn index(interface: &str) -> io::Result<u32> {
+    // The lookup is an ioctl, for which any socket of the namespace will do.
     let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     Ok(name_to_index(&socket, interface)?)
 }

@@ -1,4 +1,4 @@
-//! Faults of TCP connections: decides about segments. Pure.
+//! Connection faults: decides for each TCP segment whether it passes or causes a reset. No IO.
 //!
 //! A connection is known by the addresses and ports of its ends. Nothing is known of it before its
 //! first segment during a fault. An idle connection is therefore not affected.
@@ -79,11 +79,14 @@ impl Breaker {
             return Fate::Pass;
         }
         let connection = self.connections.entry(ends).or_default();
+
+        // A SYN starts a new connection on the same ports, unless the old one is half-open.
         let is_silent = self.how == Break::HalfOpen && connection.is_broken;
         if opens && !is_silent {
             *connection = Connection { is_new: true, ..Connection::default() };
             return Fate::Pass;
         }
+
         connection.bytes += bytes;
         if connection.is_broken {
             if self.how == Break::HalfOpen {
@@ -92,6 +95,7 @@ impl Breaker {
             // A sender that does not reset has not heard of the reset yet.
             return if resets { Fate::Pass } else { Fate::ResetSender };
         }
+
         let is_due = match self.how {
             Break::Reset | Break::HalfOpen => !connection.is_new,
             Break::After(limit) => connection.bytes > limit,

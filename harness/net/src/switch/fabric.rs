@@ -27,10 +27,13 @@ const NO_PANIC: &str = "no thread panics while it holds a link";
 /// How many frames a port forwards before it looks for delayed ones that are due.
 const BURST: usize = 64;
 
+/// Identifies a directed link by the indexes of its sending and its receiving port.
+type LinkId = (usize, usize);
+
 /// The ports of the switch and the directed links between them.
 #[derive(Debug)]
 pub(super) struct Fabric {
-    /// Those of the nodes, that of the clients, and those of the proxies.
+    /// One port for each node, then one for the clients, then one for each proxy.
     ports: Vec<Port>,
     /// The names of the nodes, and then that of the clients.
     ends: Vec<String>,
@@ -40,7 +43,7 @@ pub(super) struct Fabric {
     epoch: Instant,
     /// Reads what nodes send to each other, if requested.
     reader: OnceLock<ProtocolReader>,
-    /// Hears of frames that the switch cannot forward.
+    /// Records frames that the switch cannot forward.
     recorder: OnceLock<Arc<Recorder>>,
     /// A planted bug for the harness's own tests: everything passes, whatever faults are active.
     ignores_faults: AtomicBool,
@@ -50,7 +53,7 @@ pub(super) struct Fabric {
     has_breakers: AtomicBool,
     /// The faults of responses. Its lock is taken before that of any link.
     interceptor: Mutex<Interceptor>,
-    /// Whether it has anything to do.
+    /// Whether the interceptor has anything to do.
     intercepts: AtomicBool,
 }
 
@@ -58,7 +61,7 @@ pub(super) struct Fabric {
 #[derive(Debug)]
 struct BrokenLinks {
     fault: String,
-    links: BTreeSet<(usize, usize)>,
+    links: BTreeSet<LinkId>,
     breaker: Breaker,
 }
 
@@ -109,10 +112,12 @@ impl Fabric {
         Some(self.relayed?.number)
     }
 
+    /// Sets the reader of the nodes' messages. Only the first call has an effect.
     pub(super) fn read(&self, reader: ProtocolReader) {
         let _ = self.reader.set(reader);
     }
 
+    /// Sets the recorder of unsupported frames. Only the first call has an effect.
     pub(super) fn report_to(&self, recorder: Arc<Recorder>) {
         let _ = self.recorder.set(recorder);
     }
@@ -140,8 +145,9 @@ impl Fabric {
         self.ports.iter().for_each(Port::wake);
     }
 
-    /// Activates a fault. A cut also stops what the relay has taken over, and does not pass on.
-    pub(super) fn begin(&self, link: (usize, usize), fault: &str, rule: Rule) {
+    /// Activates a fault. A cut also applies to the relay's onward link, to stop data that the
+    /// relay has received but not yet passed on.
+    pub(super) fn begin(&self, link: LinkId, fault: &str, rule: Rule) {
         if let (Rule::Cut { .. }, Some(relayed)) = (&rule, self.onward(link)) {
             self.link(relayed).begin(fault, rule.clone(), self.now());
         }
@@ -149,18 +155,13 @@ impl Fabric {
     }
 
     /// Delays what closes or resets connections.
-    pub(super) fn delay_closing(&self, link: (usize, usize), fault: &str, rule: Rule) {
+    pub(super) fn delay_closing(&self, link: LinkId, fault: &str, rule: Rule) {
         let concern = Concern { classes: vec![frame::CLOSING], nth: None };
         self.link(link).begin_for(concern, fault, rule, self.now());
     }
 
     /// Breaks TCP connections on some links.
-    pub(super) fn break_connections(
-        &self,
-        links: BTreeSet<(usize, usize)>,
-        fault: &str,
-        how: Break,
-    ) {
+    pub(super) fn break_connections(&self, links: BTreeSet<LinkId>, fault: &str, how: Break) {
         let mut breakers = self.breakers.lock().expect(NO_PANIC);
         breakers.push(BrokenLinks { fault: fault.into(), links, breaker: Breaker::new(how) });
         self.has_breakers.store(true, Ordering::Relaxed);
@@ -176,7 +177,7 @@ impl Fabric {
     }
 
     /// Ends a fault and returns its tally. Held packets are sent before any later ones.
-    pub(super) fn end(&self, link: (usize, usize), fault: &str) -> Option<Tally> {
+    pub(super) fn end(&self, link: LinkId, fault: &str) -> Option<Tally> {
         let relayed = self.onward(link).and_then(|link| self.end_on(link, fault));
         let mut tally = self.end_on(link, fault)?;
         if let Some(relayed) = &relayed {
@@ -185,7 +186,7 @@ impl Fabric {
         Some(tally)
     }
 
-    fn end_on(&self, link: (usize, usize), fault: &str) -> Option<Tally> {
+    fn end_on(&self, link: LinkId, fault: &str) -> Option<Tally> {
         let mut guard = self.link(link);
         let tally = guard.end(fault, self.now());
         self.send_due(link, &mut guard);
@@ -195,46 +196,42 @@ impl Fabric {
 
     /// Responds to what the link drops with a TCP reset or ICMP port unreachable. Each call needs a
     /// matching [`Fabric::accept`].
-    pub(super) fn refuse(&self, link: (usize, usize)) {
+    pub(super) fn refuse(&self, link: LinkId) {
         for link in [Some(link), self.onward(link)].into_iter().flatten() {
             self.wire(link).refusing.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    pub(super) fn accept(&self, link: (usize, usize)) {
+    pub(super) fn accept(&self, link: LinkId) {
         for link in [Some(link), self.onward(link)].into_iter().flatten() {
             self.wire(link).refusing.fetch_sub(1, Ordering::Relaxed);
         }
     }
 
     /// Whether no packet passes a link now.
-    pub(super) fn is_blocked(&self, link: (usize, usize)) -> bool {
+    pub(super) fn is_blocked(&self, link: LinkId) -> bool {
         let (from, to) = link;
         let has_power = self.ports[from].has_power() && self.ports[to].has_power();
         !has_power || self.link(link).is_cut(self.now())
     }
 
-    pub(super) fn is_refusing(&self, link: (usize, usize)) -> bool {
+    pub(super) fn is_refusing(&self, link: LinkId) -> bool {
         self.wire(link).refusing.load(Ordering::Relaxed) > 0
     }
 
     /// Counts packets that a published port has dropped in place of this link.
-    pub(super) fn count_blocked(&self, link: (usize, usize), packets: u32) {
+    pub(super) fn count_blocked(&self, link: LinkId, packets: u32) {
         let item =
             Item { bytes: 0, data: 0, ecn: 0, class: frame::DATA, single: false, ports: None };
         (0..packets).for_each(|_| self.link(link).count_blocked(item));
     }
 
-    pub(super) fn passed(&self, link: (usize, usize)) -> u64 {
+    pub(super) fn passed(&self, link: LinkId) -> u64 {
         self.link(link).passed()
     }
 
     #[cfg(test)]
-    pub(super) fn counters(
-        &self,
-        link: (usize, usize),
-        fault: &str,
-    ) -> super::super::engine::Counters {
+    pub(super) fn counters(&self, link: LinkId, fault: &str) -> super::super::engine::Counters {
         self.link(link).counters(fault)
     }
 
@@ -279,8 +276,8 @@ impl Fabric {
         next
     }
 
-    /// Forwards a frame to the end with its link-layer address. All others get a copy, each on its
-    /// own link, if that address is unknown or a group's.
+    /// Forwards a frame to the end with its link-layer address. If that address is unknown or
+    /// multicast, floods the frame: every other end gets a copy on its own link.
     fn forward(&self, from: usize, length: usize, buffers: &mut Buffers) {
         let Buffers { frame, cut, passages, fragmented } = buffers;
         let Some(mut packets) = Packets::read(&frame[..length]) else { return };
@@ -290,15 +287,18 @@ impl Fabric {
         if packets.is_segmented_in_tunnel() {
             return self.record_unsupported(from, TUNNEL_OFFLOAD);
         }
+
         packets.inherit_ports(fragmented);
         if let Some(reader) = self.reader.get()
             && let Some(segment) = packets.sent()
         {
             reader.saw(segment);
         }
+
         let receivers = match self.ports.iter().position(|it| it.has(packets.destination())) {
             Some(to) => to..to + 1,
             None if from < self.ends.len() => 0..self.ends.len(),
+            // Frames from proxies are not flooded.
             None => return,
         };
         for to in receivers.filter(|to| *to != from) {
@@ -325,8 +325,10 @@ impl Fabric {
     }
 
     fn record_unsupported(&self, port: usize, what: &str) {
-        let node = self.ends[..self.ends.len() - 1].get(port);
-        if let Some((recorder, node)) = self.recorder.get().zip(node) {
+        let nodes = &self.ends[..self.ends.len() - 1]; // The last end is the clients'.
+        if let Some(node) = nodes.get(port)
+            && let Some(recorder) = self.recorder.get()
+        {
             recorder.record_unsupported(node, what);
         }
     }
@@ -334,7 +336,7 @@ impl Fabric {
     /// Decides about the connection of the packets first, and then about each of them.
     fn decide(
         &self,
-        link: (usize, usize),
+        link: LinkId,
         packets: &Packets<'_>,
         cut: &mut Vec<u8>,
         passages: &mut Vec<Passage>,
@@ -366,10 +368,11 @@ impl Fabric {
     }
 
     /// Asks the faults of connections about a segment. The first that objects decides.
-    fn fate_of_connection(&self, link: (usize, usize), packets: &Packets<'_>) -> Fate {
-        let Some((link, segment)) = self.logical_link(link, packets).zip(packets.segment()) else {
-            return Fate::Pass;
-        };
+    fn fate_of_connection(&self, link: LinkId, packets: &Packets<'_>) -> Fate {
+        let Some(link) = self.logical_link(link, packets) else { return Fate::Pass };
+        let Some(segment) = packets.segment() else { return Fate::Pass };
+
+        // Every breaker sees the segment, in both directions, because it tracks the connection.
         let mut breakers = self.breakers.lock().expect(NO_PANIC);
         let (from, to) = link;
         let mut fate = Fate::Pass;
@@ -386,7 +389,7 @@ impl Fabric {
     }
 
     /// Returns the link between the ends of a TCP connection, on which its faults apply.
-    fn logical_link(&self, link: (usize, usize), packets: &Packets<'_>) -> Option<(usize, usize)> {
+    fn logical_link(&self, link: LinkId, packets: &Packets<'_>) -> Option<LinkId> {
         let segment = packets.segment()?;
         self.relayed.map_or(Some(link), |relayed| relayed.link_of_dialer(link, segment))
     }
@@ -395,7 +398,7 @@ impl Fabric {
     fn decide_packets(
         &self,
         guard: &mut Link<Vec<u8>>,
-        link: (usize, usize),
+        link: LinkId,
         packets: &Packets<'_>,
         cut: &mut Vec<u8>,
         passages: &mut Vec<Passage>,
@@ -434,7 +437,8 @@ impl Fabric {
         }
     }
 
-    fn send_due(&self, name: (usize, usize), link: &mut Link<Vec<u8>>) {
+    /// Sends the delayed or held packets of a link that are due.
+    fn send_due(&self, name: LinkId, link: &mut Link<Vec<u8>>) {
         let now = self.now();
         while let Some((passage, mut frame)) = link.due(now) {
             let Some(packets) = Packets::read(&frame) else { continue };
@@ -446,7 +450,7 @@ impl Fabric {
     }
 
     /// Returns the port at which packets of a link leave.
-    fn exit(&self, link: (usize, usize), packets: &Packets<'_>) -> &Port {
+    fn exit(&self, link: LinkId, packets: &Packets<'_>) -> &Port {
         let (from, to) = link;
         let Some(relayed) = self.relayed else { return &self.ports[to] };
         let Some(segment) = packets.segment() else { return &self.ports[to] };
@@ -459,13 +463,13 @@ impl Fabric {
     }
 
     /// Returns the port at which a link begins.
-    fn sender(&self, link: (usize, usize)) -> &Port {
+    fn sender(&self, link: LinkId) -> &Port {
         let (from, _) = link;
         &self.ports[from]
     }
 
     /// Returns the link on which the relay passes on what it took from this one, if there is one.
-    fn onward(&self, link: (usize, usize)) -> Option<(usize, usize)> {
+    fn onward(&self, link: LinkId) -> Option<LinkId> {
         self.relayed?.onward(link)
     }
 
@@ -473,12 +477,12 @@ impl Fabric {
         self.epoch.elapsed()
     }
 
-    fn wire(&self, link: (usize, usize)) -> &Wire {
+    fn wire(&self, link: LinkId) -> &Wire {
         let (from, to) = link;
         &self.wires[from * self.ports.len() + to]
     }
 
-    fn link(&self, link: (usize, usize)) -> MutexGuard<'_, Link<Vec<u8>>> {
+    fn link(&self, link: LinkId) -> MutexGuard<'_, Link<Vec<u8>>> {
         self.wire(link).link.lock().expect(NO_PANIC)
     }
 }
@@ -487,6 +491,7 @@ impl Fabric {
 #[derive(Default)]
 struct Buffers {
     frame: Vec<u8>,
+    /// The frame that is built from some packets of the received one.
     cut: Vec<u8>,
     passages: Vec<Passage>,
     fragmented: Fragmented,

@@ -52,6 +52,21 @@ const UDP_HEADER_BYTES: usize = 8;
 const MORE_FRAGMENTS: u16 = 0x2000;
 const FRAGMENT_OFFSET: u16 = 0x1fff;
 
+/// Where the addresses of an IPv4 header begin in the frame.
+const IPV4_SOURCE: usize = IP + 12;
+const IPV4_DESTINATION: usize = IP + 16;
+
+/// Offsets of fields in the TCP header (RFC 9293, section 3.1).
+const TCP_SEQUENCE: usize = 4;
+const TCP_ACKNOWLEDGED: usize = 8;
+const TCP_DATA_OFFSET: usize = 12;
+const TCP_FLAGS: usize = 13;
+const TCP_WINDOW: usize = 14;
+/// The data offset of a TCP header without options: five words of four bytes.
+const TCP_NO_OPTIONS: u8 = 5 << 4;
+/// Where the TCP checksum is in a frame that the switch has built, which has no IP options.
+const TCP_CHECKSUM: usize = IP + IPV4_HEADER_BYTES + 16;
+
 /// Fields of the offload header, in the byte order of the machine.
 const FLAGS: usize = 0;
 const SEGMENTATION: usize = 1;
@@ -175,7 +190,7 @@ impl<'a> Packets<'a> {
         let transport = ip.payload;
         let header = match (ip.protocol, ip.fragment) {
             (TCP, None) => {
-                let header = usize::from(bytes.get(transport + 12)? >> 4) * 4;
+                let header = usize::from(bytes.get(transport + TCP_DATA_OFFSET)? >> 4) * 4;
                 if header < TCP_HEADER_BYTES {
                     return None;
                 }
@@ -235,7 +250,9 @@ impl<'a> Packets<'a> {
     /// multicast groups, looks for routers, or checks that its IPv6 address is unique.
     pub(super) fn is_chatter(&self) -> bool {
         match (self.protocol(), self.bytes.get(self.transport)) {
+            // 130 to 132 and 143 are multicast listener messages, 133 is a router solicitation.
             (Some(IGMP), _) | (Some(ICMPV6), Some(130..=133 | 143)) => true,
+            // A neighbour solicitation without a source address detects duplicate addresses.
             (Some(ICMPV6), Some(135)) => self.bytes.get(IP + 8..IP + 24) == Some(&[0; 16]),
             _ => false,
         }
@@ -296,8 +313,8 @@ impl<'a> Packets<'a> {
             return None;
         }
         Some(Segment {
-            from: SocketAddrV4::new(address(&self.bytes[IP + 12..]), from),
-            to: SocketAddrV4::new(address(&self.bytes[IP + 16..]), to),
+            from: SocketAddrV4::new(address(&self.bytes[IPV4_SOURCE..]), from),
+            to: SocketAddrV4::new(address(&self.bytes[IPV4_DESTINATION..]), to),
             opens: self.tcp_flags() & (SYN | ACK) == SYN,
             resets: self.tcp_flags() & RST != 0,
             bytes: (self.bytes.len() - self.data) as u64,
@@ -315,7 +332,7 @@ impl<'a> Packets<'a> {
         if !opens && data.is_empty() {
             return None;
         }
-        let number = self.tcp_number(4);
+        let number = self.tcp_number(TCP_SEQUENCE);
         Some(protocols::Segment { from, to, opens, acknowledges, number, data })
     }
 
@@ -327,11 +344,15 @@ impl<'a> Packets<'a> {
         if packets.len() == self.count() {
             return;
         }
+
+        // The copied headers describe the whole frame. Correct the offload header first.
         set_number(frame, HEADER_BYTES, (self.data - ETHERNET) as u16);
         if packets.len() == 1 {
             frame[SEGMENTATION] = 0;
             set_number(frame, SEGMENT_BYTES, 0);
         }
+
+        // Correct the IP header.
         let length = (frame.len() - IP) as u16;
         if self.is_ipv4() {
             let identification = big_endian(frame, IP + 4).wrapping_add(packets.start as u16);
@@ -342,6 +363,8 @@ impl<'a> Packets<'a> {
             let payload_length = length - IPV6_HEADER_BYTES as u16;
             frame[IP + 4..IP + 6].copy_from_slice(&payload_length.to_be_bytes());
         }
+
+        // Correct the TCP or UDP header.
         if self.is_tcp() {
             self.renumber(&packets, &mut frame[self.transport..]);
         } else {
@@ -354,13 +377,13 @@ impl<'a> Packets<'a> {
     /// Corrects the TCP header of packets that were cut out.
     fn renumber(&self, packets: &Range<usize>, tcp: &mut [u8]) {
         let skipped = (packets.start * self.stride) as u32;
-        let sequence = self.tcp_number(4).wrapping_add(skipped);
+        let sequence = self.tcp_number(TCP_SEQUENCE).wrapping_add(skipped);
         tcp[4..8].copy_from_slice(&sequence.to_be_bytes());
         if packets.start > 0 {
-            tcp[13] &= !CWR;
+            tcp[TCP_FLAGS] &= !CWR;
         }
         if packets.end < self.count() {
-            tcp[13] &= !(FIN | PSH);
+            tcp[TCP_FLAGS] &= !(FIN | PSH);
         }
     }
 
@@ -383,7 +406,7 @@ impl<'a> Packets<'a> {
     }
 
     fn tcp_flags(&self) -> u8 {
-        self.bytes[self.transport + 13]
+        self.bytes[self.transport + TCP_FLAGS]
     }
 
     /// Returns a number of four bytes from the TCP header.
@@ -415,44 +438,50 @@ impl<'a> Packets<'a> {
             return None;
         }
         let tcp = &self.bytes[self.transport..];
-        let mut reset = [0; 20];
+        let mut reset = [0; TCP_HEADER_BYTES];
+        // Swap the ports.
         reset[0..2].copy_from_slice(&tcp[2..4]);
         reset[2..4].copy_from_slice(&tcp[0..2]);
         if flags & ACK != 0 {
+            // The sequence number is the one that the sender expects next.
             reset[4..8].copy_from_slice(&tcp[8..12]);
-            reset[13] = RST;
+            reset[TCP_FLAGS] = RST;
         } else {
+            // Acknowledge the whole segment. SYN and FIN each take one sequence number.
             let length = self.bytes.len() - self.data;
             let counted = length as u32 + u32::from(flags & SYN != 0) + u32::from(flags & FIN != 0);
-            reset[8..12].copy_from_slice(&self.tcp_number(4).wrapping_add(counted).to_be_bytes());
-            reset[13] = RST | ACK;
+            let acknowledged = self.tcp_number(TCP_SEQUENCE).wrapping_add(counted);
+            reset[8..12].copy_from_slice(&acknowledged.to_be_bytes());
+            reset[TCP_FLAGS] = RST | ACK;
         }
-        reset[12] = 5 << 4;
+        reset[TCP_DATA_OFFSET] = TCP_NO_OPTIONS;
         let mut frame = self.response(TCP, &reset);
         let sum = checksum::of_transport(&frame[IP..]);
-        frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
+        frame[TCP_CHECKSUM..TCP_CHECKSUM + 2].copy_from_slice(&sum.to_be_bytes());
         Some(frame)
     }
 
     /// Builds the reset that the receiver of this segment would see if the sender gave up the
     /// connection now.
     pub(super) fn onward_reset(&self) -> Vec<u8> {
-        let mut reset = [0; 20];
+        let mut reset = [0; TCP_HEADER_BYTES];
         reset[..12].copy_from_slice(&self.bytes[self.transport..self.transport + 12]);
-        reset[12] = 5 << 4; // The length of the header, in words of four bytes.
-        reset[13] = RST | ACK;
+        reset[TCP_DATA_OFFSET] = TCP_NO_OPTIONS;
+        reset[TCP_FLAGS] = RST | ACK;
         let mut frame = self.response(TCP, &reset);
         // A response goes back. This one goes on.
         frame[ETHERNET..ETHERNET + 12].copy_from_slice(&self.bytes[ETHERNET..ETHERNET + 12]);
-        frame[IP + 12..IP + 20].copy_from_slice(&self.bytes[IP + 12..IP + 20]);
+        frame[IPV4_SOURCE..IPV4_SOURCE + 8]
+            .copy_from_slice(&self.bytes[IPV4_SOURCE..IPV4_SOURCE + 8]);
         let sum = checksum::of_transport(&frame[IP..]);
-        frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
+        frame[TCP_CHECKSUM..TCP_CHECKSUM + 2].copy_from_slice(&sum.to_be_bytes());
         frame
     }
 
     /// Builds ICMP port unreachable, which carries the IP header and the first eight bytes after it
     /// (RFC 792).
     fn port_unreachable(&self) -> Vec<u8> {
+        // Type 3 is destination unreachable, and code 3 is port unreachable.
         let mut message = vec![3, 3, 0, 0, 0, 0, 0, 0];
         message.extend_from_slice(&self.bytes[IP..self.transport + 8]);
         let sum = checksum::of(&message);
@@ -466,13 +495,14 @@ impl<'a> Packets<'a> {
             let (first, second) = self.bytes[at..at + 2 * length].split_at(length);
             [second, first].concat()
         };
-        ipv4_frame(&swapped(ETHERNET, 6), &swapped(IP + 12, 4), protocol, content)
+        ipv4_frame(&swapped(ETHERNET, 6), &swapped(IPV4_SOURCE, 4), protocol, content)
     }
 }
 
 /// Builds a frame. The addresses of both layers are in the order of their headers.
 fn ipv4_frame(link_layer: &[u8], addresses: &[u8], protocol: u8, content: &[u8]) -> Vec<u8> {
-    let [high, low] = ((20 + content.len()) as u16).to_be_bytes();
+    let [high, low] = ((IPV4_HEADER_BYTES + content.len()) as u16).to_be_bytes();
+    // Version 4 without options (0x45), don't fragment (0x40), and a time to live of 64.
     let header = [0x45, 0, high, low, 0, 0, 0x40, 0, 64, protocol, 0, 0];
     let mut frame = [&[0; ETHERNET], link_layer, &IPV4, &header, addresses].concat();
     checksum::write_ip(&mut frame[IP..]);
@@ -545,10 +575,12 @@ fn address(bytes: &[u8]) -> Ipv4Addr {
     Ipv4Addr::new(bytes[0], bytes[1], bytes[2], bytes[3])
 }
 
+/// Reads a field of the offload header.
 fn number(frame: &[u8], place: usize) -> u16 {
     u16::from_ne_bytes([frame[place], frame[place + 1]])
 }
 
+/// Writes a field of the offload header.
 fn set_number(frame: &mut [u8], place: usize, number: u16) {
     frame[place..place + 2].copy_from_slice(&number.to_ne_bytes());
 }

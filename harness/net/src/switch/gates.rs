@@ -35,7 +35,8 @@ pub(crate) enum SocketKind {
 struct Gate {
     socket: Weak<dyn AsFd + Send + Sync>,
     kind: SocketKind,
-    /// None at first, because a connection inherits the options of its listener.
+    /// The options that were last set. `None` at first, so that they are always set once: a
+    /// connection inherits the options of its listener.
     applied: Option<Drops>,
     /// The socket's count of dropped packets at the last look.
     dropped: u32,
@@ -59,6 +60,7 @@ impl Gates {
         let mut all = self.lock();
         let Some(open) = socket.upgrade() else { return };
         let mut gate = Gate { socket, kind, applied: None, dropped: 0 };
+        // If the kernel refuses an option, the switch still stops all data.
         let _ = self.apply(&mut gate, open.as_fd(), self.drops(kind));
         all.push(gate);
     }
@@ -100,8 +102,10 @@ impl Gates {
     /// Counts what a socket has dropped so far, and changes its options if `drops` has changed.
     fn apply(&self, gate: &mut Gate, socket: BorrowedFd<'_>, drops: Drops) -> io::Result<()> {
         if let Some(link) = gate.applied.and_then(|drops| drops.incoming) {
-            let before = std::mem::replace(&mut gate.dropped, loopback::dropped(socket)?);
-            self.fabric.count_blocked(link, gate.dropped.saturating_sub(before));
+            let dropped = loopback::dropped(socket)?;
+            let newly_dropped = dropped.saturating_sub(gate.dropped);
+            gate.dropped = dropped;
+            self.fabric.count_blocked(link, newly_dropped);
         }
         if gate.applied != Some(drops) {
             gate.applied = Some(drops);

@@ -72,7 +72,7 @@ pub struct Switch {
     gates: BTreeMap<String, Arc<Gates>>,
     /// Where the switch's ends of the cables are.
     hub: Namespace,
-    /// What the nodes say to each other, if anybody reads it.
+    /// The messages between the nodes, once [`Self::read`] has been called.
     messages: Option<Arc<MessageLinks>>,
     /// Where the relay meets the nodes, if there is one.
     proxies: BTreeMap<String, Proxy>,
@@ -95,8 +95,8 @@ impl Switch {
         Self::with_proxies(nodes, None, seed)
     }
 
-    /// Does the same. If `relayed` is given, connections between nodes to this TCP port go through
-    /// a relay, which [`Self::read`] starts.
+    /// Like [`Self::open`], with an optional relay. If `relayed` is given, connections between
+    /// nodes to this TCP port go through the relay, which [`Self::read`] starts.
     pub fn with_proxies(nodes: &[String], relayed: Option<u16>, seed: u64) -> anyhow::Result<Self> {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
         ensure!(cabling::is_private()?, "the switch must not touch the host's network");
@@ -139,8 +139,11 @@ impl Switch {
             threads.push(thread.spawn(move || fabric.serve(port))?);
         }
 
-        let gates = |node: &str| Gates::new(fabric.clone(), (ends[CLIENTS].port, ends[node].port));
-        let gates = nodes.iter().map(|node| (node.clone(), Arc::new(gates(node)))).collect();
+        let mut gates = BTreeMap::new();
+        for node in nodes {
+            let inward = (ends[CLIENTS].port, ends[node].port);
+            gates.insert(node.clone(), Arc::new(Gates::new(fabric.clone(), inward)));
+        }
         Ok(Self { ends, fabric, threads, gates, hub, messages: None, proxies, relay: None })
     }
 
@@ -216,7 +219,7 @@ impl Switch {
         Ok(())
     }
 
-    /// Ends that. Replacements that are delayed still arrive.
+    /// Ends a fault of [`Self::intercept_responses`]. Replacements that are delayed still arrive.
     pub fn end_intercepting(&self, fault: &str) {
         self.fabric.end_intercepting(fault);
     }

@@ -57,7 +57,7 @@ impl Port {
     pub(super) fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut outage = self.outage();
         let length = self.socket.receive(buffer)?;
-        let is_discarded = outage.as_mut().is_some_and(|it| it.discards(&buffer[..length]));
+        let is_discarded = outage.as_mut().is_some_and(|it| it.inspect(&buffer[..length]));
         Ok(if is_discarded { 0 } else { length })
     }
 
@@ -67,7 +67,9 @@ impl Port {
         let mut sources = [self.socket.as_fd(), self.wake.as_fd()]
             .map(|source| PollFd::from_borrowed_fd(source, PollFlags::IN));
         let _ = poll(&mut sources, timeout.as_ref());
-        if !sources[1].revents().is_empty() {
+        let was_woken = !sources[1].revents().is_empty();
+        if was_woken {
+            // Reading resets the counter, so that the next wait blocks again.
             let _ = rustix::io::read(&self.wake, &mut [0_u8; 8]);
         }
     }
@@ -92,10 +94,12 @@ impl Port {
     pub(super) fn power_on(&self, clients: &Self) {
         let mut guard = self.outage();
         let Some(mut outage) = guard.take() else { return };
+
+        // Drain the frames that the node sent during the outage.
         let mut buffer = vec![0; FRAME_BYTES_MAX];
         loop {
             match self.socket.receive(&mut buffer) {
-                Ok(length) => _ = outage.discards(&buffer[..length]),
+                Ok(length) => _ = outage.inspect(&buffer[..length]),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
                 Err(_) => break,
             }
@@ -109,9 +113,10 @@ impl Port {
 }
 
 impl Outage {
-    /// Whether a frame is discarded. ARP passes, as in a partition: otherwise the kernels of the
-    /// peers would report that the node is unreachable.
-    fn discards(&mut self, frame: &[u8]) -> bool {
+    /// Prepares a reset if a frame belongs to a connection with the clients. Returns whether the
+    /// frame is discarded. ARP passes, as in a partition: otherwise the kernels of the peers would
+    /// report that the node is unreachable.
+    fn inspect(&mut self, frame: &[u8]) -> bool {
         let Some(packets) = Packets::read(frame) else { return true };
         // The kernel closes each connection of a killed process, so each shows up here.
         if let Some(segment) = packets.segment().filter(|it| *it.to.ip() == self.clients) {

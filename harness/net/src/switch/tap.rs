@@ -11,6 +11,7 @@ use super::cabling::is_private;
 
 /// The most packets that a sample takes from one namespace.
 const PACKETS_MAX: usize = 1_000;
+/// With more open exchanges than this, those without a response are dropped.
 const PENDING_MAX: usize = 10_000;
 const TCP: u8 = 6;
 const UDP: u8 = 17;
@@ -83,6 +84,7 @@ impl Tap {
             }
         }
         self.sockets = sockets;
+
         let is_full = self.pending.len() > PENDING_MAX;
         let done = self.pending.extract_if(.., |_, it| {
             let has_grown = std::mem::take(&mut it.has_grown);
@@ -108,7 +110,7 @@ impl Tap {
         has_traffic
     }
 
-    /// Adds a packet to its exchange. None if it belongs to none.
+    /// Adds a packet to its exchange. Returns `None` if the packet is ignored.
     fn read(&mut self, packet: &[u8]) -> Option<()> {
         let (TCP, tcp) = transport(packet)? else { return None };
         let header: &[u8; 20] = tcp.first_chunk()?;
@@ -117,11 +119,15 @@ impl Tap {
         let number = |at: usize| header[at..].first_chunk().copied().map(u32::from_be_bytes);
         let sequence = number(4)?;
         let acknowledged = number(8)?;
-        if header[13] & (SYN | ACK) == SYN {
+        let flags = header[13];
+        let header_bytes = 4 * usize::from(header[12] >> 4);
+        if flags & (SYN | ACK) == SYN {
             self.servers.insert(to);
         }
-        let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
+        let data = tcp.get(header_bytes..).filter(|it| !it.is_empty())?;
+
         if self.servers.contains(&to) {
+            // The packet is from a client. Its acknowledgement shows where the response will begin.
             let is_ipv4 = packet[0] >> 4 == 4;
             let server = if is_ipv4 {
                 packet[16..].first_chunk().copied().map(Ipv4Addr::from_octets)
@@ -149,19 +155,24 @@ impl Tap {
 /// Returns the protocol of an IP packet, and its content.
 fn transport(packet: &[u8]) -> Option<(u8, &[u8])> {
     match *packet {
+        // IPv4, with 0 in the low byte of the fragment offset.
         [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, protocol, ..] => {
             Some((protocol, packet.get(4 * usize::from(first & 0x0f)..)?))
         }
+        // IPv6, whose header has 40 bytes.
         [0x60..=0x6f, _, _, _, _, _, protocol, ..] => Some((protocol, packet.get(40..)?)),
         _ => None,
     }
 }
 
-/// Keep-alives, and the packets that end a connection, come without a program that asks.
+/// Whether a packet is UDP, opens a TCP connection, or carries TCP data. Keep-alives and the
+/// packets that end a connection do not count, because they need no request by a program.
 fn is_traffic(packet: &[u8]) -> bool {
     match transport(packet) {
         Some((TCP, tcp)) if tcp.len() >= 20 => {
-            tcp[13] & SYN != 0 || tcp.len() > 4 * usize::from(tcp[12] >> 4)
+            let opens = tcp[13] & SYN != 0;
+            let header_bytes = 4 * usize::from(tcp[12] >> 4);
+            opens || tcp.len() > header_bytes
         }
         other => matches!(other, Some((UDP, _))),
     }

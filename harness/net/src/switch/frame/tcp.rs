@@ -3,7 +3,10 @@
 use std::borrow::Cow;
 use std::net::SocketAddrV4;
 
-use super::{IP, Packets, TCP, big_endian, checksum, ipv4_frame};
+use super::{
+    IP, Packets, TCP, TCP_ACKNOWLEDGED, TCP_CHECKSUM, TCP_NO_OPTIONS, TCP_SEQUENCE, TCP_WINDOW,
+    big_endian, checksum, ipv4_frame,
+};
 
 /// A TCP segment without its options.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +35,7 @@ impl Sequence {
 
     /// Returns by how many bytes it is ahead of the other, or 0.
     pub(crate) fn beyond(self, other: Self) -> usize {
+        // Read as a signed number, the difference is right even across a wrap-around.
         self.0.wrapping_sub(other.0).cast_signed().max(0) as usize
     }
 
@@ -62,15 +66,15 @@ impl Tcp<'_> {
             &self.to.port().to_be_bytes(),
             &self.sequence.0.to_be_bytes(),
             &self.acknowledged.0.to_be_bytes(),
-            &[5 << 4, self.flags],
+            &[TCP_NO_OPTIONS, self.flags],
             &self.window.to_be_bytes(),
-            &[0; 4],
+            &[0; 4], // The checksum, which is filled in below, and the urgent pointer.
             &self.data,
         ];
         let addresses = [self.from.ip().octets(), self.to.ip().octets()].concat();
         let mut frame = ipv4_frame(&[receiver, sender].concat(), &addresses, TCP, &tcp.concat());
         let sum = checksum::of_transport(&frame[IP..]);
-        frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
+        frame[TCP_CHECKSUM..TCP_CHECKSUM + 2].copy_from_slice(&sum.to_be_bytes());
         frame
     }
 }
@@ -82,10 +86,10 @@ impl<'a> Packets<'a> {
         Some(Tcp {
             from: segment.from,
             to: segment.to,
-            sequence: Sequence(self.tcp_number(4)),
-            acknowledged: Sequence(self.tcp_number(8)),
+            sequence: Sequence(self.tcp_number(TCP_SEQUENCE)),
+            acknowledged: Sequence(self.tcp_number(TCP_ACKNOWLEDGED)),
             flags: self.tcp_flags(),
-            window: big_endian(self.bytes, self.transport + 14),
+            window: big_endian(self.bytes, self.transport + TCP_WINDOW),
             data: Cow::Borrowed(&self.bytes[self.data..]),
         })
     }

@@ -36,6 +36,7 @@ enum Reader {
 struct Pipeline {
     /// The requests without a response, each with its end once that has been sent.
     waiting: VecDeque<(Vec<u8>, Option<Sequence>)>,
+    /// The request and the response that have begun and not yet ended.
     request: Option<Message>,
     response: Option<Message>,
 }
@@ -55,6 +56,7 @@ impl Conversation {
         }
     }
 
+    /// Adds a segment of the client to the requests.
     pub(super) fn read_client(&mut self, segment: &Tcp<'_>) {
         let start = self.requests_end;
         let data = new_data(&mut self.requests_end, segment);
@@ -76,13 +78,14 @@ impl Conversation {
 
     /// Returns where the first lost response begins, if one does in this segment.
     pub(super) fn read_server(&mut self, segment: &Tcp<'_>, loses: Loses<'_>) -> Option<Sequence> {
-        let mut start = self.responses_end;
+        let start = self.responses_end;
         let data = new_data(&mut self.responses_end, segment);
         let lost = match (&mut self.reader, data) {
             (_, None) => Err(NotHttp),
             (_, Some(data)) if data.is_empty() => Ok(None),
             (Reader::Http(pipeline), Some(data)) => pipeline.read_server(&data, segment, loses),
             (Reader::Opaque(bytes, from), Some(data)) => {
+                // The request is the data that the server has acknowledged since it last sent any.
                 let received = segment.acknowledged.beyond(*from);
                 from.advance(segment.acknowledged);
                 let request = Vec::from_iter(bytes.drain(..received.min(bytes.len())));
@@ -101,9 +104,9 @@ impl Conversation {
             }
         };
         // Data before this segment has passed, even if it was not seen.
-        start = start.plus(offset);
-        start.advance(segment.sequence);
-        Some(start)
+        let mut cut = start.plus(offset);
+        cut.advance(segment.sequence);
+        Some(cut)
     }
 
     /// Switches to HTTP if the unanswered data, which ends with this data, begins like it.
@@ -213,9 +216,10 @@ fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
     /// TLS 1.3 disguises an alert as application data of this length.
     const ALERT_BYTES: usize = 19;
     let mut previous = None;
+    // A record's header has its kind, the version (3.1 to 3.4), and the length.
     while let [kind @ CHANGE_CIPHER..=APPLICATION, 3, 1..=4, high, low, rest @ ..] = data {
         let length = usize::from(u16::from_be_bytes([*high, *low]));
-        // It does the same with the last message of the handshake.
+        // TLS 1.3 also disguises the last message of the handshake as application data.
         let is_disguised = previous == Some(CHANGE_CIPHER) || length == ALERT_BYTES;
         if *kind == APPLICATION && !is_disguised {
             break;

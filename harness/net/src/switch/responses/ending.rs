@@ -23,7 +23,7 @@ const LINGER: Duration = Duration::from_millis(500);
 const RETRANSMISSION: Duration = Duration::from_millis(200);
 /// How often it is sent at most. The pauses double, so that takes seven minutes.
 const TRANSMISSIONS_MAX: u32 = 12;
-/// The same for a reset, which is never acknowledged.
+/// How often a reset is sent. It is never acknowledged.
 const RESETS: u32 = 4;
 /// What fits into one packet.
 const SEGMENT_BYTES_MAX: usize = 1_400;
@@ -80,13 +80,14 @@ impl Ending {
         }
     }
 
-    /// The server gets a copy that acknowledges what it has sent. Linux would drop one that lags
-    /// far behind.
+    /// Handles a segment of the client. The server gets a copy that acknowledges all that the
+    /// server has sent, because Linux would drop a segment whose acknowledgement lags far behind.
     pub(super) fn read_client(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) {
         self.client.read(tcp);
         if self.cut.has_reached(self.client.acknowledged) {
             self.server.sent.advance(self.client.acknowledged);
         }
+
         let has_new_data = !tcp.data.is_empty() && !self.client.sent.has_reached(tcp.end());
         if self.farewells.is_none() {
             if has_new_data {
@@ -103,6 +104,8 @@ impl Ending {
             }
             return;
         }
+
+        // The replacement has been sent, so the switch responds in place of the server.
         let closes_after_reset = tcp.has(FIN) && self.instead == Instead::Reset;
         if has_new_data || closes_after_reset {
             out.push(self.for_client(tcp.acknowledged, RST, &[]));
@@ -112,7 +115,8 @@ impl Ending {
         }
     }
 
-    /// The client gets only the acknowledgement, and earlier responses.
+    /// Handles a segment of the server. The client gets only the acknowledgement, and any data
+    /// before the lost response.
     pub(super) fn read_server(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) {
         self.server.read(tcp);
         if tcp.has(RST) {
@@ -122,12 +126,14 @@ impl Ending {
         if !tcp.data.is_empty() {
             self.upload.note_response(now, tcp.acknowledged.has_reached(self.client.sent));
         }
+
         let earlier = &tcp.data[..tcp.data.len().min(self.cut.beyond(tcp.sequence))];
         let bare = if self.farewells.is_none() { Some((self.cut, NO_DATA)) } else { None };
         for (sequence, part) in packets(tcp.sequence, earlier).chain(bare) {
             let (link, forged) = self.for_client(sequence, ACK | PSH, part);
             out.push((link, Tcp { window: tcp.window, ..forged }));
         }
+
         // Until the client has the earlier responses, the server must go on retransmitting them.
         let has_earlier_responses = self.client.acknowledged.has_reached(self.cut);
         let needs_acknowledgement = !tcp.data.is_empty() || tcp.has(FIN);
@@ -148,6 +154,7 @@ impl Ending {
             }
         }
 
+        // Close the client's end now and the server's later. Repeat each until it is acknowledged.
         let first = [now, now + LINGER].map(|due| Farewell { due, transmissions: 0 });
         let [mut client, mut server] = self.farewells.unwrap_or(first);
         let limit = if self.instead == Instead::Reset { RESETS } else { TRANSMISSIONS_MAX };
@@ -160,7 +167,8 @@ impl Ending {
             out.push(self.for_client(self.cut, flags, &self.replacement()));
         }
         if is_server_open && server.take_turn(now) {
-            // If it lacks data that will never come now, it would not see a FIN after that.
+            // The FIN follows the data that the server has. It would not see a FIN behind a gap,
+            // and the missing data will never come.
             out.push(self.for_server(self.delivered(), FIN | ACK, &[]));
         }
         self.farewells = Some([client, server]);
@@ -256,7 +264,7 @@ impl End {
 }
 
 impl Farewell {
-    /// Returns whether it is to be sent now.
+    /// Returns whether it is to be sent now. If so, schedules the next transmission.
     fn take_turn(&mut self, now: Duration) -> bool {
         let is_due = now >= self.due;
         if is_due {

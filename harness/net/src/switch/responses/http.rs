@@ -11,8 +11,9 @@ pub(super) struct NotHttp;
 #[derive(Debug)]
 pub(super) struct Message {
     part: Part,
-    /// What follows the head, as far as the head has declared.
+    /// What follows the head, as far as the head has declared. `None` if no body is allowed.
     body: Option<Part>,
+    /// The beginning of a line whose end has not arrived yet.
     line: Vec<u8>,
 }
 
@@ -22,7 +23,7 @@ enum Part {
     /// So many bytes are left.
     Body(u64),
     ChunkSize,
-    /// The same, with the line break after the chunk.
+    /// So many bytes of a chunk are left, including the line break after it.
     Chunk(u64),
     Trailer,
     End,
@@ -62,6 +63,7 @@ impl Message {
         Ok(used)
     }
 
+    /// Reads up to the end of a line, or all data if it has none. Returns the bytes consumed.
     fn read_line(&mut self, data: &[u8]) -> Result<usize, NotHttp> {
         let end = data.iter().position(|byte| *byte == b'\n');
         let length = end.map_or(data.len(), |end| end + 1);
@@ -76,11 +78,12 @@ impl Message {
         Ok(length)
     }
 
+    /// Handles a complete line, which is trimmed and in lower case.
     fn end_line(&mut self, line: &str) -> Result<(), NotHttp> {
         match (self.part, line.split_once(':'), self.body) {
             (Part::Head, ..) if line.is_empty() => self.part = self.body.unwrap_or(Part::End),
             (Part::Trailer, ..) if line.is_empty() => self.part = Part::End,
-            // Chunks override a length.
+            // Headers do not matter if no body is allowed. Chunked encoding overrides a length.
             (Part::Head, _, None | Some(Part::ChunkSize)) => {}
             (Part::Head, Some(("content-length", length)), _) => {
                 self.body = Some(Part::Body(length.trim().parse().or(Err(NotHttp))?));
@@ -111,5 +114,7 @@ pub(super) fn is_request(data: &[u8]) -> bool {
 
 /// Returns the status of the response with which the data begins.
 pub(super) fn status(data: &[u8]) -> Option<u16> {
-    str::from_utf8(data.strip_prefix(b"HTTP/1.")?.get(2..5)?).ok()?.parse().ok()
+    // In `HTTP/1.1 200 OK`, the minor version and a space precede the digits.
+    let digits = data.strip_prefix(b"HTTP/1.")?.get(2..5)?;
+    str::from_utf8(digits).ok()?.parse().ok()
 }

@@ -78,16 +78,20 @@ pub(super) struct Interceptor {
     rules: Vec<Rule>,
     /// The TCP ports that accept connections, each with its port at the switch.
     servers: BTreeSet<(usize, u16)>,
-    /// Both by the addresses of client and server.
+    /// The connections that may lose a response, by the addresses of client and server.
     watched: BTreeMap<[SocketAddrV4; 2], Watched>,
+    /// The connections that have lost a response, by the same key.
     endings: BTreeMap<[SocketAddrV4; 2], Ending>,
+    /// When the endings next need a tick.
     due: Option<Duration>,
 }
 
 #[derive(Debug)]
 struct Watched {
     conversation: Conversation,
+    /// The link on which the client sends.
     link: Link,
+    /// How much of the server's data the client has acknowledged.
     acknowledged: Sequence,
 }
 
@@ -102,15 +106,20 @@ impl Interceptor {
         self.rules.retain(|rule| rule.fault != fault);
         // What passes unseen from now on would leave a gap.
         let is_seen = |link: Link| self.rules.iter().any(|rule| rule.links.contains_key(&link));
-        self.watched.retain(|_, it| is_seen((it.link.1, it.link.0)));
-        self.servers.retain(|_| !self.rules.is_empty());
+        self.watched.retain(|_, watched| {
+            let (client, server) = watched.link;
+            is_seen((server, client))
+        });
+        if self.rules.is_empty() {
+            self.servers.clear();
+        }
     }
 
     pub(super) fn is_active(&self) -> bool {
         !self.rules.is_empty() || !self.endings.is_empty()
     }
 
-    /// Returns whether a segment passes.
+    /// Follows a segment, and adds any forged ones to `out`. Returns whether the segment passes.
     pub(super) fn read(
         &mut self,
         at: Route,
@@ -128,7 +137,9 @@ impl Interceptor {
         } else if let Some(ending) = self.endings.get_mut(&forth) {
             ending.read_client(tcp, now, out);
             // A client that has given up must not keep its server waiting until the delay ends.
-            self.due = if tcp.has(RST) { Some(now) } else { self.due };
+            if tcp.has(RST) {
+                self.due = Some(now);
+            }
             return false;
         } else if self.endings.contains_key(&back) || self.watched.contains_key(&back) {
             return self.read_server(at, tcp, now, out);
@@ -171,17 +182,22 @@ impl Interceptor {
         }
     }
 
+    /// Follows a segment of a server. Returns whether it passes.
     fn read_server(&mut self, at: Route, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) -> bool {
         let ends = [tcp.to, tcp.from];
         if let Some(ending) = self.select(at, tcp, now) {
             self.endings.insert(ends, ending);
             self.due = Some(now);
         }
-        let ending = self.endings.get_mut(&ends).map(|ending| ending.read_server(tcp, now, out));
-        if ending.is_some() || tcp.has(FIN) || tcp.has(RST) {
+        if let Some(ending) = self.endings.get_mut(&ends) {
+            ending.read_server(tcp, now, out);
+            self.watched.remove(&ends);
+            return false;
+        }
+        if tcp.has(FIN) || tcp.has(RST) {
             self.watched.remove(&ends);
         }
-        ending.is_none()
+        true
     }
 
     /// Shows the requests whose responses begin in a segment to each fault, until one selects one.
@@ -194,15 +210,21 @@ impl Interceptor {
             replacement = rules.find_map(|it| it.selector.select(it.links.get(&at.logical)?, turn));
             replacement.is_some()
         })?;
-        let end = |address, link, sent, acknowledged| End {
-            address,
-            link,
-            sent,
-            acknowledged,
+
+        let client = End {
+            address: tcp.to,
+            link: *link,
+            sent: conversation.requests_end,
+            acknowledged: *acknowledged,
             has_reset: false,
         };
-        let client = end(tcp.to, *link, conversation.requests_end, *acknowledged);
-        let server = end(tcp.from, at.physical, *acknowledged, tcp.acknowledged);
+        let server = End {
+            address: tcp.from,
+            link: at.physical,
+            sent: *acknowledged,
+            acknowledged: tcp.acknowledged,
+            has_reset: false,
+        };
         let Replacement { instead, delay } = replacement?;
         let upload = Upload::new(now, delay, conversation.may_be_ticket);
         Some(Ending::new([client, server], cut, instead, upload))

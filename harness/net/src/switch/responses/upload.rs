@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// A client has finished if it is silent for so long, and the server has responded to all of it.
 const QUIET: Duration = Duration::from_millis(20);
-/// The same without such a response.
+/// How long the client must be silent if the server has not responded to all of it.
 const QUIET_WITHOUT_RESPONSE: Duration = Duration::from_secs(1);
 /// The limit for a client that never stops sending requests, or that cannot be heard.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -21,6 +21,7 @@ pub(super) struct Upload {
     tickets_end: Duration,
     last_request: Duration,
     last_response: Duration,
+    /// Whether the server has sent data since it received the client's latest data.
     has_response: bool,
     probe: Probe,
 }
@@ -63,6 +64,7 @@ impl Upload {
         };
     }
 
+    /// Notes a bare acknowledgement of the client, which may be the response to the probe.
     pub(super) fn note_idle_client(&mut self) {
         self.probe = match self.probe {
             Probe::Sent | Probe::Acknowledged => Probe::Acknowledged,

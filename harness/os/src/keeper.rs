@@ -97,11 +97,13 @@ impl Kept {
         Ok((kept, output, errors))
     }
 
+    /// Sends the invocation to the keeper, and records the pid of the program that it starts.
     fn start_program(&mut self, invocation: &Invocation) -> anyhow::Result<()> {
         let request = (open_files::original_limit(), invocation);
         self.socket.write_all(&serde_json::to_vec(&request)?)?;
-        self.socket.read_exact(&mut [0])?;
-        // It reaps nothing before our reply, and orphans are listed after the program.
+        self.socket.read_exact(&mut [0])?; // The keeper has started the program.
+
+        // The keeper reaps nothing before our reply, and orphans are listed after the program.
         let program = children(self.keeper.id()).first().copied();
         self.pid = program.context("/proc does not show the children of processes")?;
         self.ledger.started(self.pid)?;
@@ -117,6 +119,7 @@ impl Kept {
     /// Waits for the next report, at most for `limit`.
     pub fn next_report(&mut self, limit: Option<Duration>) -> Report {
         use io::ErrorKind::{TimedOut, WouldBlock};
+        // One byte says whether the process is the program, and four hold its wait status.
         let mut report = [0; 5];
         let read = self.socket.set_read_timeout(limit);
         match read.and_then(|()| self.socket.read_exact(&mut report)) {
@@ -167,6 +170,8 @@ pub fn keep() -> anyhow::Result<()> {
     set_parent_process_death_signal(Some(Signal::KILL))?;
     set_child_subreaper(Some(getpid()))?;
     let mut socket = UnixStream::from(io::stdout().as_fd().try_clone_to_owned()?);
+
+    // Receive the request, and start the program.
     let output = take_over(&socket)?.context("the harness has exited")?;
     let mut request = serde_json::Deserializer::from_reader(io::BufReader::new(&socket));
     let (limit, invocation) = <(Option<u64>, Invocation)>::deserialize(&mut request)?;
@@ -176,8 +181,12 @@ pub fn keep() -> anyhow::Result<()> {
     let (user, path, arguments) = invocation;
     let program =
         guarded_as(user, Path::new(&path), arguments).stdout(output).process_group(0).spawn()?.id();
+
+    // Wait until the harness has found the program among our children, before it can be reaped.
     socket.write_all(&[0])?;
     socket.read_exact(&mut [0])?;
+
+    // Reap and report children until none is left.
     let mut program = Some(program.cast_signed());
     loop {
         let (pid, status) = match wait(WaitOptions::empty()) {
@@ -186,6 +195,7 @@ pub fn keep() -> anyhow::Result<()> {
             Err(_) => return Ok(()),
         };
         let is_program = program.take_if(|program| *program == pid.as_raw_pid()).is_some();
-        socket.write_all(&[&[is_program.into()][..], &status.as_raw().to_ne_bytes()].concat())?;
+        let report = [&[u8::from(is_program)][..], &status.as_raw().to_ne_bytes()].concat();
+        socket.write_all(&report)?;
     }
 }

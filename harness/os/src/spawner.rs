@@ -1,6 +1,6 @@
 //! The thread that starts processes.
 //!
-//! Two things hang on the *thread* that starts a process, not on the harness. The kernel's
+//! Two things depend on the *thread* that starts a process, not on the harness. The kernel's
 //! parent-death signal (`cli/guard.rs`) comes when that thread ends, and a new PID namespace
 //! (`namespace.rs`) is for the children of one thread. Runtime threads come and go; this one lives
 //! until its run is closed.
@@ -58,10 +58,13 @@ impl Spawner {
         std::thread::Builder::new().name("spawner".into()).spawn(move || {
             let visitor = if isolated { Visitor::new().ok() } else { None };
             let named = hosts.map_or(Ok(()), |hosts| name_hosts(&hosts));
-            match named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) }) {
+            let first_process =
+                named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) });
+            match first_process {
                 Ok(first_process) => {
                     let _ = started.send(Ok(first_process.as_ref().map(FirstProcess::pid)));
-                    if serve(&queue, first_process, &home, visitor.as_ref()) {
+                    let was_closed = serve(&queue, first_process, &home, visitor.as_ref());
+                    if was_closed {
                         return; // Its mounts end with it, and free their memory.
                     }
                 }
@@ -116,7 +119,7 @@ impl Spawner {
             self.request(|reply| Request::Spawn(Box::new(command), placement, reply))?;
         // Not on the spawner's thread, whose `/proc` has the pids of the run's namespace.
         if let Err(error) = self.ledger.started(child.id()) {
-            // A process that is in no ledger may not be.
+            // Kill it, because no process may run without an entry in the ledger.
             let _ = child.kill();
             let _ = child.wait();
             return Err(error);
@@ -175,7 +178,9 @@ fn serve(
     for request in queue {
         match request {
             Request::Spawn(mut command, Placement { network, memory }, reply) => {
-                memory.iter().for_each(|(memory, _)| memory.machine().prepare(&mut command));
+                if let Some((memory, _)) = &memory {
+                    memory.machine().prepare(&mut command);
+                }
                 let mut spawn = || within(network.as_deref(), home, || command.spawn());
                 let _ = reply.send(match visitor.zip(memory) {
                     Some((visitor, (memory, place))) => visitor.within(&memory, &place, spawn),

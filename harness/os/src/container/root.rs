@@ -20,8 +20,9 @@ use super::paths::on_host;
 
 /// The directory of the writable layer, beside the mount point.
 pub(super) const LAYER: &str = "layer";
-/// The file system that holds the directories in memory, and the `/etc/hosts`, likewise.
+/// The mount point of the directories that are in memory, beside the layer.
 const TMPFS: &str = "tmpfs";
+/// The node's copy of `/etc/hosts`, beside the layer.
 const HOSTS: &str = "hosts";
 const DEVICES: [&str; 5] = ["null", "zero", "full", "random", "urandom"];
 const STREAMS: [(&str, &str); 4] =
@@ -83,15 +84,14 @@ impl Root {
     fn mount_tmpfs(&self) -> io::Result<()> {
         if !self.tmpfs.is_empty() {
             let flags = MountFlags::NOSUID | MountFlags::NODEV;
-            mount("tmpfs", directory(&self.directory, TMPFS)?, "tmpfs", flags, None)?;
+            mount("tmpfs", ensure_directory(&self.directory, TMPFS)?, "tmpfs", flags, None)?;
         }
         self.tmpfs_binds().try_for_each(|Bind { source, target, .. }| {
+            // Each gets the mode of the directory that it covers, or else that of `/tmp`.
             let covered = on_host(&self.image, target)?.metadata();
+            let mode = covered.map_or(0o1777, |covered| covered.mode());
             fs::create_dir(&source)?;
-            fs::set_permissions(
-                source,
-                Permissions::from_mode(covered.map_or(0o1777, |it| it.mode())),
-            )
+            fs::set_permissions(source, Permissions::from_mode(mode))
         })
     }
 
@@ -102,10 +102,11 @@ impl Root {
         fs::rename(next, self.directory.join(HOSTS))
     }
 
+    /// Replaces a path of the root by a symbolic link, unless it already is that link.
     fn link(&self, path: &Path, destination: &Path) -> io::Result<()> {
         let (parent, name) =
             path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
-        let link = directory(&self.mount_point(), parent)?.join(name);
+        let link = ensure_directory(&self.mount_point(), parent)?.join(name);
         if link.read_link().is_ok_and(|found| found == destination) {
             return Ok(());
         }
@@ -125,20 +126,23 @@ impl Root {
         for part in [LAYER, "work", "root"] {
             fs::create_dir_all(self.directory.join(part))?;
         }
-        if root.metadata()?.dev() != self.directory.metadata()?.dev() {
+
+        let is_mounted = root.metadata()?.dev() != self.directory.metadata()?.dev();
+        if is_mounted {
             // After a power failure, the node has another network namespace.
-            let _ = unmount(directory(&root, "/sys")?, UnmountFlags::DETACH);
+            let _ = unmount(ensure_directory(&root, "/sys")?, UnmountFlags::DETACH);
             return Ok(mount_sysfs(&root)?);
         }
+
         fs::write(marker, &self.digest)?;
         self.mount_layers().context(
             "cannot mount overlayfs, which needs Linux 5.11, and `--out` on a local file system \
              such as ext4, XFS or tmpfs (in Docker, on a volume)",
         )?;
-        mount_devices(&directory(&root, "/dev")?).context("cannot mount /dev")?;
+        mount_devices(&ensure_directory(&root, "/dev")?).context("cannot mount /dev")?;
         mount_kernel_files(&root).context("cannot mount /proc")?;
-        directory(&root, "/tmp")?;
-        directory(&root, "/etc")?;
+        ensure_directory(&root, "/tmp")?;
+        ensure_directory(&root, "/etc")?;
         fs::write(on_host(&root, "/etc/hostname")?, format!("{}\n", self.hostname))?;
         Ok(())
     }
@@ -185,7 +189,7 @@ fn escaped(path: &Path) -> String {
 }
 
 /// Makes sure that the root has a directory, and returns its path on the host.
-fn directory(root: &Path, path: impl AsRef<Path>) -> io::Result<PathBuf> {
+fn ensure_directory(root: &Path, path: impl AsRef<Path>) -> io::Result<PathBuf> {
     let path = on_host(root, path)?;
     fs::create_dir_all(&path)?;
     Ok(path)
@@ -206,7 +210,7 @@ fn mount_devices(dev: &Path) -> io::Result<()> {
 /// Mounts `/proc` and `/sys`. Settings are read-only: entrypoints try to tune the kernel, and would
 /// succeed where the harness is root.
 fn mount_kernel_files(root: &Path) -> io::Result<()> {
-    let proc = directory(root, "/proc")?;
+    let proc = ensure_directory(root, "/proc")?;
     mount_bind_recursive("/proc", &proc)?;
     // Otherwise the next mount would spread to the `/proc` of the run.
     mount_change(&proc, MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
@@ -219,6 +223,6 @@ fn mount_kernel_files(root: &Path) -> io::Result<()> {
 fn mount_sysfs(root: &Path) -> io::Result<()> {
     let flags = MountFlags::RDONLY | MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOEXEC;
     // The kernel refuses it within a container that hides a part of it. Few programs need it.
-    let _ = mount("sysfs", directory(root, "/sys")?, "sysfs", flags, None);
+    let _ = mount("sysfs", ensure_directory(root, "/sys")?, "sysfs", flags, None);
     Ok(())
 }

@@ -91,6 +91,7 @@ impl LossyDisks {
             }
             lossyfs::mount(&place)
         });
+        // An optional disk that cannot be mounted is given up, and not tried again.
         if device.is_err() && !is_needed {
             self.optional.remove(node);
             return Ok(());
@@ -183,7 +184,7 @@ impl LossyDisks {
         disk.keep().with_context(|| format!("cannot store the disk of node {node}"))
     }
 
-    /// Does the same, and the node can no longer lose its power.
+    /// Like [`Self::keep`], but the node gets no new disk and can no longer lose its power.
     pub fn keep_permanently(&mut self, spawner: &Spawner, node: &str) -> anyhow::Result<()> {
         self.fragile.remove(node);
         self.optional.remove(node);
@@ -192,7 +193,7 @@ impl LossyDisks {
         Ok(())
     }
 
-    /// Does the same for all nodes, at the end of a run.
+    /// Makes the disks of all nodes ordinary directories, at the end of a run.
     pub fn keep_all(&mut self, spawner: &Spawner) -> anyhow::Result<()> {
         let nodes: Vec<_> = self.mounted.keys().cloned().collect();
         nodes.iter().try_for_each(|node| self.keep(spawner, node))

@@ -10,8 +10,8 @@ use lossyfs::Follower;
 use regex::bytes::Regex;
 use serde_json::json;
 
-/// What all numbers have in common in each way to write them: as text, with the lowest byte first
-/// or last, and in groups of seven bits with and without a bit for the sign.
+/// Matches the high part that all marked numbers share, in five encodings: decimal text,
+/// little-endian, big-endian, zigzag varint and plain varint.
 static COMMON: LazyLock<Regex> = LazyLock::new(|| {
     let ways = r"(?-u)667430|\xB3\x3C\x00\x00|\x00\x00\x3C\xB3|\xFA\xAC\x1E|\xBD\x96\x0F";
     Regex::new(ways).expect("it is a regular expression")
@@ -32,20 +32,21 @@ fn numbers(bytes: &[u8]) -> Vec<u64> {
             b"667430" => std::str::from_utf8(bytes.get(start..start + DIGITS)?).ok()?.parse().ok(),
             [0xB3, ..] => Some(u64::from_le_bytes(before()?.try_into().ok()?)),
             [0, ..] => Some(u64::from_be_bytes(bytes.get(start..end + LOW)?.try_into().ok()?)),
-            [0xFA, ..] => Some(groups(before()?)? / 2),
-            _ => groups(before()?),
+            // Zigzag encoding doubles a positive number.
+            [0xFA, ..] => Some(varint(before()?)? / 2),
+            _ => varint(before()?),
         }
     };
     let is_marked = |number: &u64| MARKED.contains(&(*number as i64));
     COMMON.find_iter(bytes).filter_map(number).filter(is_marked).collect()
 }
 
-/// Reads a number in groups of seven bits, the lowest first. All but the last have the upper bit.
-fn groups(bytes: &[u8]) -> Option<u64> {
+/// Decodes a varint: seven bits a byte, the lowest first. All but the last byte have the upper bit.
+fn varint(bytes: &[u8]) -> Option<u64> {
     let (last, others) = bytes.split_last()?;
-    let is_one = others.iter().all(|byte| byte & 0x80 != 0) && last & 0x80 == 0;
+    let is_varint = others.iter().all(|byte| byte & 0x80 != 0) && last & 0x80 == 0;
     let add = |number, byte: &u8| number << 7 | u64::from(byte & 0x7F);
-    is_one.then(|| bytes.iter().rev().fold(0, add))
+    is_varint.then(|| bytes.iter().rev().fold(0, add))
 }
 
 /// Records when the numbers that clients write are durable on the disk of a node.
@@ -53,6 +54,7 @@ fn groups(bytes: &[u8]) -> Option<u64> {
 pub struct DurableWrites {
     node: String,
     recorder: Arc<Recorder>,
+    /// The numbers that have been recorded as durable.
     known: HashSet<u64>,
 }
 

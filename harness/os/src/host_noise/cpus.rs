@@ -63,6 +63,7 @@ impl Waits {
             threads.iter().fold(0.0, |sum, it| sum + of(it))
         };
         // What is not idle includes the time that a hypervisor took.
+        // `others` is the number of CPUs that all but the nodes kept busy, the harness included.
         let others = self.idle.zip(earlier.idle).map(|((idle, cpus), (before, _))| {
             let idle = (idle - before) / interval.as_secs_f64().max(1e-9);
             (cpus - idle - sum(&nodes, |it| it.ran)).max(sum(&harness, |it| it.ran))
@@ -113,6 +114,7 @@ fn idle_ticks(stat: &str, is_allowed: impl Fn(usize) -> bool) -> Vec<u64> {
     stat.lines().filter_map(of_cpu).collect()
 }
 
+/// Reads the times of all threads of a process. Returns none if the process is gone.
 fn threads(pid: u32) -> Threads {
     let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
     let read = |thread: std::fs::DirEntry| {

@@ -87,6 +87,7 @@ impl Drop for HostNoise {
     }
 }
 
+/// Measures how late short sleeps end, and records a `host-noise` line for each interval.
 fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, limit: Duration) {
     let mut from = recorder.now();
     let mut late = Vec::new();
@@ -106,9 +107,8 @@ fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, li
                 "fsync": summary(&syncs.lock().expect(NO_PANIC).take()),
                 "processors": waits.since(&earlier, to - from),
             });
-            recorder
-                .slow
-                .add(Duration::from_nanos(host::lost_time(&value, limit.as_nanos() as u64)));
+            let lost_ns = host::lost_time(&value, limit.as_nanos() as u64);
+            recorder.slow.add(Duration::from_nanos(lost_ns));
             recorder.record(Line::nemesis("host-noise", value));
             from = to;
         }
@@ -118,6 +118,7 @@ fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, li
     }
 }
 
+/// Measures how long a small write and its sync take, until `stop` is set.
 fn measure_syncs(mut file: File, syncs: &Mutex<Syncs>, stop: &AtomicBool) {
     while !stop.load(Ordering::Relaxed) {
         let begin = Instant::now();

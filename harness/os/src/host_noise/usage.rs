@@ -6,11 +6,29 @@ use std::path::Path;
 use super::cpus::Waits;
 use crate::processes::kernel::cpu_time_with_children;
 
-/// For cgroup v2 and v1: the controller, the files with limit and usage, and the line of
-/// `memory.stat` with the cache that the kernel reclaims first.
-const CGROUPS: [[&str; 4]; 2] = [
-    ["", "memory.max", "memory.current", "inactive_file"],
-    ["memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
+/// The names under which one version of cgroups reports memory.
+struct CgroupNames {
+    controller: &'static str,
+    limit_file: &'static str,
+    usage_file: &'static str,
+    /// The line of `memory.stat` with the cache that the kernel reclaims first.
+    cache_key: &'static str,
+}
+
+/// The names of cgroup v2 and v1.
+const CGROUPS: [CgroupNames; 2] = [
+    CgroupNames {
+        controller: "",
+        limit_file: "memory.max",
+        usage_file: "memory.current",
+        cache_key: "inactive_file",
+    },
+    CgroupNames {
+        controller: "memory",
+        limit_file: "memory.limit_in_bytes",
+        usage_file: "memory.usage_in_bytes",
+        cache_key: "total_inactive_file",
+    },
 ];
 
 /// The use of the host between two readings. What cannot be read counts as plentiful.
@@ -42,15 +60,15 @@ impl Meter {
         let last = std::mem::replace(self, Self { waits, cpu });
         let disk = rustix::fs::statvfs(directory).ok().filter(|it| it.f_blocks > 0);
         let disk = disk.map(|it| it.f_bavail.saturating_mul(it.f_frsize));
+        let idle = match (self.waits.idle, last.waits.idle) {
+            (Some((now, _)), Some((before, _))) => now - before,
+            _ => f64::MAX,
+        };
         Usage {
             // The time of a process that is never reaped vanishes with it.
             cpu: (cpu - last.cpu).max(0.0),
             waited: self.waits.waited_since(&last.waits),
-            idle: self
-                .waits
-                .idle
-                .zip(last.waits.idle)
-                .map_or(f64::MAX, |(now, then)| now.0 - then.0),
+            idle,
             free: [free_memory(), disk].map(|free| free.unwrap_or(u64::MAX)),
         }
     }
@@ -66,11 +84,14 @@ fn free_memory() -> Option<u64> {
 /// Returns what the tightest limit leaves to the group in a line of `/proc/self/cgroup`.
 fn free_in_cgroup(root: &Path, line: &str) -> Option<u64> {
     let (controller, group) = line.split_once(':')?.1.split_once(":/")?;
-    let [_, limit, usage, cache] = CGROUPS.iter().find(|row| row[0] == controller)?;
+    let names = CGROUPS.iter().find(|names| names.controller == controller)?;
     let free = |group: &Path| {
-        let read = |file, key| number(&root.join(controller).join(group).join(file), key);
-        let used = read(*usage, "")?.saturating_sub(read("memory.stat", cache)?);
-        Some(read(limit, "")?.saturating_sub(used))
+        let read =
+            |file: &str, key: &str| number(&root.join(controller).join(group).join(file), key);
+        let usage = read(names.usage_file, "")?;
+        let cache = read("memory.stat", names.cache_key)?;
+        let limit = read(names.limit_file, "")?;
+        Some(limit.saturating_sub(usage.saturating_sub(cache)))
     };
     Path::new(group).ancestors().filter_map(free).min()
 }

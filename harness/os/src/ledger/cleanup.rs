@@ -46,7 +46,7 @@ impl OpenRepair {
         if !ran.succeeded() {
             return Err(format!("{what}: {ran}"));
         }
-        let done = complete(&self.run, &Line::Done { id: self.id });
+        let done = append_after_kill(&self.run, &Line::Done { id: self.id });
         done.map_err(|error| {
             format!("{what}: done, but cannot write the cleanup ledger: {error}")
         })?;
@@ -121,7 +121,7 @@ impl CleanupReport {
             match examine(run)? {
                 State::Closed => {}
                 // Its processes ended with their machine, but its faults may last.
-                State::Existing(repairs) => {
+                State::OtherMachine(repairs) => {
                     self.repairs.extend(repairs);
                     return Ok(());
                 }
@@ -150,7 +150,7 @@ enum State {
     Closed,
     /// The ledger is of another machine, whose processes cannot be seen from here, or from before
     /// this one was started.
-    Existing(Vec<OpenRepair>),
+    OtherMachine(Vec<OpenRepair>),
     /// The harness is alive.
     Running,
     /// The harness was killed before it had undone everything.
@@ -180,8 +180,8 @@ impl Entries {
         let file = run.join(FILE);
         let text = read_text(&file, RECORDED_MIB_MAX)
             .with_context(|| format!("cannot read {}", file.display()))?;
-        // The harness was killed while it wrote a last line without an end, and before it did what
-        // the line announces.
+        // Ignore an incomplete last line. The harness was killed while writing it, so it never did
+        // what the line announces.
         let complete = text.rsplit_once('\n').map_or("", |(complete, _)| complete);
         let mut lines = complete.lines().enumerate().map(|(number, line)| {
             serde_json::from_str::<Line>(line)
@@ -211,13 +211,14 @@ impl Entries {
     }
 }
 
+/// Reads the ledger of a run, and determines whether the run needs a cleanup.
 fn examine(run: &Path) -> anyhow::Result<State> {
     let Some(entries) = Entries::read(run)? else { return Ok(State::Closed) };
     if entries.is_closed {
         return Ok(State::Closed);
     }
     if entries.header.place != place()? {
-        return Ok(State::Existing(entries.repairs(run)));
+        return Ok(State::OtherMachine(entries.repairs(run)));
     }
     // For file systems without locks.
     if entries.header.harness.is_alive() {
@@ -246,7 +247,7 @@ impl AbandonedRun {
                 Err(error) => report.failed.push(format!("{what}: cannot be killed: {error}")),
             }
         }
-        if all_ended && let Err(error) = complete(&self.directory, &Line::Closed {}) {
+        if all_ended && let Err(error) = append_after_kill(&self.directory, &Line::Closed {}) {
             report.failed.push(format!("{}: {error}", self.directory.join(FILE).display()));
         }
         report.repairs.extend(self.repairs);
@@ -267,7 +268,7 @@ impl AbandonedRun {
 }
 
 /// Appends a line to the ledger of a killed harness. A torn last line is truncated first.
-fn complete(run: &Path, line: &Line) -> io::Result<()> {
+fn append_after_kill(run: &Path, line: &Line) -> io::Result<()> {
     let path = run.join(FILE);
     let text = std::fs::read(&path)?;
     let complete = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);

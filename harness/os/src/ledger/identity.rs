@@ -43,7 +43,7 @@ impl ProcessIdentity {
     pub fn is_alive(&self) -> bool {
         match stat(self.pid) {
             Ok((state, started)) => state != 'Z' && started == self.started,
-            // What this process lacks says nothing about the other.
+            // If this process lacks descriptors or memory, assume that the other is alive.
             Err(error) => matches!(
                 Errno::from_io_error(&error),
                 Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM)
@@ -54,6 +54,7 @@ impl ProcessIdentity {
     /// Resumes the process if it is stopped, kills it, and waits until it is gone. The signals go
     /// through a pidfd, so they cannot reach a later process with the same pid.
     pub fn end(&self) -> io::Result<()> {
+        // Open the pidfd first: if the process is alive afterwards, the pidfd refers to it.
         let pid = i32::try_from(self.pid).ok().and_then(Pid::from_raw);
         let process = pidfd_open(pid.ok_or(io::ErrorKind::NotFound)?, PidfdFlags::empty())?;
         if !self.is_alive() {
@@ -120,13 +121,15 @@ impl RunMark {
         let mut ended = Vec::new();
         for _ in 0..LOOKS {
             let found = self.processes();
-            let none = found.is_empty();
-            ended.extend(found.into_iter().map(|process| {
+            if found.is_empty() {
+                break;
+            }
+            for process in found {
                 let result = process.end();
-                (process, result)
-            }));
+                ended.push((process, result));
+            }
             // A process that cannot be ended now cannot be ended later.
-            if none || ended.iter().any(|(_, result)| result.is_err()) {
+            if ended.iter().any(|(_, result)| result.is_err()) {
                 break;
             }
         }

@@ -163,18 +163,24 @@ impl Ledger {
         }
     }
 
+    /// Records something that must be undone, and returns its id.
     fn open(&self, undo: Undo) -> io::Result<u64> {
         let mut book = self.book.lock().expect(NO_PANIC);
         let id = book.next_id;
         // No process survives a crash of the machine, so its line needs no sync.
-        let store = if undo.process().is_some() { write } else { append };
-        store(&mut book.file, &Line::Undo { id, by: undo.clone() })?;
+        let line = Line::Undo { id, by: undo.clone() };
+        if undo.process().is_some() {
+            write(&mut book.file, &line)?;
+        } else {
+            append(&mut book.file, &line)?;
+        }
         book.next_id += 1;
         book.open.insert(id, undo);
         Ok(id)
     }
 
-    /// A line that is lost here does no harm, because undoing is idempotent.
+    /// Marks the matching entries as done. Write errors are ignored: undoing is idempotent, so a
+    /// lost line does no harm.
     fn cross_out(&self, concerned: impl Fn(&Undo) -> bool) {
         let mut book = self.book.lock().expect(NO_PANIC);
         let done: Vec<_> =

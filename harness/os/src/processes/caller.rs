@@ -35,15 +35,19 @@ struct Process {
 impl Process {
     fn of(pid: u32) -> Option<Self> {
         let fields = stat(pid)?;
+        // The fields count from the state, which follows the program's name (proc_pid_stat(5)).
         let field = |index: usize| fields.get(index)?.parse().ok();
         Some(Self { pid, parent: field(1)?, session: field(3)?, flags: field(6)? })
     }
 
-    /// A process inherits its session or leads one. So a parent in another has only adopted it.
+    /// Returns the parent, unless it has only adopted this process. A process inherits its session
+    /// or leads one, so a parent in another session has adopted it.
     fn parent(&self) -> Option<Self> {
         Self::of(self.parent).filter(|parent| [parent.session, self.pid].contains(&self.session))
     }
 
+    /// Whether this is a forked shell.
+    ///
     /// As in `$(faultline … | jq)`. The fork of any other program may be a worker that runs tests.
     fn is_subshell(&self) -> bool {
         self.is_shell()
@@ -51,6 +55,8 @@ impl Process {
             && self.parent().is_some_and(|parent| parent.command_line() == self.command_line())
     }
 
+    /// Whether this is a shell whose script ends by calling the subcommand.
+    ///
     /// As in `sh -c 'faultline up … > up.json'`, which is how Make and Node.js run a command.
     fn is_shell_that_ends_with(&self, subcommand: &str) -> bool {
         last_command_has(&String::from_utf8_lossy(&self.command_line()), subcommand)
@@ -68,9 +74,12 @@ impl Process {
 
 /// Whether a command line runs `sh -c SCRIPT`, whose last pipeline calls this subcommand.
 fn last_command_has(command_line: &str, subcommand: &str) -> bool {
+    // Find the script: the argument after the shell's option `-c`, which may be part of `-ec`.
     let takes_script = |it: &&str| it.starts_with('-') && !it.starts_with("--") && it.contains('c');
     let of_shell = command_line.split('\0').skip_while(|it| !it.ends_with("sh"));
     let script = of_shell.skip_while(|it| !takes_script(it)).nth(1);
+
+    // Find its last pipeline, and look in that for the program followed by the subcommand.
     let script = script.unwrap_or_default().replace("\\\n", " ").replace("&&", ";");
     let last = script.rsplit([';', '\n']).find(|command| !command.trim().is_empty());
     let words = last.unwrap_or_default().split_whitespace().map(|it| it.trim_matches(['"', '\'']));

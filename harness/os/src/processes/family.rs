@@ -27,12 +27,12 @@ struct Members {
     keepers: BTreeSet<u32>,
     /// The process that adopts the daemons of hooks, and the IPC namespace of the node.
     hooks: Option<(u32, u64)>,
-    /// Those daemons. They are remembered, because an exiting process leaves its namespaces before
-    /// it releases its locks.
+    /// The daemons of hooks. They are remembered, because an exiting process leaves its namespaces
+    /// before it releases its locks.
     daemons: BTreeSet<u32>,
-    /// The signal with which they are being ended.
+    /// The signal with which the processes are being ended.
     ending: Option<Signal>,
-    /// The process groups that have got it.
+    /// The process groups that have received that signal.
     signalled: Vec<Pid>,
     is_paused: bool,
     /// How many programs are about to be added.
@@ -73,7 +73,13 @@ impl Family {
     /// Calls a function that adds a program, unless the processes are being ended. They do not
     /// count as gone meanwhile, so the program cannot slip past a kill.
     pub fn join<T>(&self, add: impl FnOnce() -> T) -> Option<T> {
-        Some(lock(&self.0)).filter(|members| members.ending.is_none())?.joining += 1;
+        let mut members = lock(&self.0);
+        if members.ending.is_some() {
+            return None;
+        }
+        members.joining += 1;
+        drop(members); // `add` takes the lock again.
+
         let added = add();
         lock(&self.0).joining -= 1;
         Some(added)
@@ -96,7 +102,9 @@ impl Family {
         let is_gone =
             members.joining == 0 && members.keepers.is_empty() && members.roots().is_empty();
         // What hooks start from now on belongs to the next start of the node.
-        members.hooks.take_if(|_| is_gone);
+        if is_gone {
+            members.hooks = None;
+        }
         is_gone
     }
 
@@ -131,12 +139,12 @@ impl Family {
         lock(&self.0).ending
     }
 
-    /// Sends that signal to processes that are new, or have lost their parent.
+    /// Sends the ending signal to processes that are new, or have lost their parent.
     pub fn repeat_signal(&self) {
         lock(&self.0).repeat_signal();
     }
 
-    /// Sends it to all that have not got it from us. Returns whether there were any.
+    /// Sends the ending signal to all groups that have not had it. Returns whether there were any.
     pub fn signal_the_rest(&self) -> bool {
         let mut members = lock(&self.0);
         let pids = members.pids();
@@ -145,7 +153,7 @@ impl Family {
 }
 
 impl Members {
-    /// Returns the processes that have no parent in the node.
+    /// Updates the list of daemons, and returns the processes that have no parent in the node.
     fn roots(&mut self) -> Vec<u32> {
         if let Some((adopter, namespace)) = self.hooks {
             let is_inside = |pid: &u32| {
@@ -162,6 +170,7 @@ impl Members {
         trees(self.roots())
     }
 
+    /// Stops all processes, and repeats that for any that were forked in the meantime.
     fn pause(&mut self) {
         let mut stopped = BTreeSet::new();
         for _ in 0..STOP_ROUNDS_MAX {
@@ -200,7 +209,7 @@ impl Members {
     }
 }
 
-/// A process that has ended is no error.
+/// Sends a signal to each process. A process that has ended is no error.
 pub(crate) fn signal_each(pids: impl IntoIterator<Item = u32>, signal: Signal) {
     for pid in pids.into_iter().filter_map(raw) {
         let _ = kill_process(pid, signal);

@@ -62,6 +62,8 @@ impl FreeCommand {
         open_files::restore_limit_at_start(&mut command);
         // Ctrl-C is for the harness, which still has to end its faults.
         let mut child = command.process_group(0).spawn()?;
+
+        // Wait for the command, and kill it at its time limit.
         let clock = Instant::now();
         let mut status = child.try_wait()?;
         while status.is_none() && clock.elapsed() < self.limit {
@@ -73,6 +75,8 @@ impl FreeCommand {
             child.wait()?;
         }
         let took = clock.elapsed();
+
+        // Keep the end of its output.
         let length = output.seek(SeekFrom::End(0))?;
         output.seek(SeekFrom::Start(length.saturating_sub(OUTPUT_BYTES_MAX)))?;
         let mut printed = Vec::new();

@@ -93,11 +93,14 @@ pub fn is_stopped(pid: u32) -> bool {
     let is_in = |status: &str, states: &[char]| field(status, "State:").starts_with(states);
     let is_stopping = threads.iter().any(|status| {
         let pending = u64::from_str_radix(&field(status, "ShdPnd:"), 16).unwrap_or_default();
-        is_in(status, &['T']) || pending & (1 << (Signal::STOP.as_raw() - 1)) != 0
+        let has_pending_stop = pending & (1 << (Signal::STOP.as_raw() - 1)) != 0;
+        is_in(status, &['T']) || has_pending_stop
     });
+
+    // The states are stopped (T), traced (t), zombie (Z), dead (X) and uninterruptible (D).
     // A thread that waits for a disk, or for its child after `vfork`, stops when that is over.
-    let rests: &[char] = if is_stopping { &['T', 't', 'Z', 'X', 'D'] } else { &['Z', 'X'] };
-    threads.iter().all(|status| is_in(status, rests))
+    let halted_states: &[char] = if is_stopping { &['T', 't', 'Z', 'X', 'D'] } else { &['Z', 'X'] };
+    threads.iter().all(|status| is_in(status, halted_states))
 }
 
 /// Returns the files to which a process has redirected its output or its errors.
@@ -114,6 +117,7 @@ pub fn wait_until_ended(pid: u32) {
     while matches!(waitid(WaitId::Pid(pid), options), Err(rustix::io::Errno::INTR)) {}
 }
 
+/// Converts a pid for system calls. Returns `None` if no process can have it.
 pub(super) fn raw(pid: u32) -> Option<Pid> {
     i32::try_from(pid).ok().and_then(Pid::from_raw)
 }
@@ -128,7 +132,7 @@ pub fn cpu_time(pid: u32) -> Option<Duration> {
     cpu_times(pid, 2)
 }
 
-/// The same together with the children that it has reaped.
+/// Returns the CPU time of a process together with that of the children that it has reaped.
 pub(crate) fn cpu_time_with_children(pid: u32) -> Option<Duration> {
     cpu_times(pid, 4)
 }

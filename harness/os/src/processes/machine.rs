@@ -41,6 +41,7 @@ pub struct Machine {
 }
 
 impl Machine {
+    /// Creates the namespaces and files of a machine. The visitor returns to its own afterwards.
     pub(crate) fn create(visitor: &Visitor, boot: Boot) -> io::Result<Self> {
         visitor.returning(|| {
             unshare(UnshareFlags::NEWUTS)?;
@@ -64,7 +65,7 @@ impl Machine {
         })
     }
 
-    /// Gives a command what its thread cannot pass on.
+    /// Sets what a command does not inherit from the starting thread: `HOSTNAME` and the uptime.
     pub(crate) fn prepare(&self, command: &mut Command) {
         // Docker exports the name of the host.
         let is_inherited = std::env::var_os("HOSTNAME").is_some()
@@ -79,6 +80,7 @@ impl Machine {
 
     /// Moves the visitor onto the machine. It must have a mount namespace that it can change.
     pub(super) fn enter(&self, visitor: &Visitor, places: &Places) -> io::Result<()> {
+        // Clones the mount of one of the machine's files, which only its mount namespace sees.
         let file = |name| {
             let path = Path::new(SHARED_MEMORY).join(name);
             visitor.returning(|| enter(&self.mounts).and_then(|()| clone_mounts(path)))

@@ -145,7 +145,7 @@ pub(super) fn mount_empty() -> io::Result<()> {
     copy_mounts()?;
     let flags = MountFlags::NOSUID | MountFlags::NODEV;
     mount("tmpfs", SHARED_MEMORY, "tmpfs", flags, Some(c"mode=1777"))?;
-    clone_mounts(SHARED_MEMORY)?; // Old kernels cannot do this.
+    clone_mounts(SHARED_MEMORY)?; // Fail early on old kernels, which cannot clone mounts.
     Ok(())
 }
 

@@ -63,7 +63,8 @@ pub fn run_has(capability: CapabilitySet) -> bool {
         || gains_from_user_namespace()
 }
 
-/// There is no way back from a user namespace, so another process tries it first.
+/// Whether PID namespaces can be made only within a user namespace. There is no way back from a
+/// user namespace, so another process tries it first.
 fn gains_from_user_namespace() -> bool {
     !may_make_pid_namespaces(&["first-process", "--try"])
         && may_make_pid_namespaces(&["first-process", "--try", "--as-user"])
@@ -103,15 +104,17 @@ fn enter_user_namespace() -> io::Result<()> {
 /// its parent, under the same ids.
 pub fn map_ids_of_parent() -> io::Result<()> {
     io::read_to_string(io::stdin())?;
+    // A line of a map has the first id inside, the first id outside, and the number of ids.
     let identity = |range: &str| match Vec::from_iter(range.split_whitespace())[..] {
         [first, _, count] => format!("{first} {first} {count}\n"),
         _ => String::new(),
     };
-    ["uid_map", "gid_map"].into_iter().try_for_each(|map| {
+    for map in ["uid_map", "gid_map"] {
         let own = std::fs::read_to_string(format!("/proc/self/{map}"))?;
         let ranges = String::from_iter(own.lines().map(identity));
-        std::fs::write(format!("/proc/{}/{map}", parent_id()), ranges)
-    })
+        std::fs::write(format!("/proc/{}/{map}", parent_id()), ranges)?;
+    }
+    Ok(())
 }
 
 /// Moves this process into a new user namespace, whose only user is the current one under this id.

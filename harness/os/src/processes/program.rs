@@ -105,7 +105,7 @@ pub fn sha256(bytes: &[u8]) -> String {
     hexadecimal(digest::digest(&digest::SHA256, bytes))
 }
 
-/// Reads in pieces, because each run hashes a binary of over 100 MB.
+/// Hashes a file in pieces, because each run hashes a binary of over 100 MB.
 fn sha256_of_file(path: &Path) -> std::io::Result<String> {
     let mut file = std::fs::File::open(path)?;
     let mut buffer = vec![0; 1 << 16];

@@ -44,7 +44,7 @@ pub fn check(directory: &Path) -> Result<(), Shortage> {
     RESERVE.check(directory)
 }
 
-/// The same without the disk.
+/// Fails if less than the reserve of open files or processes is left. Ignores the disk.
 pub fn check_limits() -> Result<(), Shortage> {
     RESERVE.check_limits()
 }
@@ -113,6 +113,8 @@ impl Minimum {
     }
 }
 
+/// Returns the free space on the file system of a directory, or of its nearest existing ancestor.
+/// A file system without free inodes counts as full.
 fn free_bytes(directory: &Path) -> Option<u64> {
     let directory = std::path::absolute(directory).ok()?;
     let disk = directory.ancestors().find_map(|path| rustix::fs::statvfs(path).ok())?;

@@ -25,7 +25,9 @@ pub struct ResourceWatch {
 #[derive(Debug)]
 struct Seen {
     directory: PathBuf,
+    /// The first shortage that ends the run.
     below_reserve: OnceLock<Shortage>,
+    /// The first shortage that may have made a node fail.
     below_burst: OnceLock<Shortage>,
 }
 
@@ -41,8 +43,10 @@ impl ResourceWatch {
         let spare = tempfile::tempfile_in(directory).with_context(|| {
             format!("cannot write to the output directory {}", directory.display())
         })?;
-        // Not every file system can do that.
+        // Not every file system can preallocate space.
         let _ = fallocate(&spare, FallocateFlags::empty(), 0, SPARE_BYTES);
+
+        // The thread has only a weak reference, so it ends when the watch is dropped.
         let shared = Arc::downgrade(&seen);
         let measure = move || {
             while let Some(measured) = shared.upgrade().map(|seen| seen.measure()) {
@@ -69,6 +73,7 @@ impl ResourceWatch {
 }
 
 impl Seen {
+    /// Measures once, and remembers any shortage. Fails if less than the reserve was ever left.
     fn measure(&self) -> Result<(), Shortage> {
         if let Err(low) = BURST.check(&self.directory) {
             self.below_burst.get_or_init(|| low);

@@ -43,7 +43,8 @@ struct Terminal {
 }
 
 impl Streams {
-    /// Returns them, and the program's ends. It gets a terminal if it `may_interact` with ours.
+    /// Opens the streams, and returns our ends and the program's (input, output and errors). The
+    /// program gets a terminal if it `may_interact` and we are in the foreground of one.
     pub fn open(may_interact: bool) -> io::Result<(Self, [OwnedFd; 3])> {
         // `getpgrp` panics if the group is outside our PID namespace, as in some containers.
         let is_in_foreground = tcgetpgrp(stdin()).is_ok_and(|group| group == getpgrp());
@@ -55,10 +56,12 @@ impl Streams {
     }
 
     fn pipes() -> io::Result<(Self, [OwnedFd; 3])> {
-        let output = io::pipe()?;
-        let errors = io::pipe()?;
-        let sources = vec![(Stream::Output, output.0.into()), (Stream::Errors, errors.0.into())];
-        let theirs = [stdin().as_fd().try_clone_to_owned()?, output.1.into(), errors.1.into()];
+        let (output_reader, output_writer) = io::pipe()?;
+        let (errors_reader, errors_writer) = io::pipe()?;
+        let sources =
+            vec![(Stream::Output, output_reader.into()), (Stream::Errors, errors_reader.into())];
+        let theirs =
+            [stdin().as_fd().try_clone_to_owned()?, output_writer.into(), errors_writer.into()];
         Ok((Self { sources, terminal: None }, theirs))
     }
 
@@ -72,6 +75,8 @@ impl Streams {
         tcsetwinsize(&peer, tcgetwinsize(stdin())?)?;
         let theirs = [peer.try_clone()?, peer.try_clone()?, peer];
         let sources = vec![(Stream::Output, master.try_clone()?)];
+
+        // In raw mode our terminal passes every key on, including Ctrl-C.
         let mut raw = saved.clone();
         raw.make_raw();
         tcsetattr(stdin(), OptionalActions::Now, &raw)?;
@@ -90,6 +95,8 @@ impl Streams {
         let sources = self.sources.iter().map(|(_, source)| PollFd::new(source, PollFlags::IN));
         let _ = poll(&mut Vec::from_iter(sources), Some(&POLL));
         self.terminal.iter_mut().for_each(Terminal::forward_input);
+
+        // Read each stream, and forget it once it has ended or failed.
         let mut bytes = [0; 16 * 1024];
         self.sources.retain(|(stream, source)| {
             for _ in 0..READS_MAX {
@@ -105,6 +112,7 @@ impl Streams {
 }
 
 impl Terminal {
+    /// Passes the window size and the typed keys on to the program, without waiting.
     fn forward_input(&mut self) {
         let input = stdin();
         let mut bytes = [0; 4096];
@@ -117,7 +125,8 @@ impl Terminal {
             self.typed.extend(&bytes[..count]);
             self.last_key = self.typed.trim_ascii_end().last().copied().or(self.last_key);
         }
-        self.typed.drain(..write(&self.master, &self.typed).unwrap_or(0));
+        let written = write(&self.master, &self.typed).unwrap_or(0);
+        self.typed.drain(..written);
     }
 }
 

@@ -1,4 +1,5 @@
-//! Ordinary files that are replaced as soon as they are opened, so that each writer has its own.
+//! Receives what programs write to ordinary files. Each file is replaced by a new one as soon as
+//! it is opened, so that each writer has its own.
 //!
 //! Two writers may still open the same file. That is harmless if they append, which shows in a
 //! marker at its beginning.
@@ -18,6 +19,7 @@ use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 
 use super::Receiver;
 
+/// The first bytes of each new file. They are gone if a writer has truncated it.
 const MARKER: [u8; 2] = *b" \n";
 /// No file is replaced while so many are open.
 const OPEN_MAX: usize = 256;
@@ -37,6 +39,7 @@ struct Watched {
     file: File,
     opens: u64,
     closes: u64,
+    /// When a new file took its name.
     replaced: Option<Instant>,
 }
 
@@ -84,6 +87,7 @@ impl RotatingFiles {
         self.watched.retain(|_, watched| watched.number != number);
     }
 
+    /// Handles all pending events, and forgets the replaced files that nobody has open any more.
     pub(super) fn flush(&mut self) {
         let mut buffer = [MaybeUninit::uninit(); 4096];
         let mut reader = inotify::Reader::new(&self.events, &mut buffer);
@@ -92,7 +96,10 @@ impl RotatingFiles {
             self.handle(watch, event);
         }
         let is_old = |it: &Watched| it.replaced.is_some_and(|at| at.elapsed() > LINGER);
-        self.watched.retain(|_, it| it.closes < it.opens || !is_old(it));
+        self.watched.retain(|_, it| {
+            let is_open = it.closes < it.opens;
+            is_open || !is_old(it)
+        });
     }
 
     /// Reports a file that a writer has removed or replaced.
@@ -119,9 +126,15 @@ impl RotatingFiles {
         if event.contains(ReadFlags::CLOSE_WRITE) && is_empty() {
             self.receiver.lost(watched.number);
         }
-        watched.closes +=
-            u64::from(event.intersects(ReadFlags::CLOSE_WRITE | ReadFlags::CLOSE_NOWRITE));
-        watched.opens += u64::from(event.contains(ReadFlags::OPEN));
+
+        if event.intersects(ReadFlags::CLOSE_WRITE | ReadFlags::CLOSE_NOWRITE) {
+            watched.closes += 1;
+        }
+        if event.contains(ReadFlags::OPEN) {
+            watched.opens += 1;
+        }
+
+        // Replace a file that has been opened, so that the next writer gets a new one.
         let number = watched.number;
         let is_due = watched.opens > 0 && watched.replaced.is_none();
         if is_due && has_room && self.create(number).is_ok() {
@@ -131,6 +144,8 @@ impl RotatingFiles {
 }
 
 impl Watched {
+    /// Passes the new bytes to the receiver. Reports a loss if the file was opened more than once
+    /// and has lost its marker.
     fn pass_on(&mut self, writer: u64, receiver: &dyn Receiver) {
         let mut bytes = [0; 16 * 1024];
         while let Ok(count @ 1..) = self.file.read(&mut bytes) {

@@ -64,8 +64,9 @@ pub struct FileCalls {
     data: PathBuf,
     /// The parts of it that the node sees elsewhere, because it runs in a container.
     volumes: Mutex<Vec<Bind>>,
+    /// The operations that faults may disturb.
     operations: Vec<FileOperation>,
-    /// Those of them that need no interception while the node has a FUSE disk.
+    /// The operations that need no interception while the node has a FUSE disk.
     left_to_disk: Vec<FileOperation>,
     /// Whether operations are counted, or faults wait for them.
     is_watched: bool,
@@ -76,7 +77,9 @@ pub struct FileCalls {
     watch: Mutex<Watch>,
     /// The disk with the data directory, if it may lose its power.
     lossy_disk: Mutex<Option<DiskControl>>,
+    /// The unsynced writes, which a failed fsync takes back if there is no FUSE disk.
     undo: Mutex<Undo>,
+    /// Whether to look for state outside the data directory.
     follows_opens: bool,
     outside: Mutex<Outside>,
     unsupported: Unsupported,
@@ -111,7 +114,7 @@ impl FileCalls {
         Self { unsupported, ..self }
     }
 
-    /// Also reports those of them that would work if the data directory were no mount point.
+    /// Also reports the refused calls that would work if the data directory were no mount point.
     pub fn reporting_mount_to(self, blocked_by_mount: Unsupported) -> Self {
         Self { blocked_by_mount, ..self }
     }
@@ -144,7 +147,7 @@ impl FileCalls {
         all
     }
 
-    /// Notes which disk that may lose its power has the data directory, if one has.
+    /// Sets or clears the FUSE disk of the data directory, and makes it apply this node's faults.
     pub fn set_lossy_disk(self: &Arc<Self>, disk: Option<DiskControl>) {
         if let Some(disk) = &disk {
             disk.inject(Arc::new(OnDisk(Arc::downgrade(self))));
@@ -181,7 +184,8 @@ impl FileCalls {
         Ok(Stdio::from(OwnedFd::from(theirs)))
     }
 
-    /// The same for a test command. `had_error` is set when a fault makes one of its calls fail.
+    /// Starts a supervisor for a test command, and returns the command's standard input.
+    /// `had_error` is set when a fault makes one of its calls fail.
     pub fn supervise_command(self: &Arc<Self>, had_error: Arc<AtomicBool>) -> io::Result<Stdio> {
         let (ours, theirs) = UnixStream::pair()?;
         lock(&self.commands).retain(|it| it.strong_count() > 0);

@@ -53,6 +53,7 @@ impl Faults for OnDisk {
 }
 
 impl FileCalls {
+    /// Decides about a request to the FUSE disk. Returns the disturbance with the id of its fault.
     fn disturb_request(&self, access: &Access) -> Option<(Disturbance, String)> {
         let Access { kind, file, thread } = access;
         let operation = match kind {
@@ -70,6 +71,7 @@ impl FileCalls {
             rules.note_overwrite();
         }
         rules.decide_among(operation, file, |fault| match kind {
+            // A full disk refuses new files, but not writes to space that is already allocated.
             AccessKind::Create => fault.is_full_disk(),
             AccessKind::Overwrite if fault.is_full_disk() => false,
             _ => {
@@ -79,7 +81,8 @@ impl FileCalls {
         })
     }
 
-    /// An error that the server did not meet may show in any test command that uses the file.
+    /// Marks all test commands as having met an error, unless the thread is the server's. The
+    /// error may show in any command that uses the file.
     fn note_error(&self, thread: u32) {
         let commands = Vec::from_iter(lock(&self.commands).iter().filter_map(Weak::upgrade));
         if !commands.is_empty() && !self.is_of_server(thread) {
@@ -94,11 +97,14 @@ impl FileCalls {
         pids.any(|pid| Path::new(&format!("/proc/{pid}/task/{thread}")).exists())
     }
 
-    /// A process can neither end nor stop while a request of its own waits in FUSE.
+    /// Whether a delayed request must return now because its process is to end or stop. A process
+    /// can do neither while one of its requests waits in FUSE.
     fn must_return(&self, thread: u32) -> bool {
         let family = lock(&self.family).clone();
-        let is_halted =
-            family.ending().map_or_else(|| !family.is_running(), |it| it == Signal::KILL);
+        let is_halted = match family.ending() {
+            Some(signal) => signal == Signal::KILL,
+            None => !family.is_running(),
+        };
         is_halted || process::is_to_stop(thread)
     }
 }

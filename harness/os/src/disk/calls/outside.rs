@@ -27,12 +27,13 @@ pub(super) struct Outside {
     serves_since: Option<SystemTime>,
     /// The files that it has opened for writing, or renamed.
     written: BTreeSet<PathBuf>,
-    /// Those that a power loss has spared.
+    /// The written files that a power loss has spared.
     spared: BTreeMap<PathBuf, Spared>,
-    /// Whether it has not started since. Its processes run for a moment after these are noted.
+    /// Whether the node has yet to restart after the power loss. Its old processes run for a
+    /// moment longer, and their reads do not count.
     awaits_start: bool,
-    /// Those that it then opened to read and append, as many do with logs, each with the time of
-    /// the power loss. The time of their last access indicates whether they were read.
+    /// The spared files that it reopened to read and append, as is common for logs, each with the
+    /// time of the power loss. Their access time indicates whether they were read.
     appended: BTreeMap<PathBuf, (File, SystemTime)>,
     found: SparedFiles,
 }
@@ -47,7 +48,7 @@ struct Spared {
 #[derive(Clone, Debug, Default)]
 pub struct SparedFiles {
     pub changed: BTreeSet<PathBuf>,
-    /// Those that it has read afterwards.
+    /// The changed files that it read after the power loss.
     pub read: BTreeSet<PathBuf>,
 }
 
@@ -69,6 +70,7 @@ impl FileCalls {
             path.ancestors()
                 .any(|it| ignored.contains(it) || CACHES.iter().any(|name| it.ends_with(name)))
         };
+
         for path in std::mem::take(&mut outside.written).into_iter().filter(|it| !is_ignored(it)) {
             let Some((real, file)) = self.find_outside(*pid, &path) else { continue };
             let modified = file.metadata().and_then(|found| found.modified());
@@ -159,6 +161,7 @@ impl Outside {
         let file = match file {
             Some(file) if !flags.contains(OFlags::TRUNC) => file,
             _ => {
+                // The file is gone or truncated, so its old content can no longer be read.
                 self.spared.remove(path);
                 return;
             }

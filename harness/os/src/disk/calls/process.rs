@@ -37,8 +37,11 @@ pub(super) fn path(held: &Notification, call: Call) -> Option<PathBuf> {
         seccomp::File::Mapping(place) => return mapped_at(held.thread, argument(place)),
         seccomp::File::None => return None,
     };
-    let current = || std::fs::read_link(format!("/proc/{}/cwd", held.thread)).ok();
-    Some(plain(&if path.is_absolute() { path } else { current()?.join(path) }))
+    if path.is_absolute() {
+        return Some(plain(&path));
+    }
+    let current = std::fs::read_link(format!("/proc/{}/cwd", held.thread)).ok()?;
+    Some(plain(&current.join(path)))
 }
 
 /// Returns a path by which this process reaches the open or mapped file of a call, although the
@@ -55,7 +58,9 @@ pub(super) fn reach(held: &Notification, call: Call) -> Option<PathBuf> {
 pub(super) fn open_flags(held: &Notification, call: Call) -> Option<OFlags> {
     let flags = match (call.file, held.number) {
         (_, seccomp::OPENAT2) => {
-            u64::from_ne_bytes(memory(held, held.arguments[2], 8).ok()?.try_into().ok()?)
+            // The flags are the first field of `struct open_how`.
+            let field = memory(held, held.arguments[2], 8).ok()?;
+            u64::from_ne_bytes(field.try_into().ok()?)
         }
         #[cfg(target_arch = "x86_64")]
         (_, seccomp::CREAT) => return Some(OFlags::WRONLY | OFlags::TRUNC),
@@ -65,11 +70,12 @@ pub(super) fn open_flags(held: &Notification, call: Call) -> Option<OFlags> {
     Some(OFlags::from_bits_retain(flags as u32))
 }
 
+/// Returns the path of a descriptor of the calling program.
 pub(super) fn descriptor(held: &Notification, descriptor: i32) -> Option<PathBuf> {
     std::fs::read_link(format!("/proc/{}/fd/{descriptor}", held.thread)).ok()
 }
 
-/// Resolves `.` and `..` by the letter. Links within a data directory are not followed.
+/// Resolves `.` and `..` lexically. Links within a data directory are not followed.
 fn plain(path: &Path) -> PathBuf {
     let mut plain = PathBuf::new();
     for component in path.components() {
@@ -148,9 +154,10 @@ pub(super) fn mapped(pid: u32) -> Vec<PathBuf> {
 fn mapped_at(pid: u32, address: u64) -> Option<PathBuf> {
     let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).ok()?;
     let is_there = |line: &&str| {
-        let ends = line.split(' ').next().and_then(|range| range.split_once('-'));
-        let [from, to] = ends.map(|(from, to)| [from, to].map(hexadecimal)).unwrap_or_default();
-        from.is_some_and(|from| from <= address) && to.is_some_and(|to| address < to)
+        let range = line.split(' ').next().and_then(|range| range.split_once('-'));
+        let Some((from, to)) = range else { return false };
+        hexadecimal(from).is_some_and(|from| from <= address)
+            && hexadecimal(to).is_some_and(|to| address < to)
     };
     maps.lines().find(is_there).and_then(written_through)
 }
@@ -161,6 +168,7 @@ fn hexadecimal(number: &str) -> Option<u64> {
 
 /// Returns the file of a line of `maps`, if writes to that memory reach it.
 fn written_through(line: &str) -> Option<PathBuf> {
+    // The permissions are like `rw-s`, where `s` means shared.
     let is_writable = matches!(line.split(' ').nth(1)?.as_bytes(), [_, b'w', _, b's']);
     if !is_writable {
         return None;
@@ -176,8 +184,10 @@ pub(super) fn is_waited_for(held: &Notification) -> bool {
 
 /// Whether a thread has been signalled to stop, and will as soon as its call returns.
 pub(super) fn is_to_stop(thread: u32) -> bool {
+    /// The bit of SIGSTOP, which is signal 19, in a set of signals.
     const STOP: u64 = 1 << (19 - 1);
     let pending = |field| status(thread, field).and_then(|set| u64::from_str_radix(&set, 16).ok());
+    // A signal may be pending for the thread or for its whole process.
     ["SigPnd:", "ShdPnd:"].into_iter().filter_map(pending).any(|set| set & STOP != 0)
 }
 
@@ -194,6 +204,7 @@ pub(super) fn is_stopped(thread: u32) -> Option<bool> {
     Some(status(thread, "State:")?.starts_with(['T', 't']))
 }
 
+/// Returns a field of `/proc/<thread>/status`.
 fn status(thread: u32, field: &str) -> Option<String> {
     let status = std::fs::read_to_string(format!("/proc/{thread}/status")).ok()?;
     let value = status.lines().find_map(|line| line.strip_prefix(field))?;

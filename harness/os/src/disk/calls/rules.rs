@@ -85,7 +85,7 @@ impl Rules {
         self.active.iter_mut().for_each(|rule| rule.is_suspended = true);
     }
 
-    /// Reactivates them, for a new process of the node.
+    /// Reactivates all faults, for a new process of the node.
     pub(super) fn resume(&mut self, incarnation: u64) {
         self.incarnation = Some(incarnation);
         for rule in &mut self.active {
@@ -94,7 +94,7 @@ impl Rules {
         }
     }
 
-    /// Whether any active fault is such a one.
+    /// Whether any active fault satisfies a predicate.
     pub(super) fn any(&self, is_meant: impl Fn(&Disk) -> bool) -> bool {
         self.active().any(|rule| is_meant(&rule.fault))
     }
@@ -110,6 +110,7 @@ impl Rules {
         full.for_each(|rule| rule.counts.matched += 1);
     }
 
+    /// Returns the faults that are not suspended.
     fn active(&self) -> impl Iterator<Item = &Rule> {
         self.active.iter().filter(|rule| !rule.is_suspended)
     }
@@ -156,7 +157,11 @@ impl Rules {
     /// Counts a failed sync that should lose writes.
     pub(super) fn note_loss(&mut self, id: &str, is_lost: bool) {
         let Some(rule) = self.active.iter_mut().find(|rule| rule.id == id) else { return };
-        *if is_lost { &mut rule.counts.lost } else { &mut rule.counts.not_lost } += 1;
+        if is_lost {
+            rule.counts.lost += 1;
+        } else {
+            rule.counts.not_lost += 1;
+        }
     }
 
     /// Takes back the last disturbance of a fault, because its write could not be shortened.
@@ -164,10 +169,9 @@ impl Rules {
         let Some(rule) = self.active.iter_mut().find(|rule| rule.id == id) else { return };
         let counts = &mut rule.counts;
         counts.not_shortened += 1;
-        let of_file = counts.files.get_mut(&counts.last_file);
-        for count in
-            of_file.into_iter().chain([&mut counts.disturbed, &mut counts.disturbed_since_start])
-        {
+        counts.disturbed = counts.disturbed.saturating_sub(1);
+        counts.disturbed_since_start = counts.disturbed_since_start.saturating_sub(1);
+        if let Some(count) = counts.files.get_mut(&counts.last_file) {
             *count = count.saturating_sub(1);
         }
         counts.files.retain(|_, count| *count > 0);
@@ -190,7 +194,8 @@ impl Rules {
         self.decide_among(operation, file, |_| true)
     }
 
-    /// The same for the faults that one mechanism injects.
+    /// Like [`Self::decide`], but only among the faults that one mechanism (seccomp or FUSE)
+    /// injects.
     pub(super) fn decide_among(
         &mut self,
         operation: FileOperation,
@@ -211,6 +216,8 @@ impl Rules {
         })
     }
 
+    /// Counts an operation for every fault that it concerns. The first fault that draws it
+    /// disturbs it.
     fn decide_by(
         &mut self,
         file: &str,

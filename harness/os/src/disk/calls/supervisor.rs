@@ -123,10 +123,14 @@ impl Supervisor {
         held: Notification,
         hit: Vec<Weak<Breakpoint>>,
     ) -> io::Result<()> {
-        if hit.iter().filter_map(Weak::upgrade).all(|it| it.awaits_return.load(Ordering::SeqCst)) {
+        // A breakpoint that was dropped holds nothing, and one that awaits the return holds later.
+        let may_execute =
+            hit.iter().filter_map(Weak::upgrade).all(|it| it.awaits_return.load(Ordering::SeqCst));
+        if may_execute {
             self.returning.extend(Returning::stop(held.thread, hit));
             self.handle(held)
         } else if process::is_to_stop(held.thread) {
+            // The thread cannot stop while it waits here. Afterwards it makes the call again.
             self.reply(&held, Reply::Repeat)
         } else {
             self.stopped.push((held, hit));
@@ -137,16 +141,17 @@ impl Supervisor {
     /// Refuses a call, disturbs it as a fault demands, or executes it.
     fn handle(&mut self, held: Notification) -> io::Result<()> {
         self.calls.rules().last_calls.remove(&held.thread);
-        if let Some(refusal) = self.calls.refuse(&held).or_else(|| self.calls.handle_no_wait(&held))
-        {
+        let refusal = self.calls.refuse(&held).or_else(|| self.calls.handle_no_wait(&held));
+        if let Some(refusal) = refusal {
             return self.reply(&held, refusal);
         }
-        let mut calls = Call::all(held.number);
-        let Some((call, (disturbance, fault))) =
-            calls.find_map(|call| Some((call, self.decide(&held, call)?)))
-        else {
-            return self.execute(&held);
-        };
+
+        let disturbed = Call::all(held.number).find_map(|call| {
+            let (disturbance, fault) = self.decide(&held, call)?;
+            Some((call, disturbance, fault))
+        });
+        let Some((call, disturbance, fault)) = disturbed else { return self.execute(&held) };
+
         if let (Some(had_error), Disturbance::Fail(_)) = (&self.had_error, &disturbance) {
             had_error.store(true, Ordering::SeqCst);
         }
@@ -173,13 +178,18 @@ impl Supervisor {
             return None;
         }
         if self.syncs_data(held, call) {
-            return self.calls.rules().decide_sync_of_all(held.number != seccomp::SYNC);
+            let can_fail = held.number != seccomp::SYNC; // `sync` returns no error.
+            return self.calls.rules().decide_sync_of_all(can_fail);
         }
+
         let file = self.calls.within(&process::path(held, call)?)?;
         let reaches_disk = self.calls.has_fuse_disk() && held.number != seccomp::SYNC_FILE_RANGE;
         let mut rules = self.calls.rules();
         rules.last_calls.insert(held.thread, held.number);
-        rules.decide_among(operation, &file, |fault| !(reaches_disk && fault.needs_no_seccomp()))
+        rules.decide_among(operation, &file, |fault| {
+            let is_left_to_disk = reaches_disk && fault.needs_no_seccomp();
+            !is_left_to_disk
+        })
     }
 
     /// Writes the first half of a write. What cannot be shortened is written as a whole.

@@ -46,6 +46,8 @@ impl Undo {
         write: Option<&Write>,
     ) -> io::Result<()> {
         let found = path.metadata()?;
+        // Mark the file as changed in an unknown way. It stays so unless the write is logged or
+        // durable at once.
         let earlier = self.0.insert(identity(&found), None);
         let Some(write) = write.filter(|write| write.bytes() <= BYTES_MAX) else { return Ok(()) };
         let (position, flags) = process::position_and_flags(held)?;
@@ -53,6 +55,8 @@ impl Undo {
         if is_synchronous || flags.intersects(OFlags::SYNC) {
             return self.keep(path);
         }
+
+        // Continue the log only if the writer is the same and nothing else has changed the length.
         let writer = writer(held)?;
         let length = found.len();
         let empty = Log { writer, length_before: length, length, replaced: Vec::new() };
@@ -60,6 +64,8 @@ impl Undo {
         let Some(mut log) = log.filter(|log| (log.writer, log.length) == (writer, length)) else {
             return Ok(());
         };
+
+        // Save the bytes that the write replaces.
         let appends =
             flags.contains(OFlags::APPEND) || write.flags.contains(ReadWriteFlags::APPEND);
         let offset = if appends { length } else { write.offset.unwrap_or(position) };
@@ -76,12 +82,14 @@ impl Undo {
     /// possible.
     pub(super) fn take_back(&mut self, held: &Notification, path: &Path) -> io::Result<bool> {
         let found = path.metadata()?;
-        // It may have unsynced writes from before the fault.
+        // A file without an entry may have unsynced writes from before the fault.
         let Some(log) = self.0.insert(identity(&found), None) else {
             return self.keep(path).map(|()| false);
         };
         let now = (writer(held)?, found.len());
         let Some(log) = log.filter(|log| (log.writer, log.length) == now) else { return Ok(false) };
+
+        // Undo the writes, the latest first. Cutting and extending the file zeroes what they added.
         let file = File::options().write(true).open(path)?;
         log.replaced.iter().rev().try_for_each(|(offset, old)| file.write_all_at(old, *offset))?;
         file.set_len(log.length_before)?;

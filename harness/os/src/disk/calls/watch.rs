@@ -33,7 +33,7 @@ impl Breakpoint {
     }
 
     /// Counts an operation. Returns whether it is the one to hold.
-    fn stops(&self, operation: FileOperation, file: &str) -> bool {
+    fn count_down(&self, operation: FileOperation, file: &str) -> bool {
         self.on == operation
             && self.left.load(Ordering::SeqCst) > 0
             && self.files.matches(file)
@@ -79,7 +79,7 @@ impl Watch {
                 *counts.entry(key).or_default() += 1;
             }
         }
-        let hit = self.breakpoints().filter(|breakpoint| breakpoint.stops(operation, file));
+        let hit = self.breakpoints().filter(|breakpoint| breakpoint.count_down(operation, file));
         hit.map(|breakpoint| Arc::downgrade(&breakpoint)).collect()
     }
 

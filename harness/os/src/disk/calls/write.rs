@@ -75,8 +75,9 @@ fn vector(held: &Notification, address: u64, count: u64) -> Option<Vec<(u64, u64
     if count > BUFFERS_MAX {
         return None;
     }
-    let bytes = 2 * size_of::<u64>() * count as usize;
-    let bytes = process::memory(held, address, bytes).ok()?;
+    // Each entry has two words: an address and a length.
+    let length = 2 * size_of::<u64>() * count as usize;
+    let bytes = process::memory(held, address, length).ok()?;
     let pairs = bytes.as_chunks().0.as_chunks().0.iter();
     Some(pairs.map(|pair| pair.map(u64::from_ne_bytes).into()).collect())
 }

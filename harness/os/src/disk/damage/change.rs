@@ -80,13 +80,8 @@ fn written_bytes(file: &File) -> io::Result<u64> {
 }
 
 fn flip_bits(file: &File, written: u64, bits: u32, random: &mut Random) -> io::Result<Vec<Place>> {
-    let all = written * 8;
-    let mut drawn = BTreeSet::new();
-    while (drawn.len() as u64) < u64::from(bits).min(all) {
-        drawn.insert(random.below(all));
-    }
     let mut places: Vec<Place> = Vec::new();
-    for bit in drawn {
+    for bit in draw_distinct(bits, written * 8, random) {
         let offset = bit / 8;
         let mut byte = [0];
         file.read_exact_at(&mut byte, offset)?;
@@ -104,13 +99,8 @@ fn zero_pages(
     pages: u32,
     random: &mut Random,
 ) -> io::Result<Vec<Place>> {
-    let all = written.div_ceil(PAGE_BYTES);
-    let mut drawn = BTreeSet::new();
-    while (drawn.len() as u64) < u64::from(pages).min(all) {
-        drawn.insert(random.below(all));
-    }
     let mut places = Vec::new();
-    for page in drawn {
+    for page in draw_distinct(pages, written.div_ceil(PAGE_BYTES), random) {
         let offset = page * PAGE_BYTES;
         let content = read(file, offset, PAGE_BYTES.min(written - offset))?;
         if content.iter().any(|byte| *byte != 0) {
@@ -134,6 +124,7 @@ fn copy_range(
         return Ok(None);
     }
     let from = random.below(last + 1);
+    // A shift of at least 1 makes the target differ from the source.
     let shift = 1 + random.below(last);
     let to = (from + shift) % (last + 1);
     let content = read(file, from, bytes)?;
@@ -143,6 +134,15 @@ fn copy_range(
     Ok(has_changed.then_some(Place { offset: to, bytes }))
 }
 
+/// Draws `count` distinct numbers below `bound`, or all of them if there are fewer.
+fn draw_distinct(count: u32, bound: u64, random: &mut Random) -> BTreeSet<u64> {
+    let mut drawn = BTreeSet::new();
+    while (drawn.len() as u64) < u64::from(count).min(bound) {
+        drawn.insert(random.below(bound));
+    }
+    drawn
+}
+
 /// Reads so much from a file, or less at its end.
 fn read(file: &File, mut at: u64, bytes: u64) -> io::Result<Vec<u8>> {
     let mut block = vec![0; bytes as usize];
@@ -150,7 +150,10 @@ fn read(file: &File, mut at: u64, bytes: u64) -> io::Result<Vec<u8>> {
     while filled < block.len() {
         match file.read_at(&mut block[filled..], at)? {
             0 => break,
-            count => (filled, at) = (filled + count, at + count as u64),
+            count => {
+                filled += count;
+                at += count as u64;
+            }
         }
     }
     block.truncate(filled);

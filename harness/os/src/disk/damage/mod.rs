@@ -76,8 +76,8 @@ pub fn copy(data: &Path, copies: &Path, fault: &FileDamage) -> anyhow::Result<us
     Ok(matching.len())
 }
 
-/// Brings back copies of files, as far as the files are still there. Copies those to `aside`
-/// before.
+/// Replaces files by their earlier copies, and skips those that no longer exist. Saves the current
+/// content of each to `aside` first.
 pub fn restore(
     data: &Path,
     aside: &Path,
@@ -99,11 +99,9 @@ pub fn restore(
         files::keep(&file, &aside.join(&path))?;
         let place = change::replace(&file, &copied.file(&path)?);
         let place = place.with_context(|| format!("cannot restore {path}"))?;
-        files.extend(place.map(|place| DamagedFile {
-            file: path,
-            bytes: place.bytes,
-            places: vec![place],
-        }));
+        if let Some(place) = place {
+            files.push(DamagedFile { file: path, bytes: place.bytes, places: vec![place] });
+        }
     }
     Ok(Damaged { matched, files })
 }

@@ -107,6 +107,7 @@ fn write_rows(
         if value.is_null() { None } else { Some(ByteArray::from(value.to_string().as_str())) }
     };
 
+    // The columns must be written in the order of `SCHEMA`.
     integers(group, Cells::Required, rows, |row| Some(row.place as u64))?;
     integers(group, Cells::Required, rows, |row| Some(row.operation.process()))?;
     texts(group, Cells::Optional, rows, |row| row.operation.node().and_then(text))?;
@@ -133,6 +134,7 @@ fn integers(
     of: impl Fn(&Row<'_>) -> Option<u64>,
 ) -> anyhow::Result<()> {
     let cells: Vec<_> = rows.iter().map(of).collect();
+    // Parquet stores only the values that are present. A definition level of 0 marks a NULL.
     let levels: Vec<_> = cells.iter().map(|cell| i16::from(cell.is_some())).collect();
     let values: Result<Vec<_>, _> = cells.into_iter().flatten().map(i64::try_from).collect();
     let values = values.context("a number is above 2^63 - 1")?;
@@ -150,6 +152,7 @@ fn texts(
     of: impl Fn(&Row<'_>) -> Option<ByteArray>,
 ) -> anyhow::Result<()> {
     let cells: Vec<_> = rows.iter().map(of).collect();
+    // Parquet stores only the values that are present. A definition level of 0 marks a NULL.
     let levels: Vec<_> = cells.iter().map(|cell| i16::from(cell.is_some())).collect();
     let values: Vec<_> = cells.into_iter().flatten().collect();
     let mut column = group.next_column()?.context("the schema has a column for each")?;

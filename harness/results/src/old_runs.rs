@@ -141,6 +141,8 @@ pub fn prune(directory: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>>
         std::fs::remove_dir_all(&run.path)
             .with_context(|| format!("cannot remove {}", run.path.display()))?;
     }
+
+    // Remove the link to the latest run if it now dangles.
     let latest = directory.join("latest");
     if latest.is_symlink() && !latest.exists() {
         let _ = std::fs::remove_file(latest);
@@ -165,7 +167,7 @@ pub fn compress(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces a file by its compressed form. One of both is whole at any moment.
+/// Replaces a file by its compressed form. At any moment, one of the two is complete.
 fn compress_file(file: &Path) -> io::Result<()> {
     let name = file.as_os_str().to_string_lossy();
     let compressed = format!("{name}.gz");

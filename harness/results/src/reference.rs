@@ -138,7 +138,7 @@ pub fn entries() -> Vec<(&'static str, Entry)> {
     groups.flat_map(|(title, entries)| repeat(title).zip(entries)).collect()
 }
 
-/// Returns those of the entries that explain a term, and the pages of the manual about it.
+/// Returns the entries that explain a term, and the pages of the manual about it.
 pub fn lookup(term: &str, entries: &[(&'static str, Entry)]) -> Vec<(&'static str, Entry)> {
     let is_term = |name: &&str| is_same_term(name, term);
     let synonyms = SYNONYMS.iter().filter(|(terms, _)| terms.iter().any(is_term));
@@ -158,7 +158,7 @@ fn inner_keys(term: &str, entries: &[(&'static str, Entry)]) -> Vec<(&'static st
     keys.collect()
 }
 
-/// Ignores case, spaces, `-`, `_` and the plural.
+/// Whether two terms are equal, ignoring case, spaces, `-`, `_` and the plural.
 fn is_same_term(a: &str, b: &str) -> bool {
     let normalized = |name: &str| name.replace([' ', '_', '-'], "").to_ascii_lowercase();
     let a = normalized(a);
@@ -295,17 +295,16 @@ fn expectation_of(kind: Mutation) -> String {
 
 fn checks() -> Vec<Entry> {
     let mut checks = variants::<Check>(|name| Some(format!("checks: {{ add: [{name}] }}")));
-    checks.extend(STANDING_CHECKS.iter().map(|&(name, text)| {
-        match name {
-            mutation::NAME => Entry {
-                keys: Mutation::all()
-                    .map(|kind| (kind.name().into(), kind.description().into()))
-                    .collect(),
-                ..Entry::new(name, text, Some(expectation_of(Anomaly::LostWrite.into())))
-            },
-            _ => Entry::new(name, text, None),
+    for &(name, text) in STANDING_CHECKS {
+        let mut entry = Entry::new(name, text, None);
+        if name == mutation::NAME {
+            entry.keys = Mutation::all()
+                .map(|kind| (kind.name().into(), kind.description().into()))
+                .collect();
+            entry.example = Some(expectation_of(Anomaly::LostWrite.into()));
         }
-    }));
+        checks.push(entry);
+    }
     checks
 }
 
@@ -346,6 +345,7 @@ fn keys<T: JsonSchema>() -> Vec<Entry> {
     fields(&schema).map(|(name, part)| key(name, part, &schema)).collect()
 }
 
+/// Describes a key by its part of the schema, together with the keys below it.
 fn key(name: &str, part: &Value, schema: &Value) -> Entry {
     let text = |part: &Value| {
         let own = part["description"].as_str();

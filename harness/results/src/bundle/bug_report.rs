@@ -1,4 +1,4 @@
-//! `bug-report.md`: a text for the people who maintain the system, in their words and not in ours.
+//! `bug-report.md`: a report for the maintainers of the tested system, without our jargon.
 
 use std::fmt::Write;
 use std::sync::LazyLock;
@@ -34,6 +34,7 @@ pub(super) fn text(
 ) -> String {
     let violated = |check: &&Report| check.verdict == Verdict::Invalid;
     let named = |check: &&Report| check.name == repetition.check;
+    // Prefer the check that the script looks for.
     let mut checks = run_verdict.checks.iter().filter(violated);
     let check = checks.clone().find(named).or_else(|| checks.next());
     let violation = check.and_then(|check| check.violations.first());
@@ -86,6 +87,7 @@ fn unknown(run_verdict: &RunVerdict) -> String {
     section("## Caveats\n\nThese checks could not be decided:", checks.map(line).collect())
 }
 
+/// Formats a section, or nothing if it has no items.
 fn section(head: &str, items: String) -> String {
     if items.is_empty() { items } else { format!("{head}\n\n{items}\n") }
 }
@@ -154,11 +156,12 @@ fn happened(
         markdown(&info.nodes.join(", "))
     );
     // A violation may have the time of a write that a later fault lost, so every fault counts.
-    let events: Vec<_> = run_verdict.faults.iter().filter(|fault| fault.began.is_some()).collect();
-    if !events.is_empty() {
+    let injected: Vec<_> =
+        run_verdict.faults.iter().filter(|fault| fault.began.is_some()).collect();
+    if !injected.is_empty() {
         text += "These faults were injected:\n\n";
-        for fault in events {
-            text += &event(fault);
+        for fault in injected {
+            text += &fault_item(fault);
         }
         text.push('\n');
     }
@@ -182,7 +185,8 @@ fn happened(
     text + &format!("\nIn the whole run: {}.\n\n", markdown(&in_their_words(total)))
 }
 
-fn event(fault: &FaultReport) -> String {
+/// Formats a fault as an item of a list.
+fn fault_item(fault: &FaultReport) -> String {
     let began = seconds(fault.began.unwrap_or_default());
     let when = match fault.ended {
         Some(ended) => format!("{began} to {} s", seconds(ended)),
@@ -206,9 +210,9 @@ fn operations(about: &About, violation: &Violation) -> String {
         text += &row(operation);
     }
     text.push('\n');
-    let is_there =
+    let is_in_table =
         |name: &str| violation.operations.iter().any(|one| one.operation.starts_with(name));
-    let requests: Vec<_> = about.requests.iter().filter(|(name, _)| is_there(name)).collect();
+    let requests: Vec<_> = about.requests.iter().filter(|(name, _)| is_in_table(name)).collect();
     if !requests.is_empty() {
         text += "For the key `k0`, clients send:\n\n";
         for (name, request) in requests {

@@ -54,10 +54,11 @@ impl Directory {
         self.write_with(name, text, "")
     }
 
-    /// The same, followed by a text that is clean already.
+    /// Writes the output of a run, cleaned, followed by a text that is clean already.
     pub(super) fn write_with(&mut self, name: &str, text: &str, clean: &str) -> io::Result<()> {
         let mut text = self.redactor.without_secrets(&for_output(text), name.ends_with(".log"));
-        // Also a password that is a word of the system file, where no structure can break.
+        // Logs and Markdown have no structure to break, so even a password that is a word of the
+        // system file is removed from them.
         if name.ends_with(".log") || name.ends_with(".md") {
             text = self.passwords.remove(&text, "removed");
         }
@@ -156,11 +157,13 @@ impl Directory {
         Ok(())
     }
 
+    /// Notes that a file is left out. Never fails: the result lets callers return it directly.
     pub(super) fn leave_out(&mut self, name: &str, reason: &str) -> io::Result<()> {
         self.left_out.push(format!("{name}: {reason}"));
         Ok(())
     }
 
+    /// Adds a file to the suspicious ones if its lines or its name look like a secret.
     fn note_secrets(&mut self, name: &str, text: &str) {
         let text = &self.passwords.remove(text, MASK);
         let lines: Vec<_> =

@@ -59,7 +59,7 @@ const FILES: [&str; 6] = [
     "history.jsonl",
     "messages.jsonl",
 ];
-/// The same for directories.
+/// Directories of a run that a bundle has, the most important first.
 const DIRECTORIES: [&str; 3] = ["logs", "trace", logs::TIMES];
 
 /// The files of a bundle that is being made.
@@ -133,6 +133,8 @@ impl Bundle {
         let root = self.needs.root_in(&self.place.join("runnable"));
         self.directory.redactor.know_directory(&root, "bundle");
         copy_tree(&self.directory.file("system"), &root.join("system"))?;
+
+        // Put the passwords back, as `reproduce.sh` would.
         let passwords = &self.directory.passwords;
         for file in passwords.files.iter().map(|name| root.join(name)) {
             let text = std::fs::read_to_string(&file)?;
@@ -169,6 +171,8 @@ impl Bundle {
         self.directory.redactor.know_directory(run, HISTORY);
         self.directory.redactor.know_nodes(&hosts);
         let info = RunInfo { command: command.into(), ..info.clone() };
+
+        // Write the description and the verdict, and read them back in their redacted form.
         let mut clean = |name: &str, text: serde_json::Result<String>| {
             let name = format!("{HISTORY}/{name}");
             self.directory.write(&name, &(text? + "\n"))?;
@@ -176,6 +180,7 @@ impl Bundle {
         };
         let info = clean("run.json", serde_json::to_string_pretty(&info))?;
         let run_verdict = clean("verdict.json", serde_json::to_string_pretty(run_verdict))?;
+
         for name in FILES {
             self.directory.copy(run, name, &format!("{HISTORY}/{name}"))?;
         }
@@ -186,6 +191,8 @@ impl Bundle {
         if system.exists() {
             copy_tree(&system, &self.directory.file(HISTORY).join(COPIES))?;
         }
+
+        // Build the page from the redacted files, so that it reveals no more than they do.
         let info = serde_json::from_str(&info)?;
         let run_verdict = serde_json::from_str(&run_verdict)?;
         let page = report::write(&self.directory.file(HISTORY), &info, &run_verdict);
@@ -211,15 +218,11 @@ impl Bundle {
             programs.map(|path| self.directory.redactor.clean_configuration(path)).collect();
         let repetition = &Repetition { programs, ..repetition.clone() };
         self.needs.variables.extend(self.directory.passwords.withheld.keys().cloned());
-        self.needs.incomplete = self
-            .directory
-            .passwords
-            .files
-            .iter()
-            .filter(|it| !it.starts_with(HISTORY))
-            .cloned()
-            .collect();
+        let with_placeholders = self.directory.passwords.files.iter();
+        self.needs.incomplete =
+            with_placeholders.filter(|file| !file.starts_with(HISTORY)).cloned().collect();
         self.directory.write_script("reproduce.sh", &repetition.script(&self.needs))?;
+
         let settings =
             self.directory.redactor.clean_configuration(&without_literals(&about.settings));
         let requests =

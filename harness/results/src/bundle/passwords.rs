@@ -10,7 +10,7 @@ use checker::sort::SharedSort;
 use faultline_base::sanitize::secrets::{is_distinctive, literals, looks_secret, without_literals};
 use regex::{Captures, Regex, escape};
 
-/// The user may be a template.
+/// Captures the password of a URL. The user name before it may be a template.
 static IN_URL: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r#"://(?:[^/\s:@"']|\{\{[^}]*\}\})*:([^/\s"']+)@"#).expect("it is well-formed")
 });
@@ -25,6 +25,7 @@ pub(super) struct Passwords {
     pub(super) withheld: BTreeMap<String, String>,
     /// The files that `reproduce.sh` must fill in.
     pub(super) files: BTreeSet<String>,
+    /// Whether passwords stay in the files instead of being replaced.
     pub(super) are_kept: bool,
 }
 
@@ -32,7 +33,8 @@ impl Passwords {
     /// Knows the values of some variables, and the passwords of the URLs in `words`.
     pub(super) fn new(variables: impl Iterator<Item = (String, String)>, words: &str) -> Self {
         let entry = |(name, value): (String, String)| {
-            (value.clone(), (name.replace(|it: char| !it.is_ascii_alphanumeric(), "_"), value))
+            let variable = name.replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+            (value.clone(), (variable, value))
         };
         // No reader could guess what `DESKTOP_SESSION=system` stood for, and any could guess
         // `postgres`.
@@ -53,7 +55,7 @@ impl Passwords {
     /// Returns the text of a file with placeholders.
     pub(super) fn withhold(&mut self, file: &str, text: &str) -> String {
         let (text, mut found) = self.replace(text, placeholder);
-        // A comment works with its placeholder.
+        // A placeholder in a comment does no harm, so only those in code must be filled in.
         let code =
             String::from_iter(text.lines().filter(|line| !line.trim_start().starts_with('#')));
         found.retain(|name, _| code.contains(&placeholder(name)));
@@ -69,7 +71,7 @@ impl Passwords {
         self.replace(text, |_| by.into()).0
     }
 
-    /// Does what `reproduce.sh` does.
+    /// Replaces the placeholders by their passwords, as `reproduce.sh` does.
     pub(super) fn restore(&self, text: String) -> String {
         self.withheld
             .iter()
@@ -87,7 +89,8 @@ impl Passwords {
         if present.is_empty() || self.are_kept {
             return (text.into(), BTreeMap::new());
         }
-        // One may contain another.
+
+        // Try the longest first, because one password may contain another.
         present.shared_sort_by_key(|it| std::cmp::Reverse(it.len()));
         let any = Vec::from_iter(present.into_iter().map(|it| escape(it))).join("|");
         let any =
@@ -101,6 +104,7 @@ impl Passwords {
         (text.into(), found)
     }
 
+    /// Adds the passwords of the URLs in a text to the known ones. Skips references like `$PW`.
     fn find_in_urls(&mut self, text: &str) {
         for (_, [password]) in IN_URL.captures_iter(text).map(|it| it.extract()) {
             let is_template = password.ends_with('}') && password.contains('{');

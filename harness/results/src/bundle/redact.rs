@@ -50,12 +50,15 @@ pub(super) struct Redactor {
     secrets: Vec<Suspect>,
     /// Directories that the bundle has, with their names in it.
     directories: Vec<(String, &'static str)>,
+    /// Matches absolute paths of this machine. The first group is what precedes the path.
     paths: Regex,
     /// Whether paths in files that a user runs may be those of an image.
     pub(super) has_images: bool,
     /// The names of nodes by their addresses.
     nodes: BTreeMap<Ipv4Addr, String>,
+    /// Matches the names of this machine's hosts and users.
     names: Option<Regex>,
+    /// The addresses that belong to no node, in the order of their aliases.
     others: Vec<String>,
     replaced: BTreeMap<String, Replaced>,
 }
@@ -100,7 +103,7 @@ impl Redactor {
     /// Gives a directory the name that it has in the bundle.
     pub(super) fn know_directory(&mut self, directory: &Path, name: &'static str) {
         self.directories.push((directory.display().to_string(), name));
-        // One may contain another.
+        // Replace the longest first, because one path may contain another.
         self.directories.shared_sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
     }
 
@@ -110,7 +113,7 @@ impl Redactor {
             let (address, name) = line.split_once(char::is_whitespace)?;
             Some((address.parse().ok()?, name.trim().to_string()))
         };
-        // Later lines have aliases.
+        // Read backwards so that the first name of an address wins. Later lines have aliases.
         self.nodes.extend(hosts.lines().rev().filter_map(address));
     }
 
@@ -130,7 +133,7 @@ impl Redactor {
                 bytes = pattern.replace(&bytes, "removed");
             }
         }
-        self.matches(&CREDENTIALS.clone(), &String::from_utf8_lossy(&bytes), |_, _| {
+        self.replace_matches(&CREDENTIALS.clone(), &String::from_utf8_lossy(&bytes), |_, _| {
             Some(("a password in an address".into(), "://".into()))
         })
     }
@@ -172,12 +175,15 @@ impl Redactor {
         all
     }
 
+    /// Replaces directories, paths, addresses and names. `elsewhere` replaces the directory of a
+    /// path. If it is empty, the text will be executed, so paths that work anywhere are kept.
     fn clean_with(&mut self, text: &str, elsewhere: &str) -> String {
         let mut text = text.to_string();
         for (path, name) in self.directories.clone() {
             text = self.replace(&text, &path, &path, name);
         }
-        let text = self.matches(&self.paths.clone(), &text, |own, found| {
+
+        let text = self.replace_matches(&self.paths.clone(), &text, |own, found| {
             let path = &found[2];
             // Programs write there on every machine.
             let is_common = path.starts_with("/tmp") || path.starts_with("/var");
@@ -190,10 +196,13 @@ impl Redactor {
             }
             Some((directory_of(path), moved(path, elsewhere)))
         });
-        let text = self.matches(&ADDRESS.clone(), &text, |own, found| own.address(&found[0]));
-        let text = self.matches(&ADDRESS_V6.clone(), &text, |own, found| own.address_v6(&found[0]));
+
+        let text =
+            self.replace_matches(&ADDRESS.clone(), &text, |own, found| own.address(&found[0]));
+        let text = self
+            .replace_matches(&ADDRESS_V6.clone(), &text, |own, found| own.address_v6(&found[0]));
         match self.names.clone() {
-            Some(names) => self.matches(&names, &text, |_, found| {
+            Some(names) => self.replace_matches(&names, &text, |_, found| {
                 Some((found[0].to_string(), "somebody".to_string()))
             }),
             None => text,
@@ -211,7 +220,7 @@ impl Redactor {
 
     /// Replaces what a pattern finds, where `by` returns what it was and what stands for it. The
     /// first group of the pattern stays.
-    fn matches(
+    fn replace_matches(
         &mut self,
         pattern: &Regex,
         text: &str,
@@ -239,7 +248,7 @@ impl Redactor {
             return None;
         }
         let name = self.nodes.get(&address).cloned();
-        Some((text.to_string(), name.unwrap_or_else(|| self.other(text))))
+        Some((text.to_string(), name.unwrap_or_else(|| self.alias(text))))
     }
 
     fn address_v6(&mut self, text: &str) -> Option<(String, String)> {
@@ -250,11 +259,11 @@ impl Redactor {
         if address.is_loopback() || address.is_unspecified() || is_word || is_slice {
             return None;
         }
-        Some((text.to_string(), self.other(text)))
+        Some((text.to_string(), self.alias(text)))
     }
 
-    /// Returns the same name for the same address.
-    fn other(&mut self, address: &str) -> String {
+    /// Returns a name like `address-1`, which is the same for the same address.
+    fn alias(&mut self, address: &str) -> String {
         let known = self.others.iter().position(|known| known == address);
         let place = known.unwrap_or_else(|| {
             self.others.push(address.into());
@@ -272,7 +281,7 @@ fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
     let mut all = Vec::from_iter(variables.chain(written));
     let words = secrets::without_literals(words);
     all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
-    // One may contain another.
+    // Replace the longest first, because one value may contain another.
     all.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
     let suspect = |(what, value): (String, String)| {
         let is_word = !is_distinctive(&value) && value.chars().all(char::is_lowercase);

@@ -54,6 +54,8 @@ impl Repetition {
         let system_file = SystemFile::of(system);
         let program = failure.variant.program.as_ref();
         let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
+
+        // Collect the programs that the receiver needs on the PATH.
         let mut programs = system_file.map_or_else(BTreeSet::new, |file| file.programs(system));
         if !node.is_empty() {
             programs.insert(node.to_string());
@@ -63,6 +65,7 @@ impl Repetition {
         if is_trusted && let Some(script) = &system.maelstrom {
             programs.extend(interpreter(&script.directory.join(&script.program)));
         }
+
         Self {
             arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
             seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),

@@ -1,4 +1,4 @@
-//! The lines that come from the history, the verdict and the traces.
+//! Builds the lines of a merged log that come from the history, the verdict and the traces.
 
 use std::rc::Rc;
 
@@ -27,21 +27,13 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
             None => " without a fault".into(),
         };
         add(Some(incident.began), "incident", None, format!("incident {number} begins{cause}"));
-        add(
-            incident.recovered,
-            "incident",
-            None,
-            format!("incident {number} ends: the system serves again"),
-        );
+        let ends = format!("incident {number} ends: the system serves again");
+        add(incident.recovered, "incident", None, ends);
     }
     for fault in &verdict.faults {
         add(fault.began, "fault", None, format!("{}: {}", fault.id, fault.action));
-        add(
-            fault.ended,
-            "heal",
-            None,
-            format!("{} ends: {}; {}", fault.id, fault.action, fault.effect),
-        );
+        let ends = format!("{} ends: {}; {}", fault.id, fault.action, fault.effect);
+        add(fault.ended, "heal", None, ends);
     }
     add(shutdown(history), "phase", None, "the test is over, and the nodes are stopped".into());
     lines.extend(history.nemesis().iter().filter_map(of_observation));
@@ -70,10 +62,8 @@ fn describe_note(event: &history::Event) -> Option<(&'static str, String)> {
     let node = event.node.as_deref().unwrap_or_default();
     let what = event.value["what"].as_str().unwrap_or_default();
     if Note::NodeDied.is(event) || Note::NodeExited.is(event) {
-        Some((
-            "exit",
-            format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
-        ))
+        let text = format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default());
+        Some(("exit", text))
     } else if Note::NodeRestarted.is(event) {
         let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
         Some(("restart", format!("{} restarted", nodes.join(", "))))
@@ -105,13 +95,8 @@ pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> 
             it.outcome,
             seconds(it.invoked)
         );
-        line(
-            Origin::Violation,
-            it.completed.unwrap_or(it.invoked),
-            "client",
-            it.node.as_deref(),
-            &text,
-        )
+        let time = it.completed.unwrap_or(it.invoked);
+        line(Origin::Violation, time, "client", it.node.as_deref(), &text)
     });
     let summary = format!("{check}: {}", proof.summary);
     let violation =
@@ -129,14 +114,15 @@ pub(super) fn of_traces(traces: &[Trace], directory: &str) -> Vec<Line> {
             ..Source::new(Origin::Trace, &format!("{node} ({directory})"), Some(node))
         });
         for (number, line) in (1..).zip(lines) {
-            if matches!(
+            let is_routine = matches!(
                 line.event,
                 Appended { .. }
                     | Acked { .. }
                     | Committed { .. }
                     | Applied { .. }
                     | StateDigest { .. }
-            ) {
+            );
+            if is_routine {
                 continue;
             }
             let event = json!(line.event);

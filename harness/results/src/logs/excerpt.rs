@@ -42,7 +42,9 @@ pub struct Excerpt<'a> {
 #[derive(Debug)]
 pub struct Row<'a> {
     pub(crate) line: &'a Line,
+    /// The number of lines that it stands for. 0 marks a row for removal.
     count: usize,
+    /// The last of these lines.
     last: &'a Line,
 }
 
@@ -65,13 +67,15 @@ impl Selection {
         // Nodes discard data when they restart or rejoin.
         let heal = if group.is_loss { incident.and_then(|(_, it)| it.healed) } else { None };
         let around = Self::around(first.max(heal.unwrap_or(0)));
-        let from = around.from.min(first).min(incident.map_or(0, |(_, it)| it.began));
+        let incident_began = incident.map_or(0, |(_, it)| it.began);
+        let from = around.from.min(first).min(incident_began);
         let to = around.to.max(proof.time.unwrap_or(0));
         Self { from, to, suspects: Vec::from_iter(group.nodes.clone()), ..around }
     }
 }
 
 impl MergedLog {
+    /// Returns the selected lines, with repeated ones folded unless the selection forbids it.
     pub fn excerpt(&self, selection: &Selection) -> Excerpt<'_> {
         let Selection { from, to, nodes, is_unfolded, .. } = selection;
         let later = &self.lines[self.lines.partition_point(|line| line.time < *from)..];
@@ -87,7 +91,8 @@ impl MergedLog {
 }
 
 impl Line {
-    /// The same message means something else after a fault, an election, an exit or a violation.
+    /// Whether folding starts afresh after this line. The same message means something else after a
+    /// fault, an election, an exit or a violation.
     fn ends_folds(&self) -> bool {
         self.is_event() && self.source.name != "client"
     }
@@ -121,6 +126,8 @@ impl Excerpt<'_> {
             time if time <= *moment => (moment - time, usize::MAX - index),
             time => ((time - moment).saturating_mul(4), *index),
         });
+
+        // A row's turn is its best rank in any of these classes.
         let classes: [&dyn Fn(&Line) -> bool; 6] = [
             &|line| line.source.origin == Origin::Violation,
             &|line| line.source.origin == Origin::Event,
@@ -136,6 +143,8 @@ impl Excerpt<'_> {
                 turns[*index] = turns[*index].min(turn);
             }
         }
+
+        // Keep the rows with the earliest turns.
         order.sort_by_key(|index| turns[*index]);
         for index in order.into_iter().skip(rows_max) {
             self.omitted += std::mem::take(&mut self.rows[index].count);

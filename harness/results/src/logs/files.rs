@@ -34,7 +34,10 @@ pub(super) fn lines(
     let mut names = logs::names(run);
     names.shared_sort_by_key(|name| {
         let times = LineTimes::read(&run.join("logs").join(name))?;
-        Some(times.of(1).saturating_sub(moment).max(moment.saturating_sub(times.of(usize::MAX))))
+        // The distance is 0 if the log spans the moment.
+        let begins_after = times.of(1).saturating_sub(moment);
+        let ends_before = moment.saturating_sub(times.of(usize::MAX));
+        Some(begins_after.max(ends_before))
     });
     for (left, name) in (1..=names.len() as u64).rev().zip(names) {
         if lines.len() >= lines_max {
@@ -61,6 +64,7 @@ pub(super) fn lines(
     lines
 }
 
+/// Reads one log. Without recorded times, it estimates them from the log and from the history.
 fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::Result<Vec<Line>> {
     let text = logs::read(path)?;
     let times = LineTimes::read(path);
@@ -73,6 +77,7 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
     };
     let (source, incarnation) = writer(name.trim_end_matches(".log"), &info.nodes);
     let mut source = in_file(source);
+
     let timestamps = Timestamps::of(info, history);
     let mut time = match times {
         Some(_) => 0,
@@ -83,9 +88,11 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
                 .unwrap_or(0)
         }
     };
+
     let mut executions = if name == COMMANDS { executions(history) } else { HashMap::new() };
     let mut lines = Vec::new();
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+        // In the log of commands, a heading `=== ID: …` begins the output of each execution.
         let heading = line.strip_prefix("=== ").and_then(|rest| Some(rest.split_once(':')?.0));
         if let Some(Execution { id, node, ended, command, status, .. }) =
             heading.and_then(|id| executions.remove(id))
@@ -146,6 +153,7 @@ fn exit_or_start(history: &History, node: &str, incarnation: u64) -> Option<u64>
     exit.or_else(start).map(|event| event.time)
 }
 
+/// Returns the executions of commands by their ids.
 fn executions(history: &History) -> HashMap<String, Execution> {
     let lines = history.nemesis().iter().filter(|line| line.f == Execution::F);
     let executions = lines.filter_map(|line| Execution::deserialize(&line.value).ok());

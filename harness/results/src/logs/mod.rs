@@ -56,6 +56,7 @@ pub(crate) struct Line {
     /// Its number in the file of its source, from 1.
     number: usize,
     text: String,
+    /// A hash that similar messages share ([`kinds::kind`]).
     kind: u64,
     /// What the lines of one fold share: a hash of the file, the kind and the nodes that they name.
     series: u64,
@@ -137,6 +138,8 @@ impl MergedLog {
             // What nodes log while they are stopped explains no earlier violation.
             Selection { to: around.to.min(shutdown.max(first.proof.time.unwrap_or(0))), ..around }
         });
+
+        // Only lines from files are folded, so they get their series before events are added.
         let moment = around_violation.as_ref().map_or(0, |it| it.moment);
         let mut lines = files::lines(run, info, history, moment, lines_max, &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
@@ -148,6 +151,7 @@ impl MergedLog {
         let mut seen = HashSet::new();
         lines.extend(proofs.filter(|line| seen.insert(line.text.clone())));
         lines.sort_by_key(|line| line.time);
+
         let worst = verdict.incidents.iter().max_by_key(|incident| incident.write_gap_ns);
         let mut log = Self {
             lines,
@@ -182,14 +186,15 @@ impl MergedLog {
         self.lines.last().map_or(0, |line| line.time)
     }
 
+    /// Marks the lines whose kind is new in their incident, or absent from the passing runs.
     fn mark(&mut self, run: &Path, shutdown: u64) {
         let passing = kinds::of_passing_runs(run);
         let mut first_seen = HashMap::new();
         for line in self.lines.iter_mut().filter(|line| !line.is_event()) {
             let incident = self.incidents.partition_point(|began| *began <= line.time);
-            line.is_new = *first_seen.entry(line.kind).or_insert(incident) == incident
-                && incident > 0
-                && line.time < shutdown;
+            let first_incident = *first_seen.entry(line.kind).or_insert(incident);
+            // Number 0 is the time before the first incident.
+            line.is_new = first_incident == incident && incident > 0 && line.time < shutdown;
             line.is_unusual = line.source.origin != Origin::Trace
                 && passing.as_ref().is_some_and(|kinds| !kinds.contains(&line.kind));
         }
@@ -241,6 +246,7 @@ pub(crate) fn with_incidents<'a>(
     verdict
 }
 
+/// Sets the series of each line, which decides with which other lines it may be folded.
 fn assign_series(lines: &mut [Line], run: &Path, nodes: &[String]) {
     let hosts = read_text(&run.join("hosts"), 1).unwrap_or_default();
     let names = nodes.iter().map(String::as_str).chain(hosts.split_whitespace());
@@ -253,7 +259,11 @@ fn assign_series(lines: &mut [Line], run: &Path, nodes: &[String]) {
 }
 
 fn read_traces(directory: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {
-    let read = if directory.is_dir() { trace::read_dir(directory) } else { Ok(Vec::new()) };
-    read.inspect_err(|error| caveats.push(format!("traces are left out: {error}")))
-        .unwrap_or_default()
+    if !directory.is_dir() {
+        return Vec::new();
+    }
+    trace::read_dir(directory).unwrap_or_else(|error| {
+        caveats.push(format!("traces are left out: {error}"));
+        Vec::new()
+    })
 }

@@ -87,6 +87,7 @@ pub fn write_campaign(
     Ok(())
 }
 
+/// Returns the sentences that say what was tested.
 fn tested(summary: &Summary) -> impl Iterator<Item = String> {
     Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
 }
@@ -166,18 +167,22 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     junit::text(&report)
 }
 
-/// Returns what no test of a run shows, so that JUnit passes only if the campaign does.
+/// Returns the reasons for failure that no run's test case shows, so that JUnit passes only if the
+/// campaign does.
 fn why_incomplete(summary: &Summary) -> Option<String> {
     let missing = summary.runs.missing;
-    let mut reasons =
-        Vec::from_iter((missing > 0).then(|| format!("{missing} runs have no result.")));
+    let mut reasons: Vec<String> = Vec::new();
+    if missing > 0 {
+        reasons.push(format!("{missing} runs have no result."));
+    }
     reasons.extend_from_slice(&summary.incomplete);
     let has_run = summary.runs.valid > 0 || summary.sections().next().is_some();
     if reasons.is_empty() && !has_run {
         reasons.push("There are no runs.".into());
     }
     let counts = summary.runs;
-    let has_tolerated_run = counts.known > 0 || counts.tolerates_slow_host && counts.slow_host > 0;
+    let has_tolerated_run =
+        counts.known > 0 || (counts.tolerates_slow_host && counts.slow_host > 0);
     if has_tolerated_run && !counts.has_pass {
         reasons.push("No run passed.".into());
     }
@@ -190,6 +195,7 @@ fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
         case.status = TestCaseStatus::skipped();
         case.status.set_description(line(&record.reason.as_deref().unwrap_or_default()));
     }
+
     let broad_lines = record.violations.iter().filter_map(|it| known.broad_line(it));
     let warnings = record.warnings.iter().cloned().chain(broad_lines);
     let warnings = Vec::from_iter(warnings.map(|it| format!("warning: {}", line(&it))));
@@ -200,6 +206,7 @@ fn test_case(record: &Record, known: &Known, summary: &Summary) -> TestCase {
             case.status.set_message(warnings.join("; "));
         }
     }
+
     let earlier = record.earlier.iter();
     case.status.add_reruns(earlier.map(|it| rerun(&it.reason, Duration::from_millis(it.took_ms))));
     case

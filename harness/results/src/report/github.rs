@@ -46,11 +46,13 @@ impl GitHub {
     pub fn show(&self, invocation: &Invocation) -> io::Result<()> {
         let annotations = invocation.runs.iter().filter_map(|run| self.annotation(run));
         annotations.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
+
         let warnings = invocation
             .runs
             .iter()
             .flat_map(|run| run.notes().map(move |note| self.command("warning", run, &note)));
         warnings.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
+
         let Some(summary) = &self.summary else { return Ok(()) };
         let mut summary = LineFile::append(summary)?;
         let written = usize::try_from(summary.file().metadata()?.len()).unwrap_or(usize::MAX);
@@ -78,6 +80,7 @@ impl GitHub {
         Some(self.command("error", run, &run.reason()))
     }
 
+    /// Formats the workflow command that annotates the workload of a run with a text.
     fn command(&self, level: &str, run: &RunRecord, text: &str) -> String {
         let file = std::fs::canonicalize(&run.file).unwrap_or_else(|_| run.file.clone());
         let file = file.strip_prefix(&self.workspace).unwrap_or(&run.file);

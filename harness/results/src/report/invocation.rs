@@ -82,6 +82,7 @@ impl Invocation {
                 text.push_str(&format!("\n  {count} {what}"));
             }
         }
+
         let mut violated = BTreeMap::new();
         for check in self.runs.iter().flat_map(RunRecord::violated) {
             *violated.entry(check).or_insert(0) += 1;
@@ -89,6 +90,7 @@ impl Invocation {
         for (check, runs) in violated {
             text += &format!("\n  {check}: violated in {runs} of {} runs", self.runs.len());
         }
+
         let mut table = table(&["verdict", "workload", "seed", "violated"], screen);
         for run in &self.runs {
             let workload = run.workload.clone();

@@ -29,14 +29,14 @@ struct Suite<'a> {
 /// Returns JUnit with a suite for each run. `left` runs have not started.
 pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
     let mut report = quick_junit::Report::new("faultline");
-    let mut times: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut runs_by_workload: BTreeMap<&str, usize> = BTreeMap::new();
     for run in runs {
-        let time = times.entry(&run.workload).or_default();
-        *time += 1;
+        let number = runs_by_workload.entry(&run.workload).or_default();
+        *number += 1;
         // Seeds change from one build to the next. CI compares tests of different builds by name.
-        let name = match time {
+        let name = match number {
             1 => run.workload.clone(),
-            time => format!("{} #{time}", run.workload),
+            number => format!("{} #{number}", run.workload),
         };
         let outcome = match &run.outcome {
             Outcome::Checked { run_verdict, .. } => Ok(run_verdict),
@@ -83,7 +83,8 @@ pub(super) fn rerun(reason: &str, took: Duration) -> TestRerun {
 /// Formats a report. The schema of Jenkins allows no count of skipped tests at the top, and
 /// each suite has its own.
 pub(super) fn text(report: &quick_junit::Report) -> anyhow::Result<String> {
-    Ok(report.to_string()?.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1))
+    let skipped_attribute = format!(" skipped=\"{}\"", report.skipped);
+    Ok(report.to_string()?.replacen(&skipped_attribute, "", 1))
 }
 
 impl Suite<'_> {
@@ -166,6 +167,7 @@ impl Suite<'_> {
         case
     }
 
+    /// Builds the status of a check that did not pass, with its proofs and the command to repeat.
     fn non_success(&self, kind: NonSuccessKind, check: &Report) -> TestCaseStatus {
         let mut status = TestCaseStatus::non_success(kind);
         let first = check.violations.first();

@@ -32,6 +32,7 @@ pub(super) fn overview(runs: &[RunRecord], left: u64) -> String {
 pub(super) fn job_summary(runs: &[RunRecord], left: u64, bytes: usize) -> String {
     let mut text = shortened(table(runs, left), bytes / 2);
     let mut runs = Vec::from_iter(runs);
+    // The runs that did not pass come first.
     runs.shared_sort_by_key(|run| run.exit_code() == ExitCode::Valid);
     for run in runs.into_iter().take(DESCRIBED_MAX) {
         text += &shortened(describe(run, short), bytes / 2 / DESCRIBED_MAX);
@@ -68,6 +69,7 @@ fn table(runs: &[RunRecord], left: u64) -> String {
     text
 }
 
+/// Describes a run in the given form, or its error if it has no verdict.
 fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> String {
     match &run.outcome {
         Outcome::Checked { info, run_verdict, .. } => format!("\n{}", form(info, run_verdict)),
@@ -95,6 +97,7 @@ fn heading(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     text
 }
 
+/// Returns the form of a run for a job summary, which has only the first proof.
 fn short(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     let story = Story::of(run_verdict, &info.nodes);
     let mut text = heading(info, run_verdict) + &totals(Some(info), run_verdict) + "\n";
@@ -107,12 +110,11 @@ fn incidents(story: &Story<'_>) -> String {
     let row = |row: &IncidentRow<'_>| {
         format!("| {} |\n", row.cells().map(|it| markdown(&it)).join(" | "))
     };
-    match String::from_iter(story.incidents.iter().map(row)) {
-        rows if rows.is_empty() => rows,
-        rows => {
-            format!("\n| {} |\n|---|---|---|---|---|---|\n{rows}", IncidentRow::HEADER.join(" | "))
-        }
+    let rows = String::from_iter(story.incidents.iter().map(row));
+    if rows.is_empty() {
+        return rows;
     }
+    format!("\n| {} |\n|---|---|---|---|---|---|\n{rows}", IncidentRow::HEADER.join(" | "))
 }
 
 fn entries(story: &Story<'_>) -> String {
@@ -156,6 +158,7 @@ pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     for check in &run_verdict.checks {
         text.extend(check.violations.iter().map(|violation| proof(violation, Class::of(check))));
     }
+
     if !run_verdict.faults.is_empty() {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
         for fault in &run_verdict.faults {
@@ -169,6 +172,7 @@ pub(super) fn summary(info: &RunInfo, run_verdict: &RunVerdict) -> String {
     } else if had_no_faults(run_verdict) {
         let _ = writeln!(text, "\n{NO_FAULTS}");
     }
+
     let story = Story::of(run_verdict, &info.nodes);
     text += &(incidents(&story) + &entries(&story));
     let _ = writeln!(text, "\nVerdict: {}", markdown(&cause(run_verdict)));

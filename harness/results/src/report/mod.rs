@@ -224,6 +224,7 @@ fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
     info.map(|info| info.nodes.clone()).or_else(stored).unwrap_or_default()
 }
 
+/// Whether a verdict is of a run, and not of a bare history. Only runs check their faults.
 fn is_run(run_verdict: &RunVerdict) -> bool {
     run_verdict.checks.iter().any(|check| check.name == faults_effective::NAME)
 }
@@ -231,8 +232,10 @@ fn is_run(run_verdict: &RunVerdict) -> bool {
 /// Names the checks that could not evaluate the run, if there are any.
 fn blind_checks(info: &RunInfo) -> Option<String> {
     let names = info.blind_checks.join(", ");
-    (!names.is_empty())
-        .then(|| format!("{names}: skipped, the nodes report too little state (docs/checks.md)"))
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!("{names}: skipped, the nodes report too little state (docs/checks.md)"))
 }
 
 /// What every report of a run without faults says: a pass means less then.
@@ -282,18 +285,21 @@ fn cause(run_verdict: &RunVerdict) -> String {
     qualified_pass(run_verdict).unwrap_or_else(|| culprit(run_verdict).into())
 }
 
+/// Names the verdict, and says so if it is due only to unavailability or to a slow host.
 fn culprit(run_verdict: &RunVerdict) -> &'static str {
     let worst = run_verdict.checks.iter().filter(|check| check.verdict == run_verdict.verdict);
     match run_verdict.verdict {
         Verdict::Valid => "pass",
-        // Who is late and also wrong is wrong.
         Verdict::Invalid => {
-            match worst.clone().all(|check| Class::of(check).is_about_availability()) {
-                true if worst.clone().any(|check| Class::of(check) == Class::Crash) => {
-                    "fail: the system was unavailable (a node exited or did not restart)"
-                }
-                true => "fail: the system was unavailable",
-                false => "fail",
+            // A system that is both unavailable and wrong counts as wrong.
+            let is_only_unavailable =
+                worst.clone().all(|check| Class::of(check).is_about_availability());
+            if !is_only_unavailable {
+                "fail"
+            } else if worst.clone().any(|check| Class::of(check) == Class::Crash) {
+                "fail: the system was unavailable (a node exited or did not restart)"
+            } else {
+                "fail: the system was unavailable"
             }
         }
         Verdict::Unknown => match Unknown::of(run_verdict).filter(Unknown::is_due_to_host) {

@@ -54,7 +54,7 @@ pub(super) fn news(nights: Option<&Nights>) -> String {
     news
 }
 
-/// `Compared with 4 earlier results: 1 new, 2 gone`
+/// Counts the failures by status: `Compared with 4 earlier results: 1 new, 2 gone`
 pub(super) fn headline(nights: &Nights) -> String {
     let groups = nights.failures.chunk_by(|a, b| a.status == b.status);
     let counts = Vec::from_iter(groups.map(|all| format!("{} {}", all.len(), word(all[0].status))));

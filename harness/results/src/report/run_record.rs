@@ -171,7 +171,8 @@ impl RunRecord {
                 record["cause"] = cause(run_verdict).into();
                 record["judgement"] = json!(run_verdict);
                 if let Some(step) = next_step(run_verdict) {
-                    (record["reason"], record["next"]) = (reason(run_verdict).into(), step.into());
+                    record["reason"] = reason(run_verdict).into();
+                    record["next"] = step.into();
                 }
             }
             Outcome::Failed(reason) => record["error"] = reason.clone().into(),

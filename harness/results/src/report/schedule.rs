@@ -19,7 +19,7 @@ pub struct PlannedRow {
     id: String,
     /// The time since the clients started; None if an event must come first.
     at: Option<Duration>,
-    /// The same in words.
+    /// When it begins, in words.
     begins: String,
     lasts: String,
     fault: Value,
@@ -62,10 +62,13 @@ struct Begin {
 }
 
 impl Begin {
-    fn on(trigger: &Trigger, time: Option<(usize, usize)>) -> Self {
-        let time = time.filter(|(_, times)| *times > 1);
-        let time = time.map_or_else(String::new, |(time, times)| format!(" ({time} of {times})"));
-        Self { at: None, after: format!("on {}{time}", trigger.describe()) }
+    /// Begins on an event. `round` is the number of the round and the count of all, if known.
+    fn on(trigger: &Trigger, round: Option<(usize, usize)>) -> Self {
+        let round = match round {
+            Some((number, rounds)) if rounds > 1 => format!(" ({number} of {rounds})"),
+            _ => String::new(),
+        };
+        Self { at: None, after: format!("on {}{round}", trigger.describe()) }
     }
 
     fn words(&self, offset: Duration) -> String {
@@ -77,6 +80,7 @@ impl Begin {
     }
 }
 
+/// Adds a row for each fault of a round. A step counts its time from the last awaited condition.
 fn add_round(rows: &mut Vec<PlannedRow>, mut begin: Begin, round: &[Step]) {
     let mut offset = Duration::ZERO;
     for step in round {

@@ -51,6 +51,7 @@ pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> S
     text + &search_line(summary, screen)
 }
 
+/// Returns the sentences that say what was tested.
 fn tested(summary: &Summary) -> impl Iterator<Item = String> {
     Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
 }
@@ -143,8 +144,8 @@ pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
 /// Shows the first variant in full, and the others in a line each.
 pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> {
     let finding = variants[0];
-    let first = variants.iter().map(|it| it.first_seconds as u64).min().unwrap_or_default();
-    let first = humantime::format_duration(Duration::from_secs(first));
+    let first_seconds = variants.iter().map(|it| it.first_seconds as u64).min().unwrap_or_default();
+    let first = humantime::format_duration(Duration::from_secs(first_seconds));
     let all = variants.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
     let also = BTreeSet::from_iter(all.filter(|it| !finding.title.starts_with(*it)));
 
@@ -204,6 +205,7 @@ fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
     }
 }
 
+/// Describes what the search covered. `figures` adds the shares of time and the scenario counts.
 fn covered(summary: &Summary, figures: bool) -> Vec<String> {
     let time = humantime::format_duration(Duration::from_secs(summary.seconds as u64));
     let runs = counted(summary.runs, "cluster");
@@ -246,7 +248,8 @@ pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64,
 fn notes<'a>(notes: &'a [Note]) -> Vec<Item<'a>> {
     let text = |note: &Note| {
         let times = if note.count > 1 { format!(" ({} times)", note.count) } else { String::new() };
-        format!("{}{times}{}", note.text, if note.run.is_some() { "; see" } else { "" })
+        let see = if note.run.is_some() { "; see" } else { "" };
+        format!("{}{times}{see}", note.text)
     };
     let item = |note: &'a Note| Item {
         text: text(note),

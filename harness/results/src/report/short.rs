@@ -41,6 +41,8 @@ pub fn short(
     // The prompt takes a line too.
     let on_screen = screen.height.map_or(usize::MAX, |lines| usize::from(lines).saturating_sub(2));
     let all = if verdict.verdict == Verdict::Valid { PASS_LINES } else { OTHER_LINES };
+
+    // Shorten the remarks until the report fits. Heights are measured without colour codes.
     let mut text = String::new();
     let plain = Screen { colours: false, ..*screen };
     for remark_lines in REMARK_LINES {
@@ -57,6 +59,7 @@ pub fn short(
 
 /// Formats the incidents and the violations in so many lines, if that is possible.
 fn body(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
+    // Reserve a few lines for the table, fit the violations, and give the table what they leave.
     let for_table = height(&incidents(story, TABLE_LINES.min(lines / 3), screen), screen);
     let violations = violations(story, verdict, lines.saturating_sub(for_table), screen);
     incidents(story, lines.saturating_sub(height(&violations, screen)), screen) + &violations
@@ -92,6 +95,8 @@ fn incidents(story: &Story<'_>, lines: usize, screen: &Screen) -> String {
     ranked.shared_sort_by_key(|row| {
         (!row.has_first_violation, row.remarks().is_empty(), Reverse(row.incident.write_gap_ns))
     });
+
+    // Try ever fewer rows until the table fits.
     let mut text = String::new();
     for count in (1..=ranked.len().min(lines.max(1))).rev() {
         let mut rows = ranked[..count].to_vec();
@@ -125,9 +130,11 @@ fn table(rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
         );
         format!("{}\n", line.trim_end())
     };
+
+    // Narrow the column of faults by as much as the longest row exceeds the screen.
     let longest = rows.iter().map(|row| line(row, faults).chars().count()).max().unwrap_or(0);
-    let fitting = faults.saturating_sub(longest.saturating_sub(screen.width.into()));
-    let faults = faults.min(fitting.max(FAULT_CHARS_MIN));
+    let excess = longest.saturating_sub(screen.width.into());
+    let faults = faults.min(faults.saturating_sub(excess).max(FAULT_CHARS_MIN));
     format!(
         "\n{}",
         String::from_iter(rows.iter().map(|it| folded(line(it, faults), &it[5], screen)))
@@ -156,7 +163,7 @@ fn cut(text: &str, chars_max: usize) -> String {
 fn violations(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
     let Some((first, others)) = story.entries.split_first() else { return String::new() };
     let mut others = Vec::from_iter(others);
-    // The line of the verdict names this check.
+    // Kinds of the decisive check come first, because the line of the verdict names it.
     others.shared_sort_by_key(|entry| {
         decisive(verdict).is_none_or(|check| check.name != entry.check)
     });
@@ -205,6 +212,7 @@ fn fitted(text: &str, lines: usize, screen: &Screen) -> String {
     shown + "  … --full shows the whole proof\n"
 }
 
+/// Formats the end of the report: the totals, the verdict, remarks, and the commands to go on with.
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
@@ -252,12 +260,11 @@ pub(super) fn totals(info: Option<&RunInfo>, verdict: &RunVerdict) -> String {
         (verdict.skipped().count(), "left out"),
         (info.map_or(0, |info| info.blind_checks.len()), "lack Raft traces"),
     ];
-    text.extend(
-        others
-            .iter()
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, what)| format!(", {count} {what}")),
-    );
+    for (count, what) in others {
+        if count > 0 {
+            text += &format!(", {count} {what}");
+        }
+    }
     let ok: u64 = verdict.operations.values().map(|counts| counts.ok).sum();
     let all: u64 = verdict.operations.values().map(|it| it.ok + it.fail + it.info).sum();
     format!("{text}; {ok} of {all} operations succeeded")

@@ -89,7 +89,7 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
     }
 }
 
-/// The words for results, each with its colour.
+/// The words for results, each with its ANSI code: bold green, red or yellow.
 const WORDS: [(&str, &str); 5] =
     [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
 
@@ -163,6 +163,7 @@ fn story(story: &Story<'_>, screen: &Screen) -> String {
     text
 }
 
+/// Formats the steps of a violation's explanation, and a table of its operations.
 pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
     let mut text = String::new();
     for step in &violation.explanation {
@@ -189,6 +190,7 @@ pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
     text
 }
 
+/// Formats the end of the report: the verdict, remarks, and how to repeat the run.
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,

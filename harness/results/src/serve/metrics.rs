@@ -67,7 +67,7 @@ impl Metrics {
 }
 
 impl Sums {
-    /// Adds the events that a history has got.
+    /// Adds the events that were appended to a history since the last call.
     fn read_on(&mut self, history: &Path) -> io::Result<()> {
         let history = located(history);
         // Opening a FIFO would wait for a writer.
@@ -79,6 +79,8 @@ impl Sums {
             file.seek(SeekFrom::Start(self.offset))?;
             return self.read_lines(file);
         }
+
+        // A compressed file cannot seek, so skip what was read before by decompressing it.
         let mut plain = MultiGzDecoder::new(file);
         let before = self.offset;
         io::copy(&mut plain.by_ref().take(before), &mut io::sink())?;
@@ -108,8 +110,8 @@ impl Sums {
         self.time = self.time.max(event.time);
         if event.process == Process::Nemesis {
             if event.stage == Some(Stage::End) {
-                *self.faults.entry(FaultLine::of(&event).effective() == Some(true)).or_default() +=
-                    1;
+                let is_effective = FaultLine::of(&event).effective() == Some(true);
+                *self.faults.entry(is_effective).or_default() += 1;
             }
             return;
         }
@@ -138,6 +140,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
     let of_run = |run: &OldRun| {
         format!("run=\"{}\",workload=\"{}\"", escaped(&run.name()), escaped(&run.info.workload))
     };
+
     let operations = runs.iter().flat_map(|(run, sums)| {
         sums.operations.iter().map(|((name, outcome), count)| {
             let own = format!("operation=\"{}\",outcome=\"{outcome}\"", escaped(name));
@@ -146,6 +149,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
     });
     let help = "Completed client operations.";
     family("faultline_operations_total", "counter", help, operations.collect());
+
     let faults = runs.iter().flat_map(|(run, sums)| {
         [true, false].map(|effective| {
             let count = sums.faults.get(&effective).copied().unwrap_or_default();
@@ -153,6 +157,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
         })
     });
     family("faultline_faults_total", "counter", "Faults that have ended.", faults.collect());
+
     let results = runs.iter().flat_map(|(run, _)| {
         RESULTS.map(|result| {
             let is_it = u8::from(run.result() == result);
@@ -161,6 +166,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
     });
     let help = "1 for the run's result, 0 for the other results.";
     family("faultline_run_result", "gauge", help, results.collect());
+
     let length =
         |(run, sums): &(&OldRun, &Sums)| (of_run(run), format!("{:.3}", sums.time as f64 / 1e9));
     let help = "Time from the start of a run to its last event.";

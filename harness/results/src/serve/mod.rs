@@ -77,16 +77,17 @@ async fn guard(State(server): State<Arc<Server>>, request: Request, next: Next) 
     response
 }
 
-type Words = Query<Vec<(String, String)>>;
+/// The parameters of a request's query, as names and values.
+type Parameters = Query<Vec<(String, String)>>;
 
 /// Returns the values of a parameter.
-fn values<'a>(words: &'a Words, name: &'a str) -> impl Iterator<Item = &'a str> {
-    words.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
+fn values<'a>(parameters: &'a Parameters, name: &'a str) -> impl Iterator<Item = &'a str> {
+    parameters.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
 }
 
 /// Lists the campaigns and the runs.
-async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
-    let first = |name| values(&words, name).next().unwrap_or_default().to_string();
+async fn runs(State(server): State<Arc<Server>>, parameters: Parameters) -> Response {
+    let first = |name| values(&parameters, name).next().unwrap_or_default().to_string();
     let search = first("search");
     let result = first("result");
     let page = move |directory: &Path| {
@@ -166,8 +167,8 @@ fn run_file(directory: &Path, name: &str, part: &str, file: &str) -> Result<Resp
 }
 
 /// Compares two runs.
-async fn compare(State(server): State<Arc<Server>>, words: Words) -> Response {
-    let names: Vec<_> = values(&words, "run").map(String::from).collect();
+async fn compare(State(server): State<Arc<Server>>, parameters: Parameters) -> Response {
+    let names: Vec<_> = values(&parameters, "run").map(String::from).collect();
     let page = move |directory: &Path| {
         let [first, second] = names.as_slice() else { return Err(Failure::NotTwo) };
         let runs = [find(directory, first)?, find(directory, second)?];
@@ -187,6 +188,7 @@ fn limits() -> InputLimits {
 /// Why there is no page.
 enum Failure {
     Absent,
+    /// A comparison was requested of more or fewer than two runs.
     NotTwo,
     /// The run directory cannot be read.
     Unreadable(anyhow::Error),
@@ -228,7 +230,7 @@ async fn response(
     let turn = server.turn.clone().lock_owned().await;
     let directory = server.directory.clone();
     let built = tokio::task::spawn_blocking(move || {
-        let _turn = turn; // A reader who leaves early does not end the work.
+        let _turn = turn; // The work goes on if the reader leaves, so it must hold the turn.
         build(&directory)
     });
     match built.await {

@@ -34,7 +34,7 @@ pub(super) fn all(run_data: &RunData, run_verdict: &RunVerdict) -> String {
         + &roles(run_data, run_verdict)
 }
 
-/// Latency of every operation; what never got a response is marked above.
+/// Draws the latency of every operation. Those without a response are marked above the scale.
 pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
     chart(title, run_data, run_verdict, LATENCY_HEIGHT, |scale| {
@@ -50,6 +50,7 @@ pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     })
 }
 
+/// Returns the vertical position of a latency on the logarithmic scale.
 fn latency_y(milliseconds: f64) -> f64 {
     let (low, high) = DECADES;
     let share = (milliseconds.max(1e-9).log10() - low) / (high - low);
@@ -89,6 +90,7 @@ fn dots(operations: &[Point], outcome: Outcome, scale: &TimeScale) -> String {
     })
 }
 
+/// Draws a stroke at the invocation of each operation whose outcome is unknown.
 fn strokes(operations: &[Point], scale: &TimeScale) -> String {
     let unknown = |operation: &&Point| matches!(operation.outcome, Outcome::Info | Outcome::Open);
     let places: BTreeSet<_> = operations
@@ -102,6 +104,7 @@ fn strokes(operations: &[Point], scale: &TimeScale) -> String {
     })
 }
 
+/// Draws the median and the 99th percentile of the successful operations in each bucket.
 fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
     let width = bucket_width(run_data);
     let mut latencies = vec![Vec::new(); BUCKETS as usize];
@@ -112,17 +115,17 @@ fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
     let mut svg = String::new();
     for (class, share) in [("", 0.5), (" dashed", 0.99)] {
         let mut path = String::new();
-        let mut broken = true;
+        let mut is_after_gap = true;
         for (number, bucket) in latencies.iter_mut().enumerate() {
             bucket.sort_unstable();
             let Some(latency) = quantile(bucket, share) else {
-                broken = true; // Nothing succeeded here: no line across the gap.
+                is_after_gap = true; // Nothing succeeded here: no line across the gap.
                 continue;
             };
             let x = scale.path_x(width * number as u64 + width / 2);
-            let command = if broken { 'M' } else { 'L' };
+            let command = if is_after_gap { 'M' } else { 'L' };
             let _ = write!(path, "{command}{x:.1} {:.1}", latency_y(latency as f64 / 1e6));
-            broken = false;
+            is_after_gap = false;
         }
         let _ = write!(svg, "<path class=\"curve quantile{class}\" d=\"{path}\"/>");
     }
@@ -143,7 +146,7 @@ fn bucket(time: u64, width: u64) -> usize {
     (time / width).min(BUCKETS - 1) as usize
 }
 
-/// How many operations ended how, per second.
+/// Draws the operations per second, with a curve for each outcome.
 pub(super) fn rate(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
     let width = bucket_width(run_data);
@@ -180,7 +183,7 @@ pub(super) fn rate(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     })
 }
 
-/// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
+/// Draws a lane of roles for each node, with the terms of leaders, and gaps where it was down.
 fn roles(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     if run_data.lanes.is_empty() {
         return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
@@ -215,7 +218,8 @@ fn role(segment: &Segment, y: f64, scale: &TimeScale) -> String {
         seconds(segment.to)
     );
     let label = segment.term.to_string();
-    if segment.role == Role::Leader && segment.term > 0 && width > label.len() as f64 + 2.0 {
+    let label_fits = width > label.len() as f64 + 2.0;
+    if segment.role == Role::Leader && segment.term > 0 && label_fits {
         let _ = write!(
             svg,
             "<text class=\"on small\" x=\"{to:.2}%\" dx=\"-4\" y=\"{:.1}\" text-anchor=\"end\">{label}</text>",

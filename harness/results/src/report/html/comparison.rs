@@ -63,7 +63,8 @@ fn link(side: &Side) -> String {
 /// Formats a table with a column for each run. Rows of times have one more for the change.
 fn columns(sides: &[Side; 2], rows: &[Vec<String>]) -> String {
     let [first, second] = sides.each_ref().map(|side| escape(&side.name));
-    table(&["compared", &first, &second, "#change"][..rows.first().map_or(0, Vec::len)], rows)
+    let width = rows.first().map_or(0, Vec::len);
+    table(&["compared", &first, &second, "#change"][..width], rows)
 }
 
 /// Lists the checks to which both runs gave the same verdict, and the others.
@@ -94,6 +95,7 @@ fn verdict(verdict: Verdict) -> String {
     format!("<b class=\"{}\">{}</b>", class(verdict), word(verdict))
 }
 
+/// Compares the median and the 99th percentile of the latency of each kind of operation.
 fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let kinds: BTreeSet<_> =
         sides.iter().flat_map(|side| side.run_verdict.operations.keys()).collect();
@@ -108,6 +110,7 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
     rows
 }
 
+/// Compares the longest outage and the slowest recovery.
 fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let figure = |side: &Side, name: &str| -> Option<u64> {
         let mut checks = side.run_verdict.checks.iter();

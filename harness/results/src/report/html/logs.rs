@@ -1,4 +1,4 @@
-//! The logs of the nodes at a moment, where they differ.
+//! Draws the Raft logs of the nodes at a moment, around the first entry in which they differ.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,10 @@ use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
 
-/// How many entries are shown before the first difference, and how many from there on.
-const ENTRIES: (u64, u64) = (2, 6);
+/// How many entries are shown before the first difference.
+const ENTRIES_BEFORE: u64 = 2;
+/// How many entries are shown from the first difference on.
+const ENTRIES_AFTER: u64 = 6;
 
 /// The log of a node, as far as its traces show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,8 +24,7 @@ struct NodeLog {
 pub(super) fn differences(traces: &[Trace], time: u64) -> String {
     let logs = at(traces, time);
     let Some(first) = first_difference(&logs) else { return String::new() };
-    let (before, after) = ENTRIES;
-    let shown = first.saturating_sub(before).max(1)..first + after;
+    let shown = first.saturating_sub(ENTRIES_BEFORE).max(1)..first + ENTRIES_AFTER;
     let header: String =
         shown.clone().map(|index| format!("<th scope=\"col\">{index}</th>")).collect();
     let mut rows = String::new();
@@ -83,6 +84,7 @@ impl NodeLog {
                 self.entries.insert(at.index, (at.entry_term, at.hash));
             }
             Event::Installed { at, log_ends } => {
+                // Keep only the entries from the snapshot's index to the new end of the log.
                 self.entries.split_off(&(log_ends + 1));
                 self.entries = self.entries.split_off(&at.index);
                 self.entries.insert(at.index, (at.entry_term, at.hash));

@@ -103,6 +103,7 @@ pub(super) fn page(
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
     let name = info.map_or_else(|| name.as_ref(), |info| info.workload.as_str());
     let title = format!("{}: {name}", word(run_verdict.verdict));
+
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
     page += &banner(name, info, run_verdict);
     page += &tables::incidents(&story, run_verdict.verdict);
@@ -122,6 +123,7 @@ pub(super) fn page(
         page += &workload(path);
         page += &tables::about(info);
     }
+
     let payload = payload::payload(&run_data, run_verdict, &quotes);
     page += &format!(
         "</main>\n<script type=\"application/octet-stream\" id=\"recording\">{payload}</script>\n<script>{SCRIPT}</script></body></html>\n"
@@ -146,6 +148,7 @@ fn prose(text: &str) -> String {
     if text.matches('`').count() % 2 == 1 {
         return escape(text);
     }
+    // Splitting at the backticks gives text and code in turns.
     let part = |(place, part): (usize, &str)| match place % 2 {
         0 => escape(part),
         _ => format!("<code>{}</code>", escape(part)),
@@ -213,6 +216,7 @@ fn evidence(run_verdict: &RunVerdict) -> String {
     format!("{ok} of {all} operations succeeded.{faults}")
 }
 
+/// Shows the workload and the system file of a run, with their secrets masked.
 fn workload(run: &Path) -> String {
     let shown = |name: &str| {
         let text = read_text(&run.join(name), WORKLOAD_MIB_MAX).ok()?;

@@ -71,7 +71,10 @@ pub(super) fn payload(run_data: &RunData, run_verdict: &RunVerdict, quotes: &Quo
 fn tick(end: u64) -> u64 {
     let ticks = [1, 1_000, 1_000_000, 1_000_000_000];
     // In a short history, or one without times, every nanosecond counts.
-    let fits = |tick: &u64| end / tick < if *tick == 1 { 100_000_000 } else { 1 << 32 };
+    let fits = |tick: &u64| {
+        let ticks_max: u64 = if *tick == 1 { 100_000_000 } else { 1 << 32 };
+        end / tick < ticks_max
+    };
     ticks.into_iter().find(fits).unwrap_or(1_000_000_000_000)
 }
 
@@ -85,6 +88,7 @@ fn shown(run_data: &RunData, run_verdict: &RunVerdict) -> Range<usize> {
     first..count.min(first + OPERATIONS_MAX)
 }
 
+/// Adds the table of operations. Returns the texts to which its numbers refer.
 fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) -> Value {
     let history = &run_data.history;
     let mut functions = Names::default();
@@ -127,8 +131,8 @@ fn operations(run_data: &RunData, shown: Range<usize>, columns: &mut Columns) ->
     })
 }
 
-/// Adds on how many disks each write was, plus 1, and whether these are too few. 0 is any other
-/// operation.
+/// Adds two columns to the operations: the number of disks that held each write plus 1, and whether
+/// these were too few. Other operations have 0.
 fn copies(
     run_data: &RunData,
     run_verdict: &RunVerdict,
@@ -172,6 +176,7 @@ fn value(texts: &mut Names<ValueId>, values: &checker::history::Values, id: Valu
     FIRST_TEXT + texts.number(id, || shortened(&values.words(id), VALUE_CHARS_MAX))
 }
 
+/// Adds the table of messages. Returns the texts to which its numbers refer.
 fn messages(run_data: &RunData, columns: &mut Columns) -> Value {
     let messages = &run_data.messages;
     let mut nodes = Names::default();
@@ -286,6 +291,7 @@ impl<K> Default for Names<K> {
 }
 
 impl<K: Eq + Hash> Names<K> {
+    /// Returns the number of a key. A new key gets the next number, and its text is stored.
     fn number(&mut self, key: K, text: impl FnOnce() -> String) -> u32 {
         *self.numbers.entry(key).or_insert_with(|| {
             let text = text();
@@ -297,7 +303,7 @@ impl<K: Eq + Hash> Names<K> {
 }
 
 /// Tables of numbers, column by column. Of each column all lowest bytes come first, then all second
-/// ones: like stands beside like, which packs well.
+/// ones: similar bytes are adjacent, which compresses well.
 #[derive(Debug, Default)]
 struct Columns {
     tick: u64,
@@ -313,6 +319,7 @@ impl Columns {
     /// Adds a column to the last table.
     fn column(&mut self, name: &str, numbers: Vec<u32>) {
         let most = numbers.iter().copied().max().unwrap_or(0);
+        // Store only as many bytes as the largest number needs.
         let width = (u32::BITS - most.leading_zeros()).div_ceil(8);
         for byte in 0..width {
             self.bytes.extend(numbers.iter().map(|number| (number >> (8 * byte)) as u8));
@@ -327,13 +334,16 @@ impl Columns {
         let mut last = 0;
         let distance = |time: u64| {
             let ticks = time / self.tick;
-            (ticks - std::mem::replace(&mut last, ticks)) as u32
+            let since_last = ticks - last;
+            last = ticks;
+            since_last as u32
         };
         let distances = times.map(distance).collect();
         self.column(name, distances);
     }
 }
 
+/// Compresses the length of the header, the header and the columns, and encodes them as base64.
 fn pack(header: &Value, columns: &[u8]) -> String {
     let header = header.to_string();
     let mut packed = DeflateEncoder::new(Vec::new(), Compression::default());

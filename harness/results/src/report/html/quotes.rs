@@ -65,14 +65,8 @@ impl Quotes {
                 let note = format!(
                     "{lines} omitted since {first} s; see faultline logs RUN --from {first} --to {last}"
                 );
-                rows.push(json!([
-                    from.saturating_add(length - 1) / tick,
-                    "omitted",
-                    "",
-                    "",
-                    "",
-                    note
-                ]));
+                let end = from.saturating_add(length - 1) / tick;
+                rows.push(json!([end, "omitted", "", "", "", note]));
             }
             let cells = |row: &Row<'_>| {
                 json!([
@@ -90,6 +84,7 @@ impl Quotes {
         rows
     }
 
+    /// Formats an excerpt as a collapsible list, or nothing if it is empty.
     fn listing(&self, title: &str, excerpt: &Excerpt<'_>, is_open: bool) -> String {
         if excerpt.rows.is_empty() {
             return String::new();
@@ -127,7 +122,10 @@ impl Quotes {
         let (node, incarnation) = rest.split_whitespace().next()?.rsplit_once('.')?;
         let incarnation: u64 = incarnation.parse().ok()?;
         let mut own = traces.iter().filter(|t| t.node == node && t.incarnation == incarnation);
-        let line = own.next()?.lines.get(number.parse::<usize>().ok()?.checked_sub(1)?)?;
+        let trace = own.next()?;
+        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+        let line = trace.lines.get(index)?;
+
         let file = format!("trace/{node}.{incarnation}.jsonl");
         let link = self.link(&file, &file);
         let time = seconds(line.time);

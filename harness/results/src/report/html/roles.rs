@@ -73,6 +73,8 @@ pub(super) fn reported(history: &History, end: u64) -> Vec<Lane> {
     let leaders: Vec<_> = reported.filter_map(|event| Some((event.node.clone()?, event))).collect();
     let deaths = deaths(history);
     let mut lanes: BTreeMap<&str, Vec<Segment>> = BTreeMap::new();
+
+    // A leader leads until the next one is reported, or until it dies.
     for (place, (node, event)) in leaders.iter().enumerate() {
         let next = leaders.get(place + 1).map_or(end, |(_, next)| next.time);
         let died = deaths.iter().filter(|(dead, time)| dead == node && *time >= event.time);
@@ -81,6 +83,8 @@ pub(super) fn reported(history: &History, end: u64) -> Vec<Lane> {
         let segment = Segment { from: event.time, to, role: Role::Leader, term };
         lanes.entry(node).or_default().push(segment);
     }
+
+    // With shards, several nodes lead at once. Adjacent segments of a node are merged.
     let ShardLeaders(changes) = ShardLeaders::of(history);
     for (place, (time, nodes)) in changes.iter().enumerate() {
         let to = changes.get(place + 1).map_or(end, |(next, _)| *next);
@@ -110,6 +114,7 @@ fn deaths(history: &History) -> Vec<(String, u64)> {
     deaths
 }
 
+/// Returns the roles of one process of a node, which last until its death or the end of the run.
 fn segments(trace: &Trace, deaths: &[(String, u64)], end: u64) -> Vec<Segment> {
     let Some(first) = trace.lines.first() else { return Vec::new() };
     let mine = deaths.iter().filter(|(node, time)| *node == trace.node && *time >= first.time);
@@ -125,6 +130,7 @@ fn segments(trace: &Trace, deaths: &[(String, u64)], end: u64) -> Vec<Segment> {
             _ => continue,
         };
         match segments.last_mut() {
+            // A follower's segment goes on across terms.
             Some(last) if last.role == role && role == Role::Follower => last.term = line.term,
             Some(last) => {
                 last.to = line.time;

@@ -94,6 +94,8 @@ impl RunData {
     pub(super) fn outage_at(&self, time: u64) -> Option<[u64; 2]> {
         let ends = self.history.views().zip(&self.operations);
         let ends = ends.map(|(view, it)| (view.f(), it.outcome, it.ended.unwrap_or(self.end)));
+
+        // For each kind of operation, find the successes just before and after the time.
         let mut gaps = BTreeMap::new();
         for (f, _, ended) in ends.clone().filter(|(_, outcome, _)| *outcome == Outcome::Ok) {
             let [from, to] = gaps.entry(f).or_insert([0, self.end]);
@@ -104,6 +106,7 @@ impl RunData {
             }
         }
 
+        // Such a gap is an outage only if an operation of its kind ended without success in it.
         let failed = ends.filter(|(_, outcome, _)| *outcome != Outcome::Ok);
         let outages = failed.filter_map(|(f, _, ended)| {
             let [from, to] = gaps.get(f).copied().unwrap_or([0, self.end]);

@@ -73,6 +73,7 @@ fn row(run: &OldRun) -> Vec<String> {
     };
     let link = address(&name);
     let name = escape(&name);
+    // Show the time up to its seconds: `2001-01-01 00:00:00`.
     let started = run.info.started.get(..19).unwrap_or_default().replace('T', " ");
     vec![
         format!("<a href=\"runs/{link}/\">{name}</a>"),

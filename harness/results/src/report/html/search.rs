@@ -29,7 +29,7 @@ pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary
     );
     if let Some(earlier) = compared.earlier {
         page += &nights::by_night(earlier);
-        // Those of this search follow as its findings.
+        // List only failures that this search did not find. The others follow as its findings.
         let absent = earlier.failures.iter().filter(|failure| failure.runs == 0);
         page.extend(absent.map(|failure| nights::failure(directory, failure)));
     }
@@ -63,13 +63,14 @@ fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
     html + &listing("The workload", finding.workload.lines()) + "</section>\n"
 }
 
+/// Draws the rate of operations of a run and lists its faults. `None` if the run is unreadable.
 fn timeline(run: &Path) -> Option<String> {
-    let history = RunData::read(run, &ReadOptions::default()).ok()?;
-    let Ok(Some(results)) = read_verdict(run) else { return None };
+    let run_data = RunData::read(run, &ReadOptions::default()).ok()?;
+    let Ok(Some(run_verdict)) = read_verdict(run) else { return None };
     let faults =
-        Vec::from_iter(results.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));
+        Vec::from_iter(run_verdict.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));
     let faults = listing("The faults, which are shaded", faults.iter().map(String::as_str));
-    Some(charts::rate(&history, &results) + &faults)
+    Some(charts::rate(&run_data, &run_verdict) + &faults)
 }
 
 fn listing<'a>(title: &str, lines: impl Iterator<Item = &'a str>) -> String {

@@ -88,8 +88,8 @@ fn impaired(history: &History, time: u64) -> BTreeMap<String, Vec<String>> {
     }
     // Only nodes that a fault touched are known here. If it isolated one, that one touches all.
     let most = others.values().map(BTreeSet::len).max().unwrap_or(0);
-    let worst = others.values().filter(|links| links.len() == most).count();
-    let is_isolation = 2 * worst <= others.len();
+    let nodes_with_most = others.values().filter(|links| links.len() == most).count();
+    let is_isolation = 2 * nodes_with_most <= others.len();
     others.retain(|_, links| is_isolation && links.len() == most);
     others.into_iter().map(|(node, links)| (node, links.into_iter().collect())).collect()
 }

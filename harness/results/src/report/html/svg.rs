@@ -36,7 +36,7 @@ impl TimeScale {
         self.x(time) / 100.0 * PATH_WIDTH
     }
 
-    /// Round times, about ten of them, in nanoseconds and in seconds.
+    /// Returns about ten round times, each in nanoseconds and as a label in seconds.
     fn ticks(&self) -> Vec<(u64, String)> {
         let step = round_up(self.to / 10.0 / 1e9);
         let digits = (-step.log10().floor()).max(0.0) as usize;
@@ -105,6 +105,7 @@ pub(super) fn chart(
     )
 }
 
+/// Draws a band for each fault, and its name where there is room.
 fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> String {
     let mut svg = String::new();
     let mut labels: Vec<(f64, String)> = Vec::new();
@@ -138,6 +139,7 @@ fn bands(run_verdict: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> 
     svg
 }
 
+/// Draws a line where each phase begins, and its name where there is room.
 fn phases(run_data: &RunData, scale: &TimeScale, bottom: f64) -> String {
     let mut svg = String::new();
     let mut last_label = f64::NEG_INFINITY;

@@ -28,12 +28,11 @@ pub(super) fn incidents(story: &Story<'_>, verdict: Verdict) -> String {
         vec![number, at, faults, leader, writes, gap(row.incident.read_gap_ns), remarks]
     };
     let header = ["incident", "#at", "fault", "leader", "#writes stopped", "#reads stopped", ""];
-    match Vec::from_iter(story.incidents.iter().map(row)) {
-        rows if rows.is_empty() => String::new(),
-        rows => {
-            format!("<h2>Incidents</h2>\n<div id=\"incidents\">{}</div>\n", table(&header, &rows))
-        }
+    let rows = Vec::from_iter(story.incidents.iter().map(row));
+    if rows.is_empty() {
+        return String::new();
     }
+    format!("<h2>Incidents</h2>\n<div id=\"incidents\">{}</div>\n", table(&header, &rows))
 }
 
 pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String {
@@ -144,6 +143,7 @@ pub(super) fn faults(run_verdict: &RunVerdict) -> String {
     format!("<h2>Faults</h2>\n{}", collapsed(rows.len(), "faults", table))
 }
 
+/// Lists when and where the run took place, and with which programs.
 pub(super) fn about(info: &RunInfo) -> String {
     let host: Vec<_> = info
         .host
@@ -214,7 +214,13 @@ pub(super) fn duration(nanoseconds: u64) -> String {
         return format!("{nanoseconds} ns");
     };
     let number = nanoseconds as f64 / size as f64;
-    let digits = if number < 10.0 { 2 } else { usize::from(number < 100.0) };
+    let digits: usize = if number < 10.0 {
+        2
+    } else if number < 100.0 {
+        1
+    } else {
+        0
+    };
     format!("{number:.digits$} {unit}")
 }
 

@@ -36,6 +36,7 @@ pub(super) fn sections(
     let mut firsts = vec![String::new(); story.entries.len()];
     let mut others = Vec::new();
     for (number, violation) in (1..).zip(all) {
+        // An entry of the story refers to the first violation of its kind.
         let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
         let entry = place.map(|place| &story.entries[place]);
         let mut html = section(run_data, run_verdict, quotes, number, violation, entry);
@@ -64,6 +65,7 @@ pub(super) fn sections(
     firsts.concat()
 }
 
+/// Formats one violation. It has an `entry` if it is the first of its kind.
 fn section(
     run_data: &RunData,
     run_verdict: &RunVerdict,
@@ -76,12 +78,14 @@ fn section(
     let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
     let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
     let steps = String::from_iter(parts.iter().map(|it| explanation(it, run_data, quotes)));
-    // A violation without operations is one of what nodes did.
+
+    // A violation without operations concerns the nodes, so their logs are compared.
     let moment = if violation.operations.is_empty() { violation.time } else { None };
     let logs = moment.map_or_else(String::new, |time| logs::differences(&run_data.traces, time));
     let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
     let situation = violation.time.map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
+        // Name the faults since the first of its operations, and at least of the last second.
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
         let description = situation::describe(run_data, run_verdict, since, time);
         list(&format!("The cluster at {} s", seconds(time)), &description)
@@ -165,6 +169,7 @@ fn lengths(time: &BentTime) -> String {
     svg + "</svg>"
 }
 
+/// Draws one operation: its description, and its bar on the time line.
 fn row(
     run_data: &RunData,
     violation: &Violation,
@@ -184,7 +189,7 @@ fn row(
         Some(end) => format!("{} to {} s", seconds(operation.invoked), seconds(end)),
         None => format!("from {} s on", seconds(operation.invoked)),
     };
-    // Until this response, the history had an explanation. In a cycle, no single one is wrong.
+    // The history was valid until this response. In a cycle, no single operation is wrong.
     let is_wrong = violation.cycle.is_empty()
         && operation.completed.is_some()
         && operation.completed == violation.time;

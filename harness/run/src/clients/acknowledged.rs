@@ -1,4 +1,5 @@
-//! What was acknowledged to clients for objects that may lag behind, and whether nodes know it.
+//! Tracks the acknowledged changes to objects that may lag behind, so that the final reads can wait
+//! until the nodes have them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -66,6 +67,7 @@ impl Acknowledged {
         }
     }
 
+    /// Remembers the sends and polls of a session. The outcome has one result for each step.
     fn note_steps(&self, steps: &[StreamStep], outcome: &Outcome) {
         let mut contents = self.0.lock().expect("no client panics");
         for (step, result) in steps.iter().zip(outcome.value.as_array().into_iter().flatten()) {
@@ -98,6 +100,7 @@ impl Acknowledged {
         }
     }
 
+    /// Remembers the last offset of each stream at the heal.
     pub(crate) fn note_heal(&self) {
         for content in self.0.lock().expect("no client panics").values_mut() {
             content.offset_at_heal = content.last_offset;
@@ -131,16 +134,18 @@ impl Acknowledged {
         let set = |response: &Value| -> Option<BTreeSet<i64>> {
             Some(response.as_array()?.iter().filter_map(Value::as_i64).collect())
         };
-        let is_whole = |response: &Value| match set(response) {
+        let is_complete = |response: &Value| match set(response) {
             Some(set) => elements.is_subset(&set),
             None => response.as_i64().is_some_and(|sum| sums.contain(sum.into())),
         };
         let is_same =
             |a: &Value, b: &Value| a == b || set(a).is_some_and(|of_a| Some(of_a) == set(b));
+
+        // A node without a response does not count as agreeing.
         let Some(responses) = responses.iter().copied().collect::<Option<Vec<_>>>() else {
             return false;
         };
-        responses.iter().all(|response| is_whole(response) && is_same(response, responses[0]))
+        responses.iter().all(|response| is_complete(response) && is_same(response, responses[0]))
     }
 }
 

@@ -16,6 +16,7 @@ struct Rotation {
     /// By planned key: the key in its place, and the writes that this one has got.
     active: BTreeMap<String, (String, u32)>,
     unused: std::vec::IntoIter<String>,
+    /// When a full key first had to stay because no unused one was left.
     ran_out: Option<Instant>,
 }
 
@@ -69,8 +70,13 @@ impl Rotation {
         let (key, writes) = self.active.get_mut(planned).expect("plans name the first keys");
         if is_write && *writes >= self.writes_max {
             match self.unused.next() {
-                Some(next) => (*key, *writes) = (next, 0),
-                None => self.ran_out = self.ran_out.or_else(|| Some(Instant::now())),
+                Some(next) => {
+                    *key = next;
+                    *writes = 0;
+                }
+                None => {
+                    self.ran_out.get_or_insert_with(Instant::now);
+                }
             }
         }
         planned.clone_from(key);

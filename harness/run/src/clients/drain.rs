@@ -59,9 +59,8 @@ impl ClientPool {
     ) -> Vec<String> {
         let drain =
             Arc::new(Drain::new(workload, takes, self.drain_progress.clone(), &self.recorder.slow));
-        let clients = workload.clients.count as usize;
+        let clients = (workload.clients.count as usize).min(CLIENTS_MAX);
         let queues = drain.queues.len();
-        let clients = clients.min(CLIENTS_MAX);
         let mut draining = JoinSet::new();
         for index in 0..clients {
             let mut client = ClientProcess::new(self, index, workload, 0);
@@ -125,7 +124,9 @@ impl Drain {
                 queue.take.clone()
             };
             let outcome = client.perform_as_consumer(take).await;
-            if self.note(place, asked, &outcome) {
+            // Stay with a queue while it has elements, and otherwise turn to the next.
+            let is_taken = self.note(place, asked, &outcome);
+            if is_taken {
                 own.push_front(place);
             } else {
                 own.push_back(place);
@@ -160,13 +161,14 @@ impl Queue {
         let is_ok = outcome.event_type == EventType::Ok;
         self.has_response |= is_ok;
         if is_ok && outcome.value.is_null() {
-            // Others may have taken something meanwhile.
+            // The response proves nothing if another client has taken an element since the request.
             if asked >= self.changed {
                 let since = *self.empty_since.get_or_insert(now);
                 self.is_drained |= quiet_time.is_zero() || asked >= since + quiet_time;
             }
             return false;
         }
+        // An operation of unknown outcome may have taken an element, too.
         if outcome.event_type != EventType::Fail {
             self.changed = now;
             self.empty_since = None;

@@ -42,7 +42,7 @@ impl ClientPool {
             }
         }
         for state in initial_states(workload) {
-            begin(&mut runner, &state, deadline).await?;
+            initialize(&mut runner, &state, deadline).await?;
         }
         Ok(())
     }
@@ -53,6 +53,7 @@ impl ClientPool {
         for index in 0..workload.clients.count as usize {
             let mut client = ClientProcess::new(self, index, workload, seed);
             connecting.spawn(async move {
+                // A client that has not connected in time takes part all the same.
                 let _ = tokio::time::timeout(CONNECT_LIMIT, client.connect()).await;
                 (index, client)
             });
@@ -84,6 +85,7 @@ impl ClientPool {
         while let Some(ended) = clients.join_next().await {
             ended.expect("no client panics");
         }
+
         if shared.active_keys.ran_out().is_some_and(|at| at < start + workload.duration) {
             let what = "every key reached `writes_per_key` before the run ended: increase `keys`";
             self.recorder.record_problem(what);
@@ -119,6 +121,7 @@ impl ClientPool {
             let takes = drains.into_iter().map(|step| step.operation).collect();
             return self.drain(workload, leader, takes, stop).await;
         }
+
         let mut runner = ClientProcess::new(self, 0, workload, 0);
         runner.routing = Routing::Leader;
         runner.turn_to(leader);
@@ -131,8 +134,8 @@ impl ClientPool {
         for step in reads {
             repeat(&mut runner, step, deadline, stop).await;
         }
-        if workload.writes_zero_at_end() && self.has_succeeded("write") && Instant::now() < deadline
-        {
+        let writes_zero = workload.writes_zero_at_end() && self.has_succeeded("write");
+        if writes_zero && Instant::now() < deadline {
             write_zero(&mut runner, &workload.workload.key_names()[0]).await;
         }
         Vec::new()
@@ -167,7 +170,7 @@ fn is_held(operation: &Operation, outcome: &Outcome) -> bool {
 }
 
 /// Gives an object its initial state, unless it has it already. Fails if it holds something else.
-async fn begin(
+async fn initialize(
     runner: &mut ClientProcess,
     state: &InitialState,
     deadline: Instant,

@@ -45,6 +45,8 @@ impl ClientPool {
         {
             self.steering.unless_held("add", change_last(first, workload)).await;
         }
+
+        // A round may last until the next one begins.
         let start = Instant::now();
         let rounds = rounds(workload, limit);
         let ends = rounds.iter().copied().skip(1).chain([limit + LAST_ROUND_LIMIT]);
@@ -90,6 +92,8 @@ impl ClientPool {
             if reads.is_empty() || !have_responded {
                 return None;
             }
+
+            // The limit counts only from the end of the faults.
             let since = *responding.get_or_insert_with(|| self.recorder.now());
             if faults_end.is_cancelled() {
                 let now = Instant::now();
@@ -118,9 +122,10 @@ impl ClientPool {
 
     /// Removes the reads of the objects that all nodes know.
     fn keep_lagging(&self, reads: &mut Vec<Operation>, responses: &[Responses]) {
-        let mut place = 0..;
+        let mut next_place: usize = 0;
         reads.retain(|read| {
-            let place = place.next().expect("there is no end");
+            let place = next_place;
+            next_place += 1;
             let of_each: Vec<_> = responses.iter().map(|of_node| of_node[place].as_ref()).collect();
             !self.acknowledged.is_known_to_all(read.key.as_deref().unwrap_or_default(), &of_each)
         });
@@ -147,6 +152,7 @@ fn rounds(workload: &Workload, limit: Duration) -> Vec<Duration> {
         return vec![limit];
     }
     let last_but_one = limit.saturating_sub(LAST_GAP);
+    // The early rounds begin after 1 s, 4 s, 16 s, and so on.
     let early = std::iter::successors(Some(Duration::from_secs(1)), |time| Some(4 * *time));
     early.take_while(|time| *time < last_but_one).chain([last_but_one, limit]).collect()
 }

@@ -44,6 +44,8 @@ impl ClientProcess {
         let mut streams: Vec<_> =
             polls.map(|poll| Unfinished { poll, reached: None, has_ended: false }).collect();
         self.poll_all(&mut streams, acknowledged, deadline, stop).await;
+
+        // The remaining streams are behind. Send one more entry to each, and poll again.
         let deadline = Instant::now() + EXTRA_LIMIT;
         // Without a response to its polls, it is unknown where a stream ends.
         streams.retain(|stream| stream.has_ended && !stop.is_cancelled());
@@ -53,7 +55,8 @@ impl ClientProcess {
         self.poll_all(&mut streams, acknowledged, Instant::now() + EXTRA_LIMIT, stop).await;
     }
 
-    /// Leaves the streams that are behind when the time is over.
+    /// Polls streams until each has reached its last known entry, or the time is over. Only those
+    /// that are still behind remain in `streams`.
     async fn poll_all(
         &mut self,
         streams: &mut Vec<Unfinished>,
@@ -75,6 +78,7 @@ impl ClientProcess {
         }
     }
 
+    /// Sends a new value to a stream, and tries again until it gets a response or the time is over.
     async fn send_one_more(
         &mut self,
         key: Option<String>,

@@ -54,7 +54,7 @@ pub struct ClientProcess {
     recent_writes: Arc<RecentWrites>,
     /// Whether it commits how far it polled.
     pub(super) commits: bool,
-    /// Whether it has several sends in flight.
+    /// Whether it may have several sends in flight.
     pipelines: bool,
     /// Missing if the final reads wait for nothing.
     pub(super) acknowledged: Option<Arc<Acknowledged>>,
@@ -146,10 +146,11 @@ impl ClientProcess {
     ) -> Outcome {
         let target = self.choose_node(operation);
         self.record(self.process, operation, None);
-        let outcome = revise(match self.retry_for {
+        let outcome = match self.retry_for {
             None => self.attempt(operation, None).await,
             Some(limit) => self.perform_with_retries(operation, Instant::now() + limit).await,
-        });
+        };
+        let outcome = revise(outcome);
         self.process = self.complete(self.process, operation, &outcome);
         self.choose_next_node(target, operation, &outcome);
         outcome
@@ -176,12 +177,14 @@ impl ClientProcess {
         for (process, operation) in self.side_processes.iter().zip(&*operations) {
             self.record(*process, operation, None);
         }
+
         let node = &self.nodes[target];
         let outcomes = if self.lacks_leader {
             operations.iter().map(unsent).collect()
         } else {
             self.client.attempt_together(node, operations, self.timeout).await
         };
+
         for (place, (operation, outcome)) in operations.iter().zip(&outcomes).enumerate() {
             let process = self.side_processes[place];
             self.side_processes[place] = self.complete(process, operation, outcome);
@@ -200,6 +203,8 @@ impl ClientProcess {
         if let Some(acknowledged) = &self.acknowledged {
             acknowledged.note(operation, outcome);
         }
+
+        // Update the recent writes, which the reads of other clients follow.
         let is_ok = outcome.event_type == EventType::Ok;
         let followed = self.follows.take();
         if let Some(key) = followed
@@ -211,10 +216,12 @@ impl ClientProcess {
         if has_written && let Some(key) = &operation.key {
             self.recent_writes.add(self.index, key);
         }
+
+        // An operation of unknown outcome stays open for ever, so its process cannot go on.
         if outcome.event_type == EventType::Info { self.new_process() } else { process }
     }
 
-    /// Chooses the node for an operation, and returns its index.
+    /// Makes the node for an operation the target, and returns its index.
     fn choose_node(&mut self, operation: &Operation) -> usize {
         self.lacks_leader = false;
         match self.routing {
@@ -334,6 +341,7 @@ impl ClientProcess {
         }
     }
 
+    /// Sends an operation to the target once. Attempts with the same `once` take effect only once.
     async fn attempt(&mut self, operation: &Operation, once: Option<u64>) -> Outcome {
         if self.lacks_leader {
             return unsent(operation);

@@ -57,7 +57,7 @@ impl Steering {
         *self.wanted() = kinds;
     }
 
-    /// Returns the wanted kinds that were not served yet.
+    /// Removes the kinds that were served after the heal from the wanted ones. Returns the rest.
     pub(super) fn missing(&self, recorder: &Recorder) -> BTreeSet<String> {
         let mut wanted = self.wanted();
         if !wanted.is_empty() {
@@ -72,6 +72,7 @@ impl Steering {
             perform.await;
             return;
         }
+        // Count the write before reading the flag, so that `hold_writes` cannot miss it.
         self.open_writes.fetch_add(1, Ordering::SeqCst);
         if !self.holds_writes.load(Ordering::SeqCst) {
             perform.await;

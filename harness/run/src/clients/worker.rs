@@ -57,12 +57,12 @@ impl Worker {
         shared: Arc<Shared>,
         workload: &Workload,
     ) -> Self {
-        // Every node takes changes of eventually consistent objects.
         Self {
             runner,
             plan,
             session: None,
             shared,
+            // Every node accepts changes of eventually consistent objects.
             can_write: workload.workload.is_eventual(),
             has_skipped: false,
         }
@@ -111,6 +111,7 @@ impl Worker {
         self.plan.skip_to(|operation| is_among(operation, &missing))
     }
 
+    /// Performs a planned operation, together with those that belong to it.
     async fn perform(&mut self, planned: Operation) {
         let keys = &self.shared.active_keys;
         if let Action::Session(action) = planned.action {
@@ -134,6 +135,7 @@ impl Worker {
         }
     }
 
+    /// Performs one operation. If it is chosen to write the value 0, reads the register back.
     async fn perform_single(&mut self, mut operation: Operation) {
         let is_zero = self.can_write && self.shared.zeros.put_into(&mut operation);
         let is_write = operation.written_mut().is_some();
@@ -143,7 +145,7 @@ impl Worker {
         if is_write {
             self.can_write = outcome.event_type == EventType::Ok;
         }
-        // The next write would hide what became of it.
+        // Read at once, because the next write would hide what became of the 0.
         if let Some(read) = read_back {
             self.runner.perform(read).await;
         }
@@ -156,7 +158,7 @@ impl Worker {
     async fn compare_and_set(&mut self, cas: Operation) {
         let read = read_of(&cas);
         let wrong = self.plan.wrong_cas();
-        // A cas expects the value that its client saw last. Read long ago, that is replaced by now.
+        // A cas expects the value that its client saw last, so read first to get a fresh one.
         self.runner.perform(read.clone()).await;
         let outcome = self.runner.perform(cas.clone()).await;
         if outcome.event_type == EventType::Ok
@@ -169,6 +171,7 @@ impl Worker {
         }
     }
 
+    /// Polls several keys at once, each only once.
     async fn poll_together(&mut self, first: Operation, more: Vec<Operation>) {
         let mut polls = vec![first];
         for poll in more.into_iter().map(|poll| self.shared.active_keys.assign(poll)) {

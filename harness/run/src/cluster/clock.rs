@@ -36,7 +36,7 @@ enum Request {
     Follow(u32),
     /// Set the clocks right, but keep counting.
     Reset(oneshot::Sender<io::Result<ClocksBegan>>),
-    /// Set them right and say what happened.
+    /// Set the clocks right, report what happened, and end the thread.
     End(oneshot::Sender<ClockReport>),
 }
 
@@ -143,15 +143,19 @@ struct ActiveFault {
 }
 
 impl ActiveFault {
+    /// Begins the fault and reports that to `started`. Then strobes the clocks and serves requests
+    /// until the fault ends.
     fn run(mut self, started: oneshot::Sender<io::Result<ClocksBegan>>, queue: &Receiver<Request>) {
         let began = self.begin();
         if began.is_err() {
             self.heal();
-            return drop(started.send(began));
+            let _ = started.send(began);
+            return;
         }
         let _ = started.send(began);
+
         let mut is_set_forward = true;
-        let mut next_strobe = Instant::now();
+        let mut last_strobe = Instant::now();
         let mut looked = Instant::now();
         loop {
             if looked.elapsed() >= LOOK {
@@ -160,12 +164,12 @@ impl ActiveFault {
             }
             let mut pause = LOOK.saturating_sub(looked.elapsed());
             if let Some(Strobe { by, every }) = self.change.strobe {
-                if next_strobe.elapsed() >= every {
-                    next_strobe += every;
+                if last_strobe.elapsed() >= every {
+                    last_strobe += every;
                     is_set_forward = !is_set_forward;
                     self.jump(if is_set_forward { by.least } else { -by.least });
                 }
-                pause = pause.min(every.saturating_sub(next_strobe.elapsed()));
+                pause = pause.min(every.saturating_sub(last_strobe.elapsed()));
             }
             match queue.recv_timeout(pause) {
                 Err(RecvTimeoutError::Timeout) => {}
@@ -175,7 +179,10 @@ impl ActiveFault {
                     self.change.strobe = None;
                     let _ = reply.send(self.reset());
                 }
-                Ok(Request::End(reply)) => return drop(reply.send(self.end())),
+                Ok(Request::End(reply)) => {
+                    let _ = reply.send(self.end());
+                    return;
+                }
             }
         }
     }
@@ -193,11 +200,13 @@ impl ActiveFault {
         }
         let before = self.measure()?;
         self.calls_before = self.calls();
+
         if let Some(rate) = self.change.rate {
             for &(clock, _) in &self.before {
                 self.clocks.change(clock, move |shift| shift.at_rate(rate, clock.now()))?;
             }
         }
+        // A strobe begins in its forward position, so its amount adds to the jump.
         let strobe = self.change.strobe.map_or(0, |strobe| strobe.by.least);
         self.jump(self.change.jump.map_or(0, |jump| jump.least) + strobe);
         Ok(ClocksBegan { pid: self.main, before, during: self.measure()? })
@@ -242,10 +251,12 @@ impl ActiveFault {
         self.before.iter().map(measured).collect()
     }
 
+    /// Returns how often the processes have read the changed clocks.
     fn calls(&self) -> u64 {
         self.before.iter().filter_map(|(clock, _)| self.clocks.calls(*clock).ok()).sum()
     }
 
+    /// Extends the fault to the new main process of a restarted node.
     fn follow(&mut self, main: u32) {
         if !self.change.backwards {
             // It may have read the real monotonic time already, which must not run backwards.
@@ -257,6 +268,7 @@ impl ActiveFault {
         self.add_processes();
     }
 
+    /// Checks periodically for what the tracer is not notified of, such as new processes.
     fn look(&mut self) {
         // The count of a program is lost when it executes another, unless it was read before.
         self.calls();

@@ -15,7 +15,7 @@ use crate::simulation::{SimulatedClock, Simulation};
 #[derive(Debug)]
 pub(super) enum ChangedClocks {
     OfProcesses(NodeClocks),
-    /// That of a simulated machine, and how often the node had asked for the time before.
+    /// The clock of a simulated node, and how often the node had read it before the fault.
     Simulated(Arc<Simulation>, u64),
 }
 
@@ -33,12 +33,14 @@ impl Cluster {
             other => other.is_none(),
         };
         ensure!(is_free, "another fault changes the clocks of {name}");
+
         if let Platform::Simulation(simulation) = &self.platform {
             let clock = simulation.change_clock(name, Some(&change));
             let clocks = ChangedClocks::Simulated(simulation.clone(), clock.asked);
             self.clocks.insert(name.into(), clocks);
             return Ok(began(pid, clock));
         }
+
         let mut clocks = match self.clocks.remove(name) {
             Some(ChangedClocks::OfProcesses(clocks)) => clocks,
             _ => NodeClocks::new(name, recorder)?,
@@ -65,12 +67,12 @@ impl Cluster {
     pub(crate) async fn restore_clocks(&mut self, name: &str) -> Option<ClockReport> {
         match self.clocks.get_mut(name)? {
             ChangedClocks::OfProcesses(clocks) => clocks.heal().await,
-            ChangedClocks::Simulated(simulation, asked) => {
+            ChangedClocks::Simulated(simulation, asked_before) => {
                 let clock = simulation.change_clock(name, None);
-                let asked = *asked;
+                let asked_before = *asked_before;
                 self.clocks.remove(name);
                 let end = Ok((measured(clock.before_ns), measured(clock.after_ns)));
-                Some(ClockReport { asked: clock.asked - asked, processes: 1, end })
+                Some(ClockReport { asked: clock.asked - asked_before, processes: 1, end })
             }
         }
     }

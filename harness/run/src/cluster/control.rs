@@ -42,7 +42,8 @@ impl Control {
         }
     }
 
-    /// Waits until all processes are seen stopped. Returns the state `T`.
+    /// Waits until all processes are seen stopped. Returns the state `T`. If it `repeats_signal`,
+    /// it also stops the processes that appear meanwhile.
     pub(super) async fn stopped(&self, repeats_signal: bool) -> anyhow::Result<char> {
         let Self::Kernel(main, _, family) = self else {
             return self.wait_for_state(|state| state == 'T', "stopped").await;
@@ -52,7 +53,7 @@ impl Control {
             let pids = family.pids();
             ensure!(pids.contains(main), "process {main} is gone");
             match pids.iter().find(|pid| !kernel::is_stopped(**pid)) {
-                // One may have forked before it stopped.
+                // List them again, because one may have forked before it stopped.
                 None if family.pids() == pids => return Ok('T'),
                 running if Instant::now() > deadline => {
                     bail!("the kernel does not show process {} stopped", running.unwrap_or(main));

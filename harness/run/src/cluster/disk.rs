@@ -60,6 +60,8 @@ impl Cluster {
                 Unsupported::new(move |what| recorder.record_unsupported(&node, what));
             self.disks.report_to(&name, unsupported.clone());
             self.node_mut(&name).unsupported = unsupported.clone();
+
+            // Give the node a FUSE disk that it can do without, unless it needs one anyway.
             let mut has_optional_disk = false;
             let mut blocked_by_mount = Unsupported::default();
             if let OptionalDisks::Mount(blocked) = optional.clone()
@@ -70,7 +72,8 @@ impl Cluster {
                 has_optional_disk = true;
                 blocked_by_mount = Unsupported::new(move |_| blocked.cancel());
             }
-            // A disk that may lose its power has to hear of some calls.
+
+            // Some calls never reach a FUSE disk, so a node with one is always intercepted.
             let is_real = matches!(self.platform, Platform::Machine(_));
             let is_on_lossy_disk = is_real && self.disks.may_fail(&name);
             let is_on_optional_disk = is_real && has_optional_disk;
@@ -277,7 +280,7 @@ fn left_to_disk(workload: &Workload) -> Vec<FileOperation> {
     if needs_writes { Vec::new() } else { vec![FileOperation::Write] }
 }
 
-/// Whether a target may resolve to this node.
+/// Whether a target may resolve to this node. One without names, such as a role, may be any node.
 fn may_be(target: &Target, node: &str) -> bool {
     target.named().is_empty() || target.named().iter().any(|name| name == node)
 }

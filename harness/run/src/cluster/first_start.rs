@@ -70,6 +70,7 @@ impl Cluster {
         let mut others = Vec::new();
         let mut deadlines = BTreeMap::new();
         loop {
+            // Start the nodes that wait for no other any more.
             let running = self.running();
             let is_due = |after: &[String]| after.iter().all(|node| running.contains(node));
             let due: Vec<_> = waiting.extract_if(.., |(_, after)| is_due(after)).collect();
@@ -85,6 +86,8 @@ impl Cluster {
                     others.push((name, process));
                 }
             }
+
+            // Wait for the next node. One that has failed is queued again if its policy allows it.
             let Some(next) = awaited.join_next().await else { return Ok(others) };
             let (ready, name, process) = next.context("cannot wait for a node")?;
             let Err(error) = ready else {
@@ -115,6 +118,7 @@ impl Cluster {
         Ok(())
     }
 
+    /// Starts the next incarnation of a node, as a part of the cluster's first start.
     async fn spawn_next(&mut self, name: &str) -> anyhow::Result<Process> {
         let node = self.node_mut(name);
         node.incarnation += 1;

@@ -27,9 +27,16 @@ impl Cluster {
         let process = self.nodes[name].state.process().context("it is up")?;
         let pid = process.pid();
         ensure!(!self.limited.contains(&pid), "pid {pid} of node {name} is limited already");
-        let length = |log: &PathBuf| Some(log.metadata().ok().filter(|it| it.is_file())?.len());
-        let logs = process.logs().into_iter().filter_map(|log| Some((log.clone(), length(&log)?)));
-        let logs = logs.collect();
+
+        let mut logs = Vec::new();
+        for log in process.logs() {
+            if let Ok(metadata) = log.metadata()
+                && metadata.is_file()
+            {
+                logs.push((log, metadata.len()));
+            }
+        }
+
         let before = kernel::open_files_limit(pid)?;
         kernel::limit_open_files(pid, files)?;
         let after = kernel::open_files_limit(pid)?;
@@ -45,7 +52,8 @@ impl Cluster {
             return Ok(None);
         }
         kernel::limit_open_files(was.pid, was.before)?;
-        // New processes have inherited the limit.
+        // Processes that began during the fault have inherited the low limit. They get the highest
+        // that any process had before.
         let highest = was.others.values().copied().fold(was.before, u64::max);
         change_others(was.pid, |pid, limit| {
             if limit != was.after {
@@ -74,7 +82,8 @@ fn change_others(main: u32, new: impl Fn(u32, u64) -> Option<u64>) -> BTreeMap<u
     // A process may end at any moment, or fork before it has the new limit.
     let change = |pid: u32| {
         let old = kernel::open_files_limit(pid).ok()?;
-        kernel::limit_open_files(pid, new(pid, old)?).ok().map(|()| (pid, old))
+        kernel::limit_open_files(pid, new(pid, old)?).ok()?;
+        Some((pid, old))
     };
     loop {
         let pids = kernel::descendants(main).into_iter();

@@ -295,6 +295,7 @@ impl Cluster {
         }
         let started = self.start_again(name).await;
         let process = self.nodes[name].state.process();
+        // A node that is not ready yet is awaited in the background.
         match &started {
             Ok((_, incarnation)) if process.is_some_and(|process| !process.is_ready()) => {
                 self.starting.follow(&self.system, name, *incarnation);
@@ -304,6 +305,8 @@ impl Cluster {
         started
     }
 
+    /// Starts a node and waits until it is ready. An expected failure also returns `Ok`, because it
+    /// is reported as an exit.
     async fn start_again(&mut self, name: &str) -> anyhow::Result<(u32, u64)> {
         let mut attempt = 1;
         loop {
@@ -337,7 +340,8 @@ impl Cluster {
     /// does not stop keeps running.
     pub async fn pause(&mut self, name: &str) -> anyhow::Result<(u32, char)> {
         self.ensure_running(&[name.to_string()])?;
-        let real = self.sabotage != Some(Sabotage::PausePausesNothing);
+        // A planted bug of the harness sends nothing, to test that such a fault is detected.
+        let sends_signal = self.sabotage != Some(Sabotage::PausePausesNothing);
         let node = self.node_mut(name);
         let state = std::mem::replace(&mut node.state, State::Down);
         let process = state.into_process().context("it runs")?;
@@ -346,10 +350,10 @@ impl Cluster {
             node.state = State::Running(process);
             return Err(error);
         }
-        if real {
+        if sends_signal {
             process.control().signal(Signal::STOP);
         }
-        let seen = process.control().stopped(real).await;
+        let seen = process.control().stopped(sends_signal).await;
         if seen.is_err() {
             process.control().signal(Signal::CONT);
             node.state = State::Running(process);
@@ -429,6 +433,7 @@ impl Cluster {
         self.system.stopped(name);
     }
 
+    /// Marks a node as running.
     fn up(&mut self, name: &str, process: Process) {
         self.node_mut(name).state = State::Running(process);
     }

@@ -113,7 +113,10 @@ pub(super) fn follow_output(
     let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
     let log = Arc::new(Mutex::new(file.keeping_end(END_BYTES_MAX)));
+
+    /// Shows a line to the system. Returns whether the system has taken it, so it is not logged.
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
+    // Starts a thread that copies one of the outputs.
     let copy =
         |source: Box<dyn Read + Send>, line_bytes_max, last_line: Option<LastError>, take: Take| {
             let log = log.clone();
@@ -131,6 +134,7 @@ pub(super) fn follow_output(
                 copy_lines(source, line_bytes_max, &log, take);
             })
         };
+
     let errors = copy(
         Box::new(stderr),
         LINE_BYTES_MAX,

@@ -47,6 +47,8 @@ impl Cluster {
                 calls.note_power_loss(&process.control().pids(), &process.files_without_state());
             }
         }
+
+        // Hold the disks and cut the links before the kill, so that nothing more takes effect.
         let off = match &self.platform {
             Platform::Machine(_) => self.disks.power_off(names)?,
             Platform::Simulation(_) => Vec::new(), // Nothing happens in between.
@@ -56,6 +58,8 @@ impl Cluster {
             self.nodes[name].state.process().context("it is up")?.end_by(Signal::KILL);
         }
         drop(off);
+
+        // Once a node has ended, discard its connections and its unsynced writes.
         let mut lost = Vec::new();
         let mut forgetting = JoinSet::new();
         for name in names {
@@ -92,8 +96,8 @@ impl Cluster {
         Ok(lost)
     }
 
-    /// Aims a torn power loss. Most servers sync right after they write, so at a random moment
-    /// there would be nothing to tear.
+    /// Waits until the nodes have writes that a power loss can tear. Most servers sync right after
+    /// they write, so at a random moment there would be none.
     async fn await_unsynced_writes(&self, names: &[String]) {
         let Platform::Machine(spawner) = &self.platform else { return };
         let disks: Option<Vec<_>> = names.iter().map(|name| self.disks.sync(name)).collect();
@@ -106,6 +110,7 @@ impl Cluster {
         {
             sleep(AIM_POLL).await;
         }
+
         // The kernel then passes the dirty pages of memory maps to the disk, without a sync.
         let mut flushes = JoinSet::new();
         for root in names.iter().filter_map(|name| self.disks.open(spawner, name)) {

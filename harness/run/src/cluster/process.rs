@@ -101,6 +101,8 @@ impl StartError {
         }
     }
 
+    /// Whether the failure may not be the node's own.
+    ///
     /// A node is not to blame for a taken address, or for a container that could not be entered.
     fn may_have_other_cause(&self) -> bool {
         self.is_address_in_use()
@@ -269,6 +271,8 @@ impl Process {
         let grace = if self.is_first_start { None } else { system.restart_limit() };
         let limit = grace.unwrap_or_else(|| system.ready_limit_of(&self.node));
         let may_be_late = grace.is_some();
+
+        // Return as soon as the node may count as running. Otherwise find out why it does not.
         let why = tokio::select! {
             biased; // A simulation has to repeat itself.
             ready = system.ready(&self.node, self.incarnation) => match ready {
@@ -311,12 +315,10 @@ impl Process {
 
     /// Says which sidecar has ended, if one has.
     fn ended_sidecar(&self) -> Option<String> {
-        let mut sidecars = self.sidecars.iter();
-        let ended = |(name, status): &(String, watch::Receiver<Option<ProcessEnd>>)| {
+        self.sidecars.iter().find_map(|(name, status)| {
             let status = status.borrow().clone()?;
             Some(format!("its sidecar {name} has ended ({status})"))
-        };
-        sidecars.find_map(ended)
+        })
     }
 
     /// Kills all processes and waits for their end. Returns the exit status.

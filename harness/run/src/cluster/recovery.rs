@@ -31,6 +31,8 @@ impl Cluster {
         }
         let minority = voters.len() / 2;
         async move {
+            // Wait for exits until at most half of the voters are up. If too few of them count,
+            // this never resolves.
             for _ in minority..up {
                 if exits.join_next().await.is_none() {
                     return std::future::pending().await;
@@ -80,7 +82,7 @@ impl Cluster {
     }
 
     /// Whether a start failed because the node needs an operator or another restart, or its disk
-    /// is still bad. That is then reported like the exit of a node that has run longer.
+    /// is still bad. If so, marks the node as down and reports the failure as an ordinary exit.
     pub(super) fn failed_as_expected(&mut self, name: &str, error: &StartError) -> bool {
         let Some(exit) = self.failed_start(name, error) else { return false };
         let met_bad_disk = self.intercepted.get(name).is_some_and(|it| it.has_disturbed_start());

@@ -11,16 +11,19 @@ use super::starter::Starter;
 use super::{Cluster, Host, Node, Platform};
 
 impl Cluster {
+    /// Starts an incarnation of a node, without waiting until it is ready.
     pub(super) async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
         self.await_last_processes(name).await?;
         self.links.power_on(name); // Commands of `before_start` may need peers.
-        let memory = self.memory(name);
+        let memory = self.prepare_memory(name);
         let Node { upgraded, joins, .. } = self.nodes[name];
         let bootstrap = self.bootstrap.as_deref();
         let memory = memory.as_ref();
         let start = NodeStart { node: name, incarnation, upgraded, joins, bootstrap, memory };
         let log = self.directory.log(name, incarnation);
         let exits = self.exits.clone();
+
+        // Disk faults must not disturb what the harness does to prepare the start.
         let calls = self.intercepted.get(name).cloned();
         if let Some(calls) = &calls {
             calls.suspend();
@@ -32,9 +35,13 @@ impl Cluster {
                 return Ok(Process::simulated(process, start, &log, exits));
             }
         };
+
+        // Prepare the programs and the disk, and reactivate the disk faults.
         let mut launch = self.system.launch(start).await?;
         self.disks.mount(spawner, name, &self.system.data(self.directory.data(name)))?;
-        self.disks.sync(name).map_or(Ok(()), |disk| disk.note_restart())?;
+        if let Some(disk) = self.disks.sync(name) {
+            disk.note_restart()?;
+        }
         if let Some(calls) = &calls {
             calls.set_lossy_disk(self.disks.sync(name));
             calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));
@@ -43,17 +50,22 @@ impl Cluster {
         let calls = calls.filter(|calls| calls.is_needed());
         launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
         launch.main.calls.clone_from(&calls);
+
         let namespace = self.links.namespace_of(name);
         let system = &self.system;
         let log_watches = &self.log_watches;
         let starter =
             Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
         let process = Process::start(&starter, launch, &log)?;
+
+        // Tell the faults and the test commands about the new processes.
         if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
             clocks.skew_files(self.disks.sync(name));
             clocks.follow(process.pid());
         }
-        calls.iter().for_each(|calls| calls.set_family(process.family().clone()));
+        if let Some(calls) = &calls {
+            calls.set_family(process.family().clone());
+        }
         let host = Host { family: process.family().clone(), calls };
         self.hosts.lock().insert(name.into(), host);
         let node = self.node_mut(name);
@@ -62,8 +74,8 @@ impl Cluster {
         Ok(process)
     }
 
-    /// Returns the memory of a node, which is new after a power failure.
-    fn memory(&mut self, name: &str) -> Option<Arc<Memory>> {
+    /// Returns the memory for the next start of a node. Creates it anew after a power failure.
+    fn prepare_memory(&mut self, name: &str) -> Option<Arc<Memory>> {
         let Platform::Machine(spawner) = &self.platform else { return None };
         let node = self.nodes.get_mut(name)?;
         let boot = Boot {

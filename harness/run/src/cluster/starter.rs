@@ -137,7 +137,9 @@ impl Waiter {
         if is_reported {
             self.report(status.clone());
         }
-        // This comes first, because `ready` clears `expected` before it looks at the status.
+
+        // Publish the status before checking `expected` again. `ready` clears `expected` and then
+        // reads the status, so at least one of us notices an exit in between.
         let _ = status_sender.send(Some(status.clone()));
         if !is_reported && !self.is_expected() {
             self.report(status);

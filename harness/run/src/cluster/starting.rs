@@ -11,6 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::process::Process;
 use super::{Cluster, Platform, StartError};
 
+/// How long to wait for a node whose start a disk fault disturbs.
 const BAD_DISK_WAIT: Duration = Duration::from_millis(500);
 const BREAKPOINT_POLL: Duration = Duration::from_millis(2);
 
@@ -18,6 +19,7 @@ const BREAKPOINT_POLL: Duration = Duration::from_millis(2);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StartingNodes(Arc<Mutex<Starts>>);
 
+/// The starts by node. `None` while the cluster itself waits for the node.
 type Starts = BTreeMap<String, Option<Start>>;
 
 #[derive(Debug)]
@@ -29,7 +31,7 @@ struct Start {
 }
 
 impl StartingNodes {
-    /// Returns the names of those that are not overdue.
+    /// Returns the nodes that are still starting and not overdue.
     pub(crate) fn names(&self) -> BTreeSet<String> {
         let nodes = self.lock();
         let now = Instant::now();
@@ -49,7 +51,7 @@ impl StartingNodes {
         self.lock().insert(node.to_string(), None);
     }
 
-    /// Waits for a node until it is ready.
+    /// Starts a task that waits in the background until a node is ready.
     pub(super) fn follow(&self, system: &Arc<dyn System>, node: &str, incarnation: u64) {
         let deadline = Instant::now() + system.ready_limit_of(node);
         let system = system.clone();

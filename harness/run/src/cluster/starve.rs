@@ -65,6 +65,7 @@ impl Drop for Starvation {
     }
 }
 
+/// Stops and resumes a process in turns, until `stop` is cancelled or the process ends.
 async fn starve(
     control: Control,
     running: Duration,
@@ -78,7 +79,9 @@ async fn starve(
         control.signal(Signal::STOP);
         starved.stops += 1;
         let end = Instant::now() + stopped_for;
-        starved.stops_seen += u64::from(stopped(&control, end).await);
+        if stopped(&control, end).await {
+            starved.stops_seen += 1;
+        }
         sleep_until(end, &stop).await;
         // Read while the process is stopped and uses no CPU time.
         starved.cpu = control.cpu_time().unwrap_or_default().saturating_sub(used);

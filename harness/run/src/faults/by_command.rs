@@ -37,7 +37,7 @@ const ALL_SERVED: Service = Service { served: true, unserved: false };
 
 /// What a fault is to do.
 pub(super) struct CommandPlan {
-    /// In words.
+    /// A description of the fault, for people.
     action: String,
     /// The name of the hook.
     hook: String,
@@ -104,6 +104,8 @@ impl CommandPlan {
         commands: &FaultCommands,
     ) -> anyhow::Result<Injection> {
         let Self { action, hook, nodes, silences } = self;
+
+        // No node may show the fault yet. This also measures how long a probe usually takes.
         let mut usual = Duration::ZERO;
         for (node, _) in &nodes {
             usual = usual.max(calm(commands, &hook, node).await?);
@@ -120,16 +122,20 @@ impl CommandPlan {
             recorder,
             observer,
         };
-        // A command that restarts a node may end when the node is back.
+
+        // Watch from before the commands, because one that restarts a node may only end when the
+        // node is back.
         let watches: Vec<_> = nodes.iter().map(|(node, _)| fault.watch(node, usual)).collect();
         let begins = nodes.iter().cloned().map(|(node, others)| {
             let commands = commands.clone();
             let hook = fault.hook.clone();
             async move { commands.begin(&hook, &node, &others).await }
         });
+        let results = on_all(begins).await;
+
         let mut failures = Vec::new();
         let mut first_failure = None;
-        for (((node, _), watch), begun) in nodes.iter().zip(watches).zip(on_all(begins).await) {
+        for (((node, _), watch), begun) in nodes.iter().zip(watches).zip(results) {
             match begun {
                 Ok(begun) => {
                     let is_done = begun.run.succeeded();
@@ -150,6 +156,8 @@ impl CommandPlan {
                 }
             }
         }
+
+        // If any command has failed, end the fault on all nodes, so that it is not half injected.
         if let Some(hook) = first_failure {
             fault.end_all().await;
             let ends = fault.affected.iter().filter_map(|affected| affected.end.as_ref());
@@ -157,6 +165,7 @@ impl CommandPlan {
             failures.extend(failed.map(|end| format!("and {}", describe_run(end))));
             bail!(HookError { message: format!("{}: {}", fault.hook, failures.join("; ")), hook });
         }
+
         fault.since = fault.recorder.now();
         let lines = fault.affected.iter().map(AffectedNode::line).collect();
         Ok(Injection::on_nodes(action, lines, fault))
@@ -197,7 +206,8 @@ struct CommandFault {
     affected: Vec<AffectedNode>,
     /// When all commands had run, on the clock of the run.
     since: Duration,
-    /// How many terms had had a leader before.
+    /// The number of terms with a leader: first those before the fault, and after `ask` those
+    /// during it.
     leaders: u64,
     recorder: Arc<Recorder>,
     observer: Arc<Observer>,
@@ -208,9 +218,11 @@ struct AffectedNode {
     node: String,
     begun: Begun,
     watch: Watch,
+    /// Whether it served clients during the fault. None until the fault is to end.
     clients: Option<Service>,
     /// When it recovered before the fault was to end, on the clock of the run.
     returned: Option<Duration>,
+    /// The run of the command that ends the fault, if there is one.
     end: Option<HookRun>,
     /// How long it took to serve again. None if it did not.
     back: Option<Duration>,
@@ -421,7 +433,7 @@ impl AffectedNode {
     }
 }
 
-/// `docker pause db-1` (exit status: 0 after 0.12 s)
+/// Describes a command and its result: `docker pause db-1` (exit status: 0 after 0.12 s).
 fn describe_run(run: &HookRun) -> String {
     format!("`{}` ({})", run.command, run.outcome())
 }

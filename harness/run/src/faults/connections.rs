@@ -62,11 +62,8 @@ impl Injected for ConnectionFault {
         };
         if self.breaks {
             let broken = switch.end_breaking(&self.id);
-            let mut effect = effect(
-                broken,
-                "broken connection",
-                FaultLine::default().detail("connections", broken),
-            );
+            let evidence = FaultLine::default().detail("connections", broken);
+            let mut effect = effect(broken, "broken connection", evidence);
             if broken == 0 && self.spares_idle {
                 effect.effect += " (idle ones need `at_once: true`)";
             }

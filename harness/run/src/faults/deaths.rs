@@ -1,4 +1,4 @@
-//! Nodes that end although nothing ended them.
+//! Handles nodes that exit although the harness did not end them.
 //!
 //! A fault of the disk may end a node on purpose, at once or later. While the fault is active, it
 //! reports that and starts the node again when it ends. Nodes that end later are started here.
@@ -94,8 +94,9 @@ impl FaultInjector {
         // A node restarts as a whole, so a sidecar that has to restart takes it down.
         let of_node = self.system.cluster.as_exit_of_node(exit);
         let is_explained = self.is_explained(of_node.as_ref().unwrap_or(exit));
-        let of_node =
-            of_node.filter(|it| is_explained || restarts || self.system.cluster.had_errors(it.pid));
+        let must_restart =
+            |it: &Exit| is_explained || restarts || self.system.cluster.had_errors(it.pid);
+        let of_node = of_node.filter(must_restart);
         let exit = of_node.as_ref().unwrap_or(exit);
 
         let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
@@ -144,7 +145,7 @@ impl FaultInjector {
         let follows_contract = self.system.system.follows_node_contract();
         let mut suspects: Vec<_> =
             self.active.iter_mut().map(|active| &mut active.injected).collect();
-        // A disk with errors is the cause rather than one that is slow or full.
+        // Ask faults with disk errors first: they are a likelier cause than a slow or full disk.
         suspects.shared_sort_by_key(|suspect| suspect.threat() != Threat::BrokenDisk);
         suspects.into_iter().any(|suspect| suspect.explains(exit, follows_contract))
     }

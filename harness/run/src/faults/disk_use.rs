@@ -21,7 +21,7 @@ const FILES_MAX: usize = 5;
 pub(super) struct DiskUse {
     /// The writes of clients, while the disks are observed.
     writes: Option<Arc<WriteCount>>,
-    /// How many they were in the end.
+    /// The number of these writes when the observation ended.
     acknowledged: u64,
     /// By node: its incarnation, and the writes that its disk had seen at the last look.
     when_ready: BTreeMap<String, (u64, u64)>,
@@ -47,9 +47,14 @@ impl DiskUse {
             }
             let Some(writes) = cluster.disk_writes(node) else { continue };
             let incarnation = cluster.incarnation(node);
-            match self.when_ready.insert(node.clone(), (incarnation, writes)) {
-                Some((same, before)) if same == incarnation => self.has_written |= before < writes,
-                _ => cluster.intercepted.get(node).into_iter().for_each(|it| it.note_serving()),
+            let last_look = self.when_ready.insert(node.clone(), (incarnation, writes));
+            if let Some((last_incarnation, last_writes)) = last_look
+                && last_incarnation == incarnation
+            {
+                self.has_written |= last_writes < writes;
+            } else if let Some(calls) = cluster.intercepted.get(node) {
+                // This incarnation is ready for the first time.
+                calls.note_serving();
             }
         }
     }
@@ -69,7 +74,7 @@ impl DiskUse {
         }
         let spared = system.cluster.intercepted.values().map(|calls| calls.spared_files());
         let (changed, read): (Vec<_>, Vec<_>) = spared.map(|it| (it.changed, it.read)).unzip();
-        // Its success does not say that it has written anything.
+        // The success of a test command does not show that it has written anything.
         let is_test = system.system.suite().is_some_and(|suite| suite.spec.test.is_some());
         let has_unused_disks = has_voter && !self.has_written && !is_test;
         let read = names(read);

@@ -66,6 +66,7 @@ impl FaultInjector {
 
     /// Injects only the faults that are requested, for a time or until it is stopped.
     pub(crate) async fn serve_requests(&mut self, time: Duration, stop: &CancellationToken) {
+        // No scheduled command ever comes. The sender stays alive, or `serve` would end at once.
         let (_keeps_open, mut nothing) = mpsc::channel(1);
         self.serve(&mut nothing, Instant::now() + time, stop).await;
     }
@@ -79,7 +80,7 @@ impl FaultInjector {
     ) {
         let mut look = tokio::time::interval(CONDITIONS_PAUSE);
         loop {
-            let again = self.next_repeat().unwrap_or(end);
+            let next_repeat = self.next_repeat().unwrap_or(end);
             let observer = self.system.observer.clone();
             let follows = self.follows_roles();
             let followed = self.followed;
@@ -103,7 +104,9 @@ impl FaultInjector {
                 }
                 Some(done) = self.operations.join_next() => self.operation_ended(done).await,
                 () = observer.led_more_than(followed), if follows => self.follow_roles(),
-                () = tokio::time::sleep_until(again), if again < end => self.repeat_faults().await,
+                () = tokio::time::sleep_until(next_repeat), if next_repeat < end => {
+                    self.repeat_faults().await;
+                }
                 _ = look.tick() => {
                     self.note_conditions();
                     self.system.cluster.record_file_operations(&self.system.recorder);

@@ -86,6 +86,7 @@ impl EventStream {
         }
     }
 
+    /// Starts to detect the event. Returns `None` if it needs no probe, or its target is no node.
     fn new_probe(&self) -> Option<Probe> {
         let events = &self.events;
         let seed = self.seed;
@@ -109,6 +110,7 @@ impl EventStream {
         }
     }
 
+    /// Waits for an event that a probe detects, and starts anew whenever its target may change.
     async fn probed(&mut self) -> Arrival {
         let depends = self.trigger.targets().iter().any(|(_, target)| target.depends_on_leader());
         let observer = self.events.observer.clone();
@@ -117,11 +119,15 @@ impl EventStream {
                 biased; // A simulation has to repeat itself.
                 arrival = self.detected() => return arrival,
                 // The target now means another node.
-                () = observer.another_leader(), if depends => (self.probe, self.counted) = (None, 0),
+                () = observer.another_leader(), if depends => {
+                    self.probe = None;
+                    self.counted = 0;
+                }
             }
         }
     }
 
+    /// Waits until the probe detects the event. Creates the probe as soon as its target is known.
     async fn detected(&mut self) -> Arrival {
         loop {
             self.probe = self.probe.take().or_else(|| self.new_probe());
@@ -149,11 +155,13 @@ impl EventStream {
         while counter(&self.events) < goal {
             tokio::time::sleep(LOOK).await;
         }
+        // Several events may have come since the last wait. All but one count as skipped.
         let came = (counter(&self.events) - self.counted) / each.max(1);
         self.counted = self.counted.saturating_add(came * each);
         Arrival { was_pending, skipped: came - 1, _held: None }
     }
 
+    /// Waits for a message. Never returns if messages are not read.
     async fn message(&mut self, event: &MessageEvent) -> Arrival {
         let Some(messages) = self.events.messages.clone() else {
             return std::future::pending().await;

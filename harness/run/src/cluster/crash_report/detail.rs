@@ -88,8 +88,8 @@ fn last_line(log: &FinalLog<'_>) -> Option<String> {
     // A line that the process has survived before, as of a request, does not say why it ended.
     let recent = Vec::from_iter(log.whole.lines().rev().take(REPORT_LINES_MAX).map(masked));
     let is_new = |line: &String| recent.iter().filter(|other| *other == line).count() <= 1;
-    let mut lines =
-        Vec::from_iter(of_errors.filter(has_words).into_iter().chain(of_log).filter(is_new));
+    let candidates = of_errors.filter(has_words).into_iter().chain(of_log);
+    let mut lines = Vec::from_iter(candidates.filter(is_new));
     lines.dedup();
     if lines.is_empty() { None } else { Some(lines.join(" / ")) }
 }
@@ -101,6 +101,7 @@ fn masked(line: &str) -> String {
         r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b
               | \b[AP]M\b | [\w.+-]*[0-9][\w.+-]*"#
     );
+    // In this order: colour codes, directories, data, and runs of masks.
     let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
     let line = pattern!(r"[\w.+/-]*/").replace_all(&line, "…/");
     let line = data.replace_all(&line, MASK);

@@ -11,11 +11,12 @@ use super::signature::{function, message, pattern, source};
 /// Whether a process can go on after a report, which decides where to look for it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Severity {
-    /// It cannot. The first one counts, wherever it is.
+    /// The process cannot go on. The first report counts, wherever it is.
     Fatal,
     /// A thread has failed, and others may fail because of it. The first recent one counts.
     Failure,
-    /// The same by an exception, which is how many programs exit after an ordinary error.
+    /// A thread has failed by an exception, which is how many programs exit after an ordinary
+    /// error. The first recent report counts.
     Uncaught,
     /// The program may have handled it. Only the last one counts, just before the end.
     Exception,
@@ -134,7 +135,8 @@ fn undefined_behavior(header: &Captures<'_>, report: &str) -> Option<String> {
     Some(native_frames(report).unwrap_or_default().signature(&what))
 }
 
-/// The report begins at the last line about a signal or an assertion before the frames.
+/// Describes the backtrace of a signal handler. The report begins at the last line about a signal
+/// or an assertion before the frames.
 fn signal_handler(_: &Captures<'_>, report: &str) -> Option<String> {
     let first_frame = native_frame().find(first_lines(report, LINES_BEFORE_FRAMES_MAX))?;
     let (_, between) = report[..first_frame.start()].split_once('\n')?;
@@ -200,8 +202,10 @@ fn java(header: &Captures<'_>, report: &str) -> Option<String> {
     let frame = pattern!(r"^\s+at (?:\S+/)?(?:[\w$]+\.)*([\w$]+\.[\w$<>]+)\(");
     let runtime = pattern!(r"at (?:\S+/)?(?:java|javax|jdk|sun|scala|kotlin)\.");
     let next = pattern!(format!(r#"^(?:Exception in thread ".*" )?{JAVA_EXCEPTION}"#));
-    let own =
-        &report[..next.find_at(report, header[0].len()).map_or(report.len(), |it| it.start())];
+    // The report ends where the next exception begins.
+    let end = next.find_at(report, header[0].len()).map_or(report.len(), |it| it.start());
+    let own = &report[..end];
+
     let cause = pattern!(format!("^Caused by: {JAVA_EXCEPTION}")).captures_iter(own).last();
     let root = cause.as_ref().unwrap_or(header);
     let frames = Frames::read(&own[root.get(0)?.start()..], frame, runtime);
@@ -219,7 +223,8 @@ fn jvm(_: &Captures<'_>, report: &str) -> Option<String> {
     Some(format!("JVM {}{}", message(&error[1]), place.unwrap_or_default()))
 }
 
-/// A message may have any data, so the statement that raised the exception stands in for it.
+/// Describes a Python traceback. A message may have any data, so the statement that raised the
+/// exception stands in for it.
 fn python(_: &Captures<'_>, report: &str) -> Option<String> {
     // The members of an `ExceptionGroup` are drawn in a box.
     let report = &*pattern!(r"^ +\| ").replace_all(report, "");
@@ -269,7 +274,8 @@ fn erlang(header: &Captures<'_>, report: &str) -> Option<String> {
     Some(Frames::read(own, frame, runtime)?.signature(header[1].trim_end()))
 }
 
-/// What follows a colon in a message is usually data, as in `no such key: apple`.
+/// Returns an exception's class, and its message up to the first colon. What follows that is
+/// usually data, as in `no such key: apple`.
 fn exception(class: &str, text: &str) -> String {
     match message(text.split(": ").next().unwrap_or_default()) {
         text if text.is_empty() => class.into(),
@@ -277,7 +283,7 @@ fn exception(class: &str, text: &str) -> String {
     }
 }
 
-/// The directory of a source file depends on where it was built.
+/// Returns the name of a source file without its directory, which depends on where it was built.
 fn file_name(path: &str) -> String {
     source(path.rsplit('/').next().unwrap_or(path))
 }

@@ -59,7 +59,9 @@ pub(super) struct CrashReport {
 /// The log of a process that has ended, and its most recent parts.
 struct FinalLog<'a> {
     whole: &'a str,
+    /// What was printed within [`SHUTDOWN_MAX`] before the end.
     shutdown: &'a str,
+    /// What was printed within [`EXIT_AFTER_EXCEPTION_MAX`] before the end.
     last_moment: &'a str,
     /// The last line of standard error.
     last_error: &'a str,
@@ -80,6 +82,7 @@ impl Crash {
         age: &dyn Fn(usize) -> Duration,
     ) -> Self {
         let whole = &log.replace("\r\n", "\n");
+        // Returns the end of the log that was printed within `limit` before the process ended.
         let since = |limit| {
             let lines = whole.split_inclusive('\n').zip(1..);
             let older = lines.take_while(|(_, number)| age(*number) > limit);
@@ -93,6 +96,7 @@ impl Crash {
             last_moment: since(EXIT_AFTER_EXCEPTION_MAX),
             has_ended_itself: end.signal().is_none() || end.is_abort(),
         };
+
         let reported = FORMATS.iter().find_map(|format| match format.severity {
             Severity::Fatal => Self::read(format, log.whole, log.last_moment.len(), log.has_failed),
             _ if !log.has_ended_itself => None,
@@ -109,7 +113,8 @@ impl Crash {
         })
     }
 
-    /// A report is fatal only if it begins in the last `fatal_bytes` of the log.
+    /// Finds a report of one format in a log. It is fatal only if it begins in the last
+    /// `fatal_bytes` of the log.
     fn read(format: &Format, log: &str, fatal_bytes: usize, has_failed: bool) -> Option<Self> {
         let mut headers = Vec::from_iter(format.headers(log));
         if headers.len() > 2 * CANDIDATES_MAX {
@@ -121,7 +126,8 @@ impl Crash {
         headers.into_iter().find_map(|start| {
             let text = first_lines(&log[start..], REPORT_LINES_MAX);
             let what = shortened(&format.read(text)?, CHARS_MAX);
-            let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
+            let line_start = log[..start].rfind('\n').map_or(0, |end| end + 1);
+            let lines = excerpt(&log[line_start..]);
             let is_fatal = log.len() - start <= fatal_bytes;
             let is_exception = matches!(format.severity, Severity::Uncaught | Severity::Exception);
             let is_bug = if is_exception { has_failed && has_fatal_exception(text) } else { true };
@@ -138,6 +144,7 @@ fn first_lines(text: &str, count: usize) -> &str {
     &text[..text.split_inclusive('\n').take(count).map(str::len).sum()]
 }
 
+/// Returns the non-empty lines of a text, shortened. The middle of a long text is left out.
 fn excerpt(text: &str) -> Vec<String> {
     let mut lines = Vec::from_iter(text.lines().filter(|line| !line.trim().is_empty()));
     if lines.len() > FIRST_LINES + LAST_LINES {

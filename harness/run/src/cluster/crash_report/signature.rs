@@ -31,6 +31,7 @@ pub(super) type Pattern = &'static LazyLock<Regex>;
 
 /// Masks the data in a message: quoted text, paths, and words with a digit.
 pub(super) fn message(text: &str) -> String {
+    // Quoted text becomes a digit, so that it is masked with the other data below.
     let text = pattern!(r#""[^"]*"|\B'[^']*'"#).replace_all(text, "0");
     // The name in `commit(8)` or `term=3` is no data.
     let text = pattern!(r"((?:^|\s)[A-Za-z_]+[(=])\S*[0-9/][^\s)]*").replace_all(&text, "${1}…");
@@ -70,6 +71,8 @@ impl Frames {
     /// of a name. Other threads may have printed lines in between, so only an empty line ends it.
     pub(super) fn read(report: &str, frame: Pattern, runtime: Pattern) -> Option<Self> {
         frame.find(first_lines(report, LINES_BEFORE_FRAMES_MAX))?;
+
+        // An empty line ends the trace only after the first frame of the program.
         let mut frames = Vec::new();
         let mut end_of_own = None;
         for found in frame.captures_iter(report) {

@@ -21,7 +21,7 @@ pub(super) struct Watch {
     usual: Duration,
 }
 
-/// What was seen.
+/// The results of the probes of one node. Each probe is one look.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Looks {
     pub(super) count: u64,
@@ -59,8 +59,8 @@ impl Watch {
         Self { looks, task: Some(AbortOnDropHandle::new(tokio::spawn(look))), usual }
     }
 
-    /// Ends the looks. Without `effect`, a node shows the fault that has not responded to the last
-    /// one for a while.
+    /// Ends the probes. Without an `effect` request, a last probe that has long had no response
+    /// counts as showing the fault.
     pub(super) fn stop(&mut self) {
         self.task = None;
         let limit = 2 * self.usual + SILENCE;
@@ -88,6 +88,7 @@ impl Watch {
 }
 
 impl Looks {
+    /// Records the result of a probe, and whether the fault is gone.
     fn end(&mut self, shows: bool, now: Duration) {
         let began_after_command = self.injected.is_some() && self.waits_since >= self.injected;
         if !shows && self.showed > 0 && began_after_command {

@@ -37,7 +37,7 @@ pub struct Outline {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Serving {
-    /// Those that no permanent fault affects.
+    /// The nodes that no permanent fault affects.
     pub nodes: Vec<String>,
     /// When they were ready.
     pub since: u64,
@@ -66,7 +66,7 @@ pub struct Execution {
     pub ended: u64,
     /// How it ended.
     pub end: End,
-    /// The same in words: `exit code 2`.
+    /// How it ended, in words: `exit code 2`.
     pub status: String,
     /// The end of its output.
     pub output: String,
@@ -82,7 +82,7 @@ pub struct Execution {
     pub requested_fault: bool,
     /// The messages of the Always assertions that it found true.
     pub held: BTreeSet<String>,
-    /// Those of the Sometimes and Reachable assertions that it reached.
+    /// The messages of the Sometimes and Reachable assertions that it reached.
     pub reached: BTreeSet<String>,
 }
 
@@ -149,9 +149,10 @@ impl Outline {
     /// The name of its line.
     pub const F: &str = "suite";
 
-    /// Reads that of a run, if it has commands.
+    /// Reads the outline of a run. Returns `None` if the run has none, or if it is malformed.
     pub fn of(history: &History) -> Option<Self> {
-        Some(read(history, Self::F).ok()?.pop()?.1)
+        let (_, outline) = read(history, Self::F).ok()?.pop()?;
+        Some(outline)
     }
 
     /// Whether an execution exited with 0, and matched `ok_output` if that is set. A load generator
@@ -165,7 +166,8 @@ impl Outline {
         }
     }
 
-    /// Whether it is an execution of a driver. Without drivers, `anytime_` commands are those.
+    /// Whether a driver was executed. In a suite without drivers, `anytime_` commands count as
+    /// such.
     pub fn is_driver(&self, execution: &Execution) -> bool {
         execution.f == if self.has_drivers { "driver" } else { "anytime" }
     }

@@ -7,8 +7,9 @@ use checker_base::nemesis::Effect::DisturbsCalls;
 use checker_base::nemesis::{FaultLine, NodeLine, Note};
 use serde_json::Value;
 
-/// What precedes the name of a sanitizer in its report, and these names.
+/// The texts that precede a sanitizer's name in its report, as in `==ERROR: AddressSanitizer: `.
 const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
+/// The names of the sanitizers, without the suffix `Sanitizer`.
 const SANITIZERS: [&str; 6] =
     ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
 /// The headers with which runtimes and glibc report a memory error or a data race.
@@ -54,6 +55,7 @@ impl<'a> Symptom<'a> {
         }
     }
 
+    /// Returns the process that showed the symptom. A sidecar counts as its node.
     pub fn process(&self) -> Process<'a> {
         (self.node.split(" (").next().unwrap_or_default(), self.incarnation)
     }
@@ -75,12 +77,11 @@ impl<'a> Symptom<'a> {
 
     /// Whether the last line of the process was about a timeout, and no signal ended it.
     pub fn is_timeout(&self) -> bool {
-        let has_not_exited = self.evidence.end().is_some_and(|end| !end.is_exit());
-        let last = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        let last = last.to_lowercase();
-        !has_not_exited
-            && !last.contains("assert")
-            && TIMEOUTS.iter().any(|mark| last.contains(mark))
+        let was_signalled = self.evidence.end().is_some_and(|end| !end.is_exit());
+        let last_line = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+        let last_line = last_line.to_lowercase();
+        let mentions_timeout = TIMEOUTS.iter().any(|mark| last_line.contains(mark));
+        mentions_timeout && !was_signalled && !last_line.contains("assert")
     }
 
     /// Returns the log from its crash message on, if the harness has recognized one.
@@ -94,7 +95,8 @@ impl<'a> Symptom<'a> {
     }
 }
 
-/// Headers are matched exactly as printed, because a healthy server may log the same words.
+/// Whether a log line reports a memory error or a data race. Headers are matched exactly as
+/// printed, because a healthy server may log the same words.
 fn reports_memory_error(line: &str) -> bool {
     let sanitizer = |prefix| Some(line.split_once(prefix)?.1.split_once("Sanitizer: ")?.0);
     let counts_races = line.contains("Found ") && line.ends_with(" data race(s)");
@@ -114,8 +116,9 @@ pub struct FailedStart<'a> {
 /// The processes that were started again.
 #[derive(Default)]
 pub struct Processes<'a> {
-    /// By node and pid, which the kernel may reuse.
+    /// The incarnation of each process, by node and pid. The kernel may reuse a pid.
     incarnations: BTreeMap<(&'a str, u64), u64>,
+    /// The start time of each process.
     starts: BTreeMap<Process<'a>, u64>,
 }
 
@@ -146,15 +149,16 @@ impl<'a> Processes<'a> {
         // A fault that restarts a node names its processes in the order of their ends.
         let last = line.rounds().next_back().unwrap_or(line);
         let process = line.node().zip(last.pid());
+        // Only restarts are recorded, so an unknown process is the first of its node.
         process.and_then(|process| self.incarnations.get(&process)).copied().unwrap_or(1)
     }
 
     /// Lists every exit that the harness did not cause itself.
     pub fn all_exits(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
         let noted = Note::NodeDied.lines(history).chain(Note::NodeExited.lines(history));
-        let starts = self.failed_starts(history).map(|start| start.symptom);
-        let starts = starts.filter(|start| start.evidence.status().is_some());
-        noted.map(Symptom::of).chain(self.gave_up(history)).chain(starts)
+        let failed_starts = self.failed_starts(history).map(|start| start.symptom);
+        let exits_at_start = failed_starts.filter(|start| start.evidence.status().is_some());
+        noted.map(Symptom::of).chain(self.gave_up(history)).chain(exits_at_start)
     }
 
     /// Lists the processes that exited while a fault disturbed their files. The last line of the
@@ -167,6 +171,7 @@ impl<'a> Processes<'a> {
         })
     }
 
+    /// Lists the nodes that did not start, or refused damaged data, at the end of a fault.
     pub fn failed_starts(&self, history: &'a History) -> impl Iterator<Item = FailedStart<'a>> {
         final_entries(history).filter_map(|(end, line)| {
             let evidence = line.did_not_start().or_else(|| line.refused_damaged_data())?;

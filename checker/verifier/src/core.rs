@@ -18,9 +18,9 @@ use super::sequential;
 use super::specification::{Action, State};
 use super::verifier::{Failure, Verifier, too_large};
 
-/// Refuses a core that proves nothing.
+/// The reason for refusing a core that proves nothing.
 const POSSIBLE: &str = "some order of the core explains every result";
-/// So many optional operations are cheaper to track than to repeat.
+/// Up to this many optional operations, tracking each is cheaper than letting them repeat.
 const FEW_OPTIONAL: usize = 12;
 
 /// Tests which operations of one object prove a violation.
@@ -31,7 +31,8 @@ pub struct Cores<'a> {
 }
 
 impl<'a> Cores<'a> {
-    /// Prepares an object with these operations. Each test may take so many steps.
+    /// Prepares the object `key`, whose operations are at the indexes `places` of the history. Each
+    /// test may take `steps_max` steps.
     pub fn of(
         history: &'a History,
         model: Model,
@@ -112,6 +113,9 @@ impl Verifier<'_> {
         if count - certain.len() <= FEW_OPTIONAL {
             return Ok(None);
         }
+
+        // This is only a shortcut. If it reaches a limit or proves nothing, the exact search
+        // follows.
         let end = stuck_at(vec![self.initial()], &certain, &windows, &self.budget.for_attempt());
         let had_trouble = self.custom.as_mut().is_some_and(CustomCalls::take_trouble);
         match end {
@@ -126,11 +130,13 @@ impl Verifier<'_> {
         places: &[u32],
         items: &[CoreOperation],
     ) -> Result<u32, Failure> {
-        let alone = self.stuck_at(vec![self.initial()], items, &[])?;
-        let Some(end) = alone else { return Err(Failure::unproved(POSSIBLE.into())) };
+        let end_without_omitted = self.stuck_at(vec![self.initial()], items, &[])?;
+        let Some(end) = end_without_omitted else { return Err(Failure::unproved(POSSIBLE.into())) };
         if self.omitted(places, end)?.is_empty() {
             return Ok(end);
         }
+
+        // Changes were omitted before the end, so the core must be impossible whatever they did.
         let omitted = self.omitted(places, NEVER)?;
         let Some(relaxed) = RelaxedCore::of(self.model, items, &omitted) else {
             return Err(Failure::unproved(
@@ -149,17 +155,19 @@ impl Verifier<'_> {
         places: &[u32],
         items: &[CoreOperation],
     ) -> Result<u32, Failure> {
-        let mut part = items.to_vec();
+        // The end decides which changes count as omitted. Removing their elements from the reads
+        // may move the end, so repeat until the core no longer changes.
+        let mut searched = items.to_vec();
         let (end, omitted) = loop {
-            let Some(end) = self.stuck_at(vec![self.initial()], &part, &[])? else {
+            let Some(end) = self.stuck_at(vec![self.initial()], &searched, &[])? else {
                 return Err(Failure::unproved(POSSIBLE.into()));
             };
             let omitted = self.omitted(places, end)?;
-            let projected = without(items, &omitted);
-            if projected == part {
+            let projected = without_omitted_elements(items, &omitted);
+            if projected == searched {
                 break (end, omitted);
             }
-            part = projected;
+            searched = projected;
         };
         match super::omitted::first_relevant(self.model, items, &omitted, end) {
             None => Ok(end),
@@ -167,6 +175,7 @@ impl Verifier<'_> {
         }
     }
 
+    /// Refuses a core because it lacks the operation at `place`.
     fn refuse_without<T>(&self, place: u32) -> Result<T, Failure> {
         Err(Failure::unproved(format!(
             "{} may matter and must be in the core",
@@ -211,7 +220,10 @@ impl Verifier<'_> {
 }
 
 /// Removes elements that only omitted operations change from the reads of a core.
-fn without(items: &[CoreOperation], omitted: &[OmittedChange]) -> Vec<CoreOperation> {
+fn without_omitted_elements(
+    items: &[CoreOperation],
+    omitted: &[OmittedChange],
+) -> Vec<CoreOperation> {
     let mentioned: HashSet<_> = items.iter().filter_map(|item| item.action.element()).collect();
     let changed = omitted.iter().filter_map(|change| change.item.action.element());
     let unknown: HashSet<_> = changed.filter(|element| !mentioned.contains(element)).collect();

@@ -1,5 +1,5 @@
-//! Operations on an object that a file describes. What they do is in the file alone, so the
-//! verifier asks the same specification as the search, and finds its own way through it.
+//! Operations on a custom object, which a user's file specifies. The verifier has no specification
+//! of its own for these. It shares that of the checker, and only its search is independent.
 
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::limits::{Budget, GaveUp};
 
-/// More states than this are more than a proof needs.
+/// The most states in which an object may be at once. The verifier gives up beyond that.
 const STATES_MAX: usize = 1_000;
 
 /// The estimated memory of a map, and of each of its entries beyond its name and value.
@@ -45,7 +45,8 @@ impl CustomCall {
         self.is_forbidden || self.context.object.specification.is_reader(&self.f)
     }
 
-    /// Whether it does not even rule out one of several states.
+    /// Whether the operation leaves the set of possible states as it is. A mere reader may still
+    /// narrow that set, if the object can be in several states.
     pub(super) fn is_observer(&self) -> bool {
         let Context { object, approximation, .. } = &*self.context;
         object.is_deterministic && *approximation == Approximation::Exact && self.changes_nothing()
@@ -54,7 +55,7 @@ impl CustomCall {
     /// Applies the operation to all states in which the object may be. If it is possible in none,
     /// returns false and leaves them as they are.
     pub(super) fn apply(&self, states: &mut Vec<Value>) -> bool {
-        let next = self.next(states).unwrap_or_else(|reason| self.give_up(reason));
+        let next = self.next_states(states).unwrap_or_else(|reason| self.give_up(reason));
         let is_possible = !next.is_empty();
         if is_possible {
             *states = next;
@@ -62,7 +63,8 @@ impl CustomCall {
         is_possible
     }
 
-    fn next(&self, states: &[Value]) -> Result<Vec<Value>, GaveUp> {
+    /// Returns the distinct states to which the operation leads from any of `states`.
+    fn next_states(&self, states: &[Value]) -> Result<Vec<Value>, GaveUp> {
         let mut next = Vec::new();
         for state in states {
             self.context.budget.check_time()?;
@@ -90,11 +92,13 @@ impl CustomCall {
         Ok(if next.is_empty() { vec![state.clone()] } else { Vec::new() })
     }
 
+    /// Records the first reason why next states are missing, and returns no states.
     fn give_up(&self, reason: GaveUp) -> Vec<Value> {
         self.context.trouble.get_or_init(|| reason);
         Vec::new()
     }
 
+    /// Returns the fields that equality and hashing use: all but the shared context.
     fn identity(&self) -> (&str, &Value, &Option<Value>, bool) {
         (&self.f, &self.argument, &self.result, self.is_forbidden)
     }
@@ -148,6 +152,7 @@ impl<'a> CustomCalls<'a> {
         had_trouble
     }
 
+    /// Replaces the shared context by one without recorded trouble.
     fn restart(&mut self, approximation: Approximation) {
         let object = self.context.object.clone();
         let budget = self.context.budget;

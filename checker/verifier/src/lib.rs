@@ -114,9 +114,9 @@ pub fn verify_within(
 
 /// Decides whether accepted proofs prove a verdict.
 fn conclude(history: &History, verdict: Verdict, accepted: Accepted) -> Result<Accepted, Refusal> {
-    let any = history.operations().iter().any(|operation| operation.outcome == Outcome::Ok);
+    let has_success = history.operations().iter().any(|operation| operation.outcome == Outcome::Ok);
     match verdict {
-        Verdict::Valid if !any => {
+        Verdict::Valid if !has_success => {
             refuse("no operation of the history succeeded, so there is nothing to certify".into())
         }
         Verdict::Valid if accepted.invalid > 0 => {
@@ -129,7 +129,7 @@ fn conclude(history: &History, verdict: Verdict, accepted: Accepted) -> Result<A
             refuse("it claims invalid, but proves no violation".into())
         }
         Verdict::Unknown => refuse("it claims unknown, which proves nothing".into()),
-        // What is missing can violate the model, and cannot mend a violation.
+        // The missing end of a history could add a violation, but could not undo one.
         Verdict::Valid => match history.missing_end() {
             Some(missing) => Err(Refusal::Undecided(format!(
                 "it proves only the recorded part valid, and the history is incomplete: {missing}"
@@ -155,6 +155,7 @@ pub fn verify_all(
         .map_err(|failure| failure.refusal)
 }
 
+/// Verifies every proof, and counts the objects by what was proved about them.
 fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Failure> {
     let history = verifier.history;
     if verifier.model == Model::Described && verifier.custom.is_none() {
@@ -165,12 +166,15 @@ fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Acc
         let name = key_name(history.values(), *key, "the history");
         verifier.object(*key, proof).map_err(|failure| failure.of_object(&name))?;
         let is_violated = !matches!(proof, Proof::Order(_));
-        if violated.insert(*key, is_violated).is_some_and(|before| !before || !is_violated) {
+        // An object may have several proofs only if all of them prove violations.
+        let earlier = violated.insert(*key, is_violated);
+        if earlier.is_some_and(|was_violated| !(was_violated && is_violated)) {
             return Err(Failure::unproved(format!(
                 "{name} has an order and other proofs beside it"
             )));
         }
     }
+
     let invalid = violated.values().filter(|is_violated| **is_violated).count();
     let valid = violated.len() - invalid;
     let unproved = verifier.places.len() - violated.len();

@@ -62,57 +62,71 @@ pub(super) fn first_relevant(
 ) -> Option<u32> {
     let matters: Box<dyn Fn(&CoreOperation) -> bool> = match model {
         Model::Register | Model::CasRegister | Model::MultiRegister => seen_in_register(core, end),
-        Model::Kv => Box::new(|left| core.iter().any(|item| shows(&item.action, &left.action))),
+        Model::Kv => Box::new(|change| core.iter().any(|item| shows(&item.action, &change.action))),
         Model::Set => in_set(core, omitted),
         Model::Queue | Model::Stack | Model::List => in_sequence(core),
         _ => Box::new(|_| true),
     };
-    omitted.iter().find(|left| matters(&left.item)).map(|left| left.place)
+    omitted.iter().find(|change| matters(&change.item)).map(|change| change.place)
 }
 
 /// Returns the test whether the core may have observed an omitted write of a register.
 fn seen_in_register(core: &[CoreOperation], end: u32) -> Box<dyn Fn(&CoreOperation) -> bool> {
+    // The latest completion of an operation that observed each version, and of any failed cas.
     let mut seen: HashMap<(ValueId, ValueId), u32> = HashMap::new();
-    let mut refuted = 0;
+    let mut last_mismatch = 0;
     // An observer that is still open at the end is optional.
     let counts = |item: &&CoreOperation| item.completed <= end || !item.action.is_observer();
     for item in core.iter().filter(counts) {
         let until = item.completed.min(end);
         if let Action::SeeNot(_) = item.action {
-            refuted = refuted.max(until);
+            last_mismatch = last_mismatch.max(until);
         }
-        for what in versions(&item.action, false) {
-            let latest = seen.entry(what).or_default();
+        for version in observed_versions(&item.action) {
+            let latest = seen.entry(version).or_default();
             *latest = until.max(*latest);
         }
     }
-    Box::new(move |left| {
-        let is_seen = |what| seen.get(what).is_some_and(|until| left.invoked < *until);
-        left.invoked < refuted || versions(&left.action, true).iter().any(is_seen)
+
+    Box::new(move |change| {
+        let is_seen = |version| seen.get(version).is_some_and(|until| change.invoked < *until);
+        change.invoked < last_mismatch || written_versions(&change.action).iter().any(is_seen)
     })
 }
 
-/// Returns the values that an operation observed, or those that it wrote, each with its key. The
-/// key is nil for a single register.
-fn versions(action: &Action, written: bool) -> Vec<(ValueId, ValueId)> {
+/// Returns the values that an operation observed, each after its key. The key is nil for a single
+/// register.
+fn observed_versions(action: &Action) -> Vec<(ValueId, ValueId)> {
     match action {
-        Action::See(value) | Action::Cas(value, _) if !written => vec![(ValueId::NIL, *value)],
-        Action::Write(value) | Action::Cas(_, value) if written => vec![(ValueId::NIL, *value)],
+        Action::See(value) | Action::Cas(value, _) => vec![(ValueId::NIL, *value)],
         Action::Transaction(steps) => {
-            let version = |place: usize| match steps[place] {
-                Access::Read(key, value) => {
-                    // Later reads of a key, and reads after an own write, say nothing about other
-                    // transactions.
-                    let met = |step: &Access| {
-                        let (Access::Read(of, _) | Access::Write(of, _)) = step;
-                        *of == key
-                    };
-                    let is_observation = !written && !steps[..place].iter().any(met);
-                    is_observation.then_some((key, value))
-                }
-                Access::Write(key, value) => written.then_some((key, value)),
+            let version = |index: usize| {
+                let Access::Read(key, value) = steps[index] else { return None };
+                // Later reads of a key, and reads after an own write, say nothing about other
+                // transactions.
+                let has_same_key = |step: &Access| {
+                    let (Access::Read(of, _) | Access::Write(of, _)) = step;
+                    *of == key
+                };
+                let is_first_access = !steps[..index].iter().any(has_same_key);
+                is_first_access.then_some((key, value))
             };
             (0..steps.len()).filter_map(version).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the values that an operation wrote, each after its key.
+fn written_versions(action: &Action) -> Vec<(ValueId, ValueId)> {
+    match action {
+        Action::Write(value) | Action::Cas(_, value) => vec![(ValueId::NIL, *value)],
+        Action::Transaction(steps) => {
+            let version = |step: &Access| match *step {
+                Access::Write(key, value) => Some((key, value)),
+                Access::Read(..) => None,
+            };
+            steps.iter().filter_map(version).collect()
         }
         _ => Vec::new(),
     }
@@ -139,9 +153,9 @@ fn in_sequence(core: &[CoreOperation]) -> Box<dyn Fn(&CoreOperation) -> bool> {
             _ => {}
         }
     }
-    Box::new(move |left| {
-        let Some(element) = left.action.element() else { return true };
-        let is_unseen = matches!(left.action, Action::Insert(_)) && !seen.contains(&element);
+    Box::new(move |change| {
+        let Some(element) = change.action.element() else { return true };
+        let is_unseen = matches!(change.action, Action::Insert(_)) && !seen.contains(&element);
         mentioned.contains(&element) && !is_unseen
     })
 }
@@ -160,24 +174,27 @@ fn in_set<'a>(
         }
     }
     let mut changes: HashMap<ValueId, Vec<&CoreOperation>> = HashMap::new();
-    for left in omitted {
-        if let Some(element) = left.item.action.element() {
-            changes.entry(element).or_default().push(&left.item);
+    for change in omitted {
+        if let Some(element) = change.item.action.element() {
+            changes.entry(element).or_default().push(&change.item);
         }
     }
 
-    Box::new(move |left| {
-        let Some(element) = left.action.element() else { return true };
+    Box::new(move |change| {
+        let Some(element) = change.action.element() else { return true };
         let Some(mentions) = of_core.get(&element) else { return false };
-        let is_add = matches!(left.action, Action::Add(..));
-        let says = |item: &CoreOperation| says(&item.action, element, is_add);
-        let about = || mentions.iter().chain(reads.iter().copied());
-        core.iter().any(says) && !is_quiet(about(), changes[&element].iter().copied())
+        let is_add = matches!(change.action, Action::Add(..));
+        let sees_effect = |item: &CoreOperation| observes_membership(&item.action, element, is_add);
+        if !core.iter().any(sees_effect) {
+            return false;
+        }
+        let about_element = mentions.iter().chain(reads.iter().copied());
+        !is_quiescent_prefix(about_element, changes[&element].iter().copied())
     })
 }
 
 /// Whether an operation observed that an element was in a set, or that it was not.
-fn says(action: &Action, element: ValueId, is_in: bool) -> bool {
+fn observes_membership(action: &Action, element: ValueId, is_in: bool) -> bool {
     match action {
         Action::Add(of, Some(was_new)) => *of == element && *was_new != is_in,
         Action::Remove(of, Some(was_in)) | Action::Contains(of, was_in) => {
@@ -189,22 +206,22 @@ fn says(action: &Action, element: ValueId, is_in: bool) -> bool {
 }
 
 /// Whether all changes completed before the core began and restored the initial state.
-fn is_quiet<'a>(
+fn is_quiescent_prefix<'a>(
     core: impl Iterator<Item = &'a CoreOperation>,
     changes: impl Iterator<Item = &'a CoreOperation>,
 ) -> bool {
     let begins = core.map(|item| item.invoked).min().unwrap_or(NEVER);
-    let mut taken = 0;
-    let mut given_back = 0;
+    let mut adds = 0;
+    let mut removes = 0;
     for change in changes {
         match change.action {
-            Action::Add(_, Some(true)) => taken += 1,
-            Action::Remove(_, Some(true)) => given_back += 1,
+            Action::Add(_, Some(true)) => adds += 1,
+            Action::Remove(_, Some(true)) => removes += 1,
             _ => return false,
         }
         if change.completed >= begins {
             return false;
         }
     }
-    taken == given_back
+    adds == removes
 }

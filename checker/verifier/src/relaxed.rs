@@ -37,7 +37,7 @@ impl RelaxedCore {
         core: &[CoreOperation],
         omitted: &[OmittedChange],
     ) -> Option<Self> {
-        let omitted: Vec<_> = omitted.iter().map(|left| &left.item).collect();
+        let omitted: Vec<_> = omitted.iter().map(|change| &change.item).collect();
         match model {
             Model::Counter => counter(core, &omitted),
             Model::Lock | Model::Mutex => Some(lock(core, &omitted)),
@@ -51,6 +51,7 @@ impl RelaxedCore {
 pub(super) fn with_repeats(core: Vec<CoreOperation>) -> (Vec<CoreOperation>, Vec<Window>) {
     let (mut optional, certain): (Vec<_>, _) =
         core.into_iter().partition(|item| item.completed == NEVER);
+    // Of equal operations only the earliest is kept, because its window covers the others.
     optional.sort_unstable_by_key(|item| item.invoked);
     #[expect(clippy::mutable_key_type, reason = "their hash leaves out what can change")]
     let mut seen = HashSet::new();
@@ -60,6 +61,7 @@ pub(super) fn with_repeats(core: Vec<CoreOperation>) -> (Vec<CoreOperation>, Vec
     (certain, optional.into_iter().map(window).collect())
 }
 
+/// Relaxes the core of a counter. Returns `None` if the omitted adds have both signs.
 fn counter(core: &[CoreOperation], omitted: &[&CoreOperation]) -> Option<RelaxedCore> {
     let is_negative =
         |item: &&CoreOperation| matches!(item.action, Action::Count(more) if more < 0);
@@ -79,27 +81,28 @@ fn counter(core: &[CoreOperation], omitted: &[&CoreOperation]) -> Option<Relaxed
     Some(RelaxedCore { initial: vec![State::Sum(0)], items, windows: Vec::new() })
 }
 
+/// Relaxes the core of a lock.
 fn lock(core: &[CoreOperation], omitted: &[&CoreOperation]) -> RelaxedCore {
     let begins = core.iter().map(|item| item.invoked).min().unwrap_or(NEVER);
     let (before, during): (Vec<&CoreOperation>, Vec<&CoreOperation>) =
         omitted.iter().partition(|item| item.completed < begins);
-    let taken = before.iter().filter(|item| item.action != Action::Release).count();
-    let mut initial = vec![State::Lock(false, None)];
-    if 2 * taken != before.len() {
-        initial.push(State::Lock(true, None));
-    }
+
+    let releases = before.iter().filter(|item| item.action == Action::Release).count();
+    let acquires = before.len() - releases;
+    let free = State::Lock(false, None);
+    let held = State::Lock(true, None);
+    let initial = if acquires == releases { vec![free] } else { vec![free, held] };
+
     let mut windows = Vec::new();
     for action in [Action::Acquire(None), Action::Release] {
-        let same = |item: &&&CoreOperation| {
+        let is_same_kind = |item: &&&CoreOperation| {
             (item.action == Action::Release) == (action == Action::Release)
         };
-        let intervals = during.iter().filter(same).map(|item| (item.invoked, item.completed));
-        let merged = merged(intervals.collect());
-        windows.extend(merged.into_iter().map(|(from, until)| Window {
-            action: action.clone(),
-            from,
-            until,
-        }));
+        let intervals =
+            during.iter().filter(is_same_kind).map(|item| (item.invoked, item.completed));
+        for (from, until) in merged(intervals.collect()) {
+            windows.push(Window { action: action.clone(), from, until });
+        }
     }
     RelaxedCore { initial, items: core.to_vec(), windows }
 }

@@ -45,8 +45,11 @@ pub(super) struct Window {
     pub(super) until: u32,
 }
 
+/// A set of slots, with one bit for each. Every open operation occupies a slot.
+type SlotSet = u128;
+
 /// A state, with the set of slots whose operations have been linearized.
-type Configuration = (Rc<State>, u128);
+type Configuration = (Rc<State>, SlotSet);
 
 /// Returns the first completion that no order explains, or nothing if there is a linearization.
 /// `initial` are the possible initial states.
@@ -69,9 +72,9 @@ pub(super) fn stuck_at(
     events.sort_unstable();
 
     let configurations = initial.into_iter().map(|state| (Rc::new(state), 0)).collect();
-    let places = Vec::new();
+    let slots = Vec::new();
     let open = Vec::new();
-    let mut search = Search { items, windows, places, open, configurations, steps: 0, budget };
+    let mut search = Search { items, windows, slots, open, configurations, steps: 0, budget };
     for (event, what) in events {
         match what {
             Event::Invoke(number) => search.invoke(number)?,
@@ -99,7 +102,7 @@ struct Search<'a> {
     items: &'a [CoreOperation],
     windows: &'a [Window],
     /// The open operation in each slot.
-    places: Vec<Option<usize>>,
+    slots: Vec<Option<usize>>,
     /// The open windows.
     open: Vec<usize>,
     configurations: Vec<Configuration>,
@@ -110,23 +113,25 @@ struct Search<'a> {
 /// The configurations that were reached at one event.
 struct Reached {
     /// The slots of the optional operations.
-    optional: u128,
+    optional: SlotSet,
     /// For each configuration without its optional operations, the least sets of them that lead to
     /// it.
-    spent: FxHashMap<Configuration, Vec<u128>>,
+    spent: FxHashMap<Configuration, Vec<SlotSet>>,
     bytes: usize,
 }
 
 impl Reached {
-    /// Adds a configuration. Returns false if one that can do as much is known.
+    /// Adds a configuration. Returns false if a known one makes it redundant.
     fn insert(&mut self, configuration: &Configuration) -> bool {
         let (state, used) = configuration;
         let spent = used & self.optional;
         let known = self.spent.entry((state.clone(), used & !self.optional)).or_default();
-        if known.iter().any(|other| other & !spent == 0) {
+        // Optional operations stay open, so a configuration that spent fewer of them can still do
+        // everything that this one can.
+        if known.iter().any(|other| is_subset(*other, spent)) {
             return false;
         }
-        known.retain(|other| spent & !other != 0);
+        known.retain(|other| !is_subset(spent, *other));
         known.push(spent);
         self.bytes += CONFIGURATION_BYTES + state.bytes();
         true
@@ -139,18 +144,22 @@ impl Reached {
     }
 }
 
+fn is_subset(part: SlotSet, whole: SlotSet) -> bool {
+    part & !whole == 0
+}
+
 impl Search<'_> {
     /// Gives an operation a slot. An observer is linearized at once where the state fits.
     fn invoke(&mut self, number: usize) -> Result<(), GaveUp> {
-        let free = self.places.iter().position(Option::is_none);
-        let place = free.unwrap_or(self.places.len());
-        if place >= OPEN_MAX as usize {
+        let free = self.slots.iter().position(Option::is_none);
+        let slot = free.unwrap_or(self.slots.len());
+        if slot >= OPEN_MAX as usize {
             return Err(GaveUp::because(format!(
                 "more than {OPEN_MAX} operations are open at once"
             )));
         }
-        self.places.resize(self.places.len().max(place + 1), None);
-        self.places[place] = Some(number);
+        self.slots.resize(self.slots.len().max(slot + 1), None);
+        self.slots[slot] = Some(number);
         if self.items[number].action.is_observer() {
             for (state, used) in std::mem::take(&mut self.configurations) {
                 self.budget.check_time()?;
@@ -163,11 +172,14 @@ impl Search<'_> {
 
     /// Keeps the configurations in which an operation has been linearized.
     fn complete(&mut self, number: usize) -> Result<(), GaveUp> {
-        let place = self.places.iter().position(|open| *open == Some(number));
-        let mine = 1_u128 << place.expect("it was invoked before");
-        let kept = self.reachable(mine)?.into_configurations().filter(|(_, used)| used & mine != 0);
-        self.configurations = kept.map(|(state, used)| (state, used & !mine)).collect();
-        self.places[mine.trailing_zeros() as usize] = None;
+        let slot = self.slots.iter().position(|open| *open == Some(number));
+        let slot = slot.expect("it was invoked before");
+        let bit = 1_u128 << slot;
+        let kept = self.reachable(bit)?.into_configurations().filter(|(_, used)| used & bit != 0);
+
+        // Free the slot for a later operation.
+        self.configurations = kept.map(|(state, used)| (state, used & !bit)).collect();
+        self.slots[slot] = None;
         Ok(())
     }
 
@@ -180,9 +192,9 @@ impl Search<'_> {
 
     /// Returns all configurations that open operations and windows lead to. Does not continue from
     /// those that linearize a `goal`.
-    fn reachable(&mut self, goal: u128) -> Result<Reached, GaveUp> {
+    fn reachable(&mut self, goal: SlotSet) -> Result<Reached, GaveUp> {
         let optional = self.unused(0).filter(|(_, number)| self.items[*number].completed == NEVER);
-        let optional = optional.map(|(place, _)| 1 << place).sum();
+        let optional = optional.map(|(slot, _)| 1 << slot).sum();
         let mut reached = Reached { optional, spent: FxHashMap::default(), bytes: 0 };
         // Breadth first, so that configurations with few optional operations come first.
         self.configurations.sort_by_key(|(_, used)| (used & optional).count_ones());
@@ -193,8 +205,8 @@ impl Search<'_> {
             if used & goal != 0 {
                 continue;
             }
-            self.steps += (self.places.len() + self.open.len()) as u64;
-            for (action, slot, is_optional) in self.moves(used) {
+            self.steps += (self.slots.len() + self.open.len()) as u64;
+            for (action, bit, is_optional) in self.moves(used) {
                 self.budget.check(self.steps, reached.bytes)?;
                 let mut after = State::clone(&state);
                 let is_possible = after.apply(action);
@@ -205,7 +217,7 @@ impl Search<'_> {
                 if is_needless {
                     continue;
                 }
-                let next = self.settle(after, used | slot);
+                let next = self.settle(after, used | bit);
                 let is_new = reached.insert(&next);
                 if is_new {
                     pending.push_back(next);
@@ -217,34 +229,35 @@ impl Search<'_> {
 
     /// Returns what can take effect next, each with its slot as a bit, and whether it is optional.
     /// A window has no slot.
-    fn moves(&self, used: u128) -> Vec<(&Action, u128, bool)> {
+    fn moves(&self, used: SlotSet) -> Vec<(&Action, SlotSet, bool)> {
         let windows = self.open.iter().map(|number| (&self.windows[*number].action, 0, true));
         let mut open: Vec<_> =
-            self.unused(used).map(|(place, number)| (&self.items[number], place)).collect();
+            self.unused(used).map(|(slot, number)| (&self.items[number], slot)).collect();
         open.sort_unstable_by_key(|(item, _)| item.invoked);
         #[expect(clippy::mutable_key_type, reason = "their hash leaves out what can change")]
         let mut tried: HashSet<&Action> = HashSet::new();
-        let open = open.into_iter().filter_map(|(item, place)| {
+        // Of equal optional operations, only the one that began first is tried.
+        let open = open.into_iter().filter_map(|(item, slot)| {
             let is_optional = item.completed == NEVER;
             let is_new = !is_optional || tried.insert(&item.action);
-            is_new.then_some((&item.action, 1 << place, is_optional))
+            is_new.then_some((&item.action, 1 << slot, is_optional))
         });
         windows.chain(open).collect()
     }
 
     /// Returns the open operations that have not been linearized, with their slots.
-    fn unused(&self, used: u128) -> impl Iterator<Item = (usize, usize)> {
-        let places = self.places.iter().enumerate();
-        let unused = places.filter(move |(place, _)| used & (1_u128 << *place) == 0);
-        unused.filter_map(|(place, open)| open.map(|number| (place, number)))
+    fn unused(&self, used: SlotSet) -> impl Iterator<Item = (usize, usize)> {
+        let slots = self.slots.iter().enumerate();
+        let unused = slots.filter(move |(slot, _)| used & (1_u128 << *slot) == 0);
+        unused.filter_map(|(slot, open)| open.map(|number| (slot, number)))
     }
 
     /// Linearizes every open observer that the state satisfies.
-    fn settle(&self, mut state: State, mut used: u128) -> Configuration {
-        for (place, number) in self.unused(used) {
+    fn settle(&self, mut state: State, mut used: SlotSet) -> Configuration {
+        for (slot, number) in self.unused(used) {
             let action = &self.items[number].action;
             if action.is_observer() && state.apply(action) {
-                used |= 1 << place;
+                used |= 1 << slot;
             }
         }
         (Rc::new(state), used)

@@ -42,15 +42,17 @@ pub(super) fn has_order(
 struct Clients(Vec<Vec<CoreOperation>>);
 
 impl Clients {
+    /// Searches depth first for an interleaving that explains every result.
     fn search(&self, initial: State, budget: &Budget) -> Result<bool, GaveUp> {
         let mut pending = vec![self.settle(initial.clone(), vec![0; self.0.len()])];
         let mut seen = FxHashSet::default();
         let mut bytes = 0;
         while let Some((state, done)) = pending.pop() {
-            if self.next(&done).all(|(_, item)| item.completed == NEVER) {
+            // The order is complete once only optional operations remain.
+            if self.next_operations(&done).all(|(_, item)| item.completed == NEVER) {
                 return Ok(true);
             }
-            for (client, item) in self.next(&done) {
+            for (client, item) in self.next_operations(&done) {
                 budget.check(seen.len() as u64, bytes)?;
                 let mut state = state.clone();
                 let mut done = done.clone();
@@ -60,7 +62,9 @@ impl Clients {
                 done[client] += 1;
                 let next = self.settle(state, done);
                 if seen.insert(next.clone()) {
-                    bytes += 2 * (next.0.bytes() + size_of_val(&next.1[..]));
+                    // The configuration is stored twice: in `seen` and in `pending`.
+                    let (state, done) = &next;
+                    bytes += 2 * (state.bytes() + size_of_val(&done[..]));
                     pending.push(next);
                     if seen.len() == LONG_SEARCH && self.has_impossible_result(&initial, budget) {
                         return Ok(false);
@@ -100,7 +104,7 @@ impl Clients {
     }
 
     /// Returns the next operation of each client that has one.
-    fn next(&self, done: &[usize]) -> impl Iterator<Item = (usize, &CoreOperation)> {
+    fn next_operations(&self, done: &[usize]) -> impl Iterator<Item = (usize, &CoreOperation)> {
         let clients = self.0.iter().zip(done).enumerate();
         clients.filter_map(|(client, (own, done))| Some((client, own.get(*done)?)))
     }

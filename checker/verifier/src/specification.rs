@@ -54,7 +54,7 @@ pub(super) enum Action {
     Release,
     /// Reads and writes several keys atomically.
     Transaction(Vec<Access>),
-    /// Does what a file says.
+    /// Calls an operation of a custom object, which a user's file specifies.
     Custom(CustomCall),
 }
 
@@ -157,7 +157,7 @@ impl State {
     /// invalid. An observer never changes the state.
     pub(super) fn apply(&mut self, action: &Action) -> bool {
         match (self, action) {
-            (Self::Register(value), action) => register(value, action),
+            (Self::Register(value), action) => apply_to_register(value, action),
             (Self::Text(text), Action::Text(seen)) => text == seen,
             (Self::Text(text), Action::Put(new)) => {
                 text.clone_from(new);
@@ -176,10 +176,11 @@ impl State {
                 *sum += more;
                 true
             }
-            (Self::Set(set), action) => self::set(set, action),
-            (Self::Queue(queue), action) => self::queue(queue, action),
-            (Self::Sequence(sequence), action) => self::sequence(sequence, action),
+            (Self::Set(set), action) => apply_to_set(set, action),
+            (Self::Queue(queue), action) => apply_to_queue(queue, action),
+            (Self::Sequence(sequence), action) => apply_to_sequence(sequence, action),
             (Self::Lock(held, largest), Action::Acquire(token)) => {
+                // `None` is less than any token, so the first token always passes.
                 let grows = token.is_none() || *token > *largest;
                 *largest = token.or(*largest);
                 let was_held = std::mem::replace(held, true);
@@ -187,7 +188,7 @@ impl State {
             }
             (Self::Lock(held, _), Action::Release) => std::mem::replace(held, false),
             (Self::Map(map), Action::Transaction(steps)) => {
-                steps.iter().all(|step| access(map, *step))
+                steps.iter().all(|step| apply_to_map(map, *step))
             }
             (Self::Custom(states), Action::Custom(call)) => call.apply(states),
             _ => false,
@@ -195,7 +196,7 @@ impl State {
     }
 }
 
-fn register(value: &mut ValueId, action: &Action) -> bool {
+fn apply_to_register(value: &mut ValueId, action: &Action) -> bool {
     match *action {
         Action::See(seen) => *value == seen,
         Action::SeeNot(other) => *value != other,
@@ -208,7 +209,7 @@ fn register(value: &mut ValueId, action: &Action) -> bool {
     }
 }
 
-fn set(set: &mut BTreeSet<ValueId>, action: &Action) -> bool {
+fn apply_to_set(set: &mut BTreeSet<ValueId>, action: &Action) -> bool {
     match action {
         Action::Add(element, Some(is_new)) if set.contains(element) == *is_new => false,
         Action::Remove(element, Some(was_in)) if set.contains(element) != *was_in => false,
@@ -229,7 +230,7 @@ fn set(set: &mut BTreeSet<ValueId>, action: &Action) -> bool {
     }
 }
 
-fn queue(queue: &mut VecDeque<ValueId>, action: &Action) -> bool {
+fn apply_to_queue(queue: &mut VecDeque<ValueId>, action: &Action) -> bool {
     match action {
         Action::Insert(element) => queue.push_back(*element),
         Action::Take(ValueId::NIL) => return queue.is_empty(),
@@ -241,7 +242,7 @@ fn queue(queue: &mut VecDeque<ValueId>, action: &Action) -> bool {
     true
 }
 
-fn sequence(sequence: &mut Vec<ValueId>, action: &Action) -> bool {
+fn apply_to_sequence(sequence: &mut Vec<ValueId>, action: &Action) -> bool {
     match action {
         Action::Insert(element) => sequence.push(*element),
         Action::Take(ValueId::NIL) => return sequence.is_empty(),
@@ -254,7 +255,7 @@ fn sequence(sequence: &mut Vec<ValueId>, action: &Action) -> bool {
     true
 }
 
-fn access(map: &mut BTreeMap<ValueId, ValueId>, step: Access) -> bool {
+fn apply_to_map(map: &mut BTreeMap<ValueId, ValueId>, step: Access) -> bool {
     match step {
         Access::Read(key, value) => map.get(&key).unwrap_or(&ValueId::NIL) == &value,
         Access::Write(key, value) => {
@@ -270,6 +271,7 @@ pub(super) struct ActionReader<'a> {
     model: Model,
     /// The names of the functions, by number.
     functions: Vec<&'a str>,
+    /// The number of the error `mismatch` in this history, if it occurs.
     mismatch: Option<u8>,
     /// Lists and maps by their text, because equal ones may have several ids.
     structures: HashMap<String, ValueId>,
@@ -289,10 +291,13 @@ impl<'a> ActionReader<'a> {
     pub(super) fn of(&mut self, operation: &Operation) -> Result<Option<Action>, &'static str> {
         let f = self.functions[operation.function as usize];
         let certain = operation.outcome == Outcome::Ok;
+        // A failed operation had no effect. Only a cas that failed by a mismatch observed
+        // something.
         if operation.outcome == Outcome::Fail {
             let has_cas = matches!(self.model, Model::Register | Model::CasRegister);
-            let refuted = has_cas && f == "cas" && self.history.is_error(operation, self.mismatch);
-            return if refuted { self.cas(operation.value, Outcome::Fail) } else { Ok(None) };
+            let is_mismatch =
+                has_cas && f == "cas" && self.history.is_error(operation, self.mismatch);
+            return if is_mismatch { self.cas(operation.value, Outcome::Fail) } else { Ok(None) };
         }
 
         let action = match (self.model, f) {
@@ -389,6 +394,7 @@ impl<'a> ActionReader<'a> {
         Ok(Action::Transaction(steps))
     }
 
+    /// Reads a list of elements. Nil is the empty list.
     pub(super) fn elements(&mut self, value: ValueId) -> Result<Vec<ValueId>, &'static str> {
         let elements = match value {
             ValueId::NIL => &[],

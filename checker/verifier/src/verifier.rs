@@ -27,7 +27,7 @@ pub enum Refusal {
     Undecided(String),
 }
 
-/// A refusal with its cause, for which the released [`Refusal`] has no room.
+/// A refusal with the limit that caused it. [`Refusal`] is a released type and cannot grow.
 #[derive(Clone, Debug)]
 pub struct Failure {
     /// What the released functions return.
@@ -88,7 +88,8 @@ pub(super) struct Verifier<'a> {
     pub(super) actions: ActionReader<'a>,
     /// The operations, if a file describes the object.
     pub(super) custom: Option<CustomCalls<'a>>,
-    /// The operations of each object, in order of invocation.
+    /// The operations of each object, in order of invocation. The *place* of an operation is its
+    /// index in the history.
     pub(super) places: HashMap<ValueId, Vec<u32>, FxBuildHasher>,
     /// Whether the current proof has named each operation.
     pub(super) named: Vec<bool>,
@@ -106,6 +107,8 @@ impl<'a> Verifier<'a> {
         Self::of_places(history, model, consistency, places)
     }
 
+    /// Creates a verifier with the default limits, for operations that are already grouped by
+    /// object.
     pub(super) fn of_places(
         history: &'a History,
         model: Model,

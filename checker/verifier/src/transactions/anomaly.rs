@@ -42,20 +42,20 @@ impl Verifier<'_> {
         let certain: Vec<_> =
             involved.iter().copied().filter(|t| t.outcome == Outcome::Ok).collect();
         let shown = match name {
-            "G1a" => certain.iter().any(|t| reads(t).any(|v| aborted(facts, &involved, v))),
+            "G1a" => certain.iter().any(|t| reads(t).any(|v| is_aborted(facts, &involved, v))),
             "G1b" => pairs(&certain, &involved)
-                .any(|(reader, writer)| intermediate(facts, reader, writer)),
+                .any(|(reader, writer)| read_intermediate(facts, reader, writer)),
             "internal" => certain.iter().any(|t| contradicts_itself(t)),
             "duplicate-elements" => certain.iter().any(|t| has_duplicates(facts, t)),
             "incompatible-order" => {
-                certain.iter().any(|a| certain.iter().any(|b| incompatible(a, b)))
+                certain.iter().any(|a| certain.iter().any(|b| are_incompatible(a, b)))
             }
             "missed-own-write" => certain.iter().any(|t| misses_own_write(t)),
-            "lost-update" => pairs(&certain, &certain).any(|(a, b)| lost_update(facts, a, b)),
-            "thin-air" => certain.iter().any(|t| reads(t).any(|v| unwritten(facts, v))),
+            "lost-update" => pairs(&certain, &certain).any(|(a, b)| is_lost_update(facts, a, b)),
+            "thin-air" => certain.iter().any(|t| reads(t).any(|v| is_unwritten(facts, v))),
             "future-read" => certain.iter().any(|t| reads_the_future(facts, t)),
             "reordered-appends" => involved.iter().any(|t| is_reordered(facts, t)),
-            "dirty-update" => self.dirty_update(facts, &involved),
+            "dirty-update" => self.has_dirty_update(facts, &involved),
             other => {
                 return Err(Refusal::Undecided(format!(
                     "this verifier does not know the anomaly {other}"
@@ -79,9 +79,10 @@ impl Verifier<'_> {
 
     /// Whether a read has an element of a failed transaction, followed by one of a transaction that
     /// did not fail. The proof must name both.
-    fn dirty_update(&self, facts: &Facts, involved: &[&Transaction]) -> bool {
+    fn has_dirty_update(&self, facts: &Facts, involved: &[&Transaction]) -> bool {
         let dirty = |key: ValueId, list: &[ValueId]| {
-            let first = list.iter().position(|element| aborted(facts, involved, (key, *element)));
+            let first =
+                list.iter().position(|element| is_aborted(facts, involved, (key, *element)));
             first.is_some_and(|first| {
                 list[first..].iter().any(|element| facts.writes((key, *element)) > 0)
             })
@@ -110,7 +111,7 @@ fn reads(transaction: &Transaction) -> impl Iterator<Item = Version> {
 }
 
 /// Whether only failed transactions wrote a version, at least one of which the proof names.
-fn aborted(facts: &Facts, involved: &[&Transaction], version: Version) -> bool {
+fn is_aborted(facts: &Facts, involved: &[&Transaction], version: Version) -> bool {
     let failed = involved.iter().filter(|transaction| transaction.outcome == Outcome::Fail);
     let has_no_other_source = !is_initial(facts, version) && facts.writes(version) == 0;
     has_no_other_source && failed.into_iter().any(|t| t.has_written(version))
@@ -123,13 +124,13 @@ fn is_initial(facts: &Facts, version: Version) -> bool {
 }
 
 /// Whether no transaction wrote a version, not even a failed one.
-fn unwritten(facts: &Facts, version: Version) -> bool {
+fn is_unwritten(facts: &Facts, version: Version) -> bool {
     let is_written = facts.writes(version) > 0 || facts.is_failed(version);
     !is_written && !is_initial(facts, version)
 }
 
 /// Whether a transaction read an intermediate version of another one.
-fn intermediate(facts: &Facts, reader: &Transaction, writer: &Transaction) -> bool {
+fn read_intermediate(facts: &Facts, reader: &Transaction, writer: &Transaction) -> bool {
     let writes: Vec<_> = writer.writes().collect();
     let is_unique =
         |version: &Version| writer.outcome != Outcome::Fail && facts.writes(*version) == 1;
@@ -203,7 +204,7 @@ fn contradicts_itself(transaction: &Transaction) -> bool {
 /// Whether a transaction read a key that it had written, and did not see that.
 fn misses_own_write(transaction: &Transaction) -> bool {
     transaction.steps.iter().enumerate().any(|(at, step)| {
-        let of_key = |key: ValueId| {
+        let own_writes = |key: ValueId| {
             let before = transaction.steps[..at].iter();
             let own = before.filter_map(move |step| match step {
                 Step::Write((of, value)) if *of == key => Some(*value),
@@ -212,8 +213,8 @@ fn misses_own_write(transaction: &Transaction) -> bool {
             own.collect::<Vec<_>>()
         };
         match step {
-            Step::Read((key, value)) => of_key(*key).last().is_some_and(|last| last != value),
-            Step::ReadList(key, list) => !list.ends_with(&of_key(*key)),
+            Step::Read((key, value)) => own_writes(*key).last().is_some_and(|last| last != value),
+            Step::ReadList(key, list) => !list.ends_with(&own_writes(*key)),
             Step::Write(_) => false,
         }
     })
@@ -230,7 +231,7 @@ fn has_duplicates(facts: &Facts, transaction: &Transaction) -> bool {
 }
 
 /// Whether two transactions read lists of one key of which neither is a prefix of the other.
-fn incompatible(a: &Transaction, b: &Transaction) -> bool {
+fn are_incompatible(a: &Transaction, b: &Transaction) -> bool {
     let of_b = b.external_lists();
     a.external_lists().iter().any(|(key, one)| {
         let mut others = of_b.iter().filter(|(of, _)| of == key).map(|(_, other)| *other);
@@ -239,7 +240,7 @@ fn incompatible(a: &Transaction, b: &Transaction) -> bool {
 }
 
 /// Whether two transactions read the same version of a key, and both wrote the key.
-fn lost_update(facts: &Facts, a: &Transaction, b: &Transaction) -> bool {
+fn is_lost_update(facts: &Facts, a: &Transaction, b: &Transaction) -> bool {
     let read_the_same = |key: ValueId| {
         if facts.lists {
             let one = external_list(a, key);
@@ -247,6 +248,7 @@ fn lost_update(facts: &Facts, a: &Transaction, b: &Transaction) -> bool {
             return one.is_some() && one == other;
         }
         let Some(value) = a.external_read(key) else { return false };
+        // The version must have a single source: one write, or the initial state for null.
         let writes_max = u32::from(value != ValueId::NIL);
         b.external_read(key) == Some(value) && facts.writes((key, value)) <= writes_max
     };
@@ -291,10 +293,10 @@ fn is_reordered(facts: &Facts, transaction: &Transaction) -> bool {
     let is_own = |version: &Version| facts.lists && facts.writes(*version) == 1;
     let writes: Vec<_> = transaction.writes().filter(is_own).collect();
     // Elements that no transaction read come after all others.
-    let known = |version: &Version| facts.position(*version).unwrap_or(usize::MAX);
+    let position = |version: &Version| facts.position(*version).unwrap_or(usize::MAX);
     writes.iter().enumerate().any(|(at, early)| {
         let (key, _) = early;
         let mut later = writes[at + 1..].iter().filter(|(of, _)| of == key);
-        later.any(|late| known(late) < known(early))
+        later.any(|late| position(late) < position(early))
     })
 }

@@ -5,10 +5,17 @@ use checker_base::history::ValueId;
 
 use super::facts::{Facts, Step, Transaction};
 
+/// The list position of an element that no read shows. It follows all others.
+const UNREAD: usize = usize::MAX;
+/// A limit on step indexes that includes every step of a transaction.
+const ALL_STEPS: usize = usize::MAX;
+
 /// A read of a version that another transaction of the core wrote, or of the initial one.
 pub(super) struct Read {
+    /// The index of the step in its transaction.
     at: usize,
     key: ValueId,
+    /// The member that wrote the version, or `None` for the initial state.
     source: Option<usize>,
     /// For a read of null: the members that delete the key, and so are possible sources too.
     deleters: Vec<usize>,
@@ -16,10 +23,10 @@ pub(super) struct Read {
 
 /// The last write of a transaction to a key.
 struct Write {
+    /// The index of the step in its transaction.
     at: usize,
     key: ValueId,
-    /// Its position in the list, or the greatest if no read shows it. Nothing for an element that
-    /// was appended twice.
+    /// Its position in the list, or [`UNREAD`]. `None` for an element that was appended twice.
     position: Option<usize>,
 }
 
@@ -27,7 +34,7 @@ struct Write {
 pub(super) struct Member {
     pub(super) reads: Vec<Read>,
     writes: Vec<Write>,
-    /// Those that the same process ran before, if the level guarantees their order.
+    /// The members that the same process ran before, if the level guarantees their order.
     earlier: Vec<usize>,
 }
 
@@ -70,20 +77,20 @@ pub(super) fn members(facts: &Facts, core: &[u32], absent: &[u32], sessions: boo
 fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
     let transaction = &facts.transactions[place as usize];
     let mut member = Member { reads: vec![], writes: vec![], earlier: vec![] };
-    let mut own: Vec<(ValueId, ValueId)> = Vec::new();
+    let mut own_writes: Vec<(ValueId, ValueId)> = Vec::new();
     for (at, step) in transaction.steps.iter().enumerate() {
         let (key, value) = match step {
             Step::Write((key, value)) => {
-                own.push((*key, *value));
+                own_writes.push((*key, *value));
                 let version = (*key, *value);
                 let position =
-                    facts.writer(version).map(|_| facts.position(version).unwrap_or(usize::MAX));
+                    facts.writer(version).map(|_| facts.position(version).unwrap_or(UNREAD));
                 member.writes.retain(|write| write.key != *key);
                 member.writes.push(Write { at, key: *key, position });
                 continue;
             }
             Step::Read((key, value)) => {
-                let last = own.iter().rfind(|(of, _)| of == key);
+                let last = own_writes.iter().rfind(|(of, _)| of == key);
                 let reads_own_write = last.is_some_and(|(_, last)| last == value);
                 if reads_own_write {
                     continue;
@@ -91,13 +98,15 @@ fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
                 (*key, *value)
             }
             Step::ReadList(key, list) => {
-                let own = own.iter().filter(|(of, _)| of == key).map(|(_, value)| *value);
-                let own: Vec<_> = own.collect();
-                let others = list.strip_suffix(&own[..]).unwrap_or(list);
+                let of_key = own_writes.iter().filter(|(of, _)| of == key);
+                let appended: Vec<_> = of_key.map(|(_, value)| *value).collect();
+                let others = list.strip_suffix(&appended[..]).unwrap_or(list);
                 (*key, others.last().copied().unwrap_or(ValueId::NIL))
             }
         };
 
+        // Null comes from the initial state or from a delete. The read counts only if the core has
+        // every delete that it may have seen.
         if value == ValueId::NIL {
             let others = facts.deleters(key).iter();
             let others = others.filter(|other| **other != place && !absent.contains(other));
@@ -163,7 +172,7 @@ pub(super) fn may_follow(members: &[Member], order: &[usize], next: usize) -> bo
     let Member { reads, writes, earlier } = &members[next];
     let has_source = |read: &Read| read.source.is_none_or(|source| order.contains(&source));
     let fits_list = |write: &Write| {
-        let Some(position) = write.position.filter(|position| *position != usize::MAX) else {
+        let Some(position) = write.position.filter(|position| *position != UNREAD) else {
             return true;
         };
         let mut before = order.iter().filter_map(|other| members[*other].write(write.key));
@@ -174,7 +183,7 @@ pub(super) fn may_follow(members: &[Member], order: &[usize], next: usize) -> bo
         && writes.iter().all(fits_list)
 }
 
-/// Which levels are defined here.
+/// Whether the search of commit orders supports an isolation level.
 pub(super) fn is_defined(level: &str) -> bool {
     matches!(
         level,
@@ -204,8 +213,8 @@ fn fits(level: &str, members: &[Member], order: &[usize]) -> bool {
     }
 }
 
-/// Returns the number of commits after which a read can have taken place, from the first to the
-/// last.
+/// Returns the fewest and the most commits of `order` that can precede a read. The read follows the
+/// commit of its source, and precedes the next commit that overwrites its key.
 pub(super) fn window(members: &[Member], order: &[usize], read: &Read) -> (usize, usize) {
     let source = read.source.and_then(|source| order.iter().position(|other| *other == source));
     let first = source.map_or(0, |source| source + 1);
@@ -243,7 +252,7 @@ fn sees_what_it_must(level: &str, members: &[Member], order: &[usize], at: usize
     })
 }
 
-/// Whether a transaction must see another one at one of its reads.
+/// Whether the transaction at position `at` of the order must see the one at `other` in `read`.
 fn must_see(
     level: &str,
     members: &[Member],
@@ -252,6 +261,8 @@ fn must_see(
     read: &Read,
     other: usize,
 ) -> bool {
+    // Each relation says whether the transaction at position `b` depends on the one at `a`,
+    // counting only its steps up to the index `until`.
     let reads = |a: usize, b: usize, until: usize| {
         let member = &members[order[b]];
         let mut reads = member.reads.iter().filter(|read| read.at <= until);
@@ -263,25 +274,25 @@ fn must_see(
     };
     let depends = |a: usize, b: usize, until: usize| reads(a, b, until) || overwrites(a, b, until);
 
-    let always = usize::MAX;
     match level {
         "read-committed" => false,
         "monotonic-atomic-view" => reads(other, at, read.at),
-        "read-atomic" => reads(other, at, always),
-        "update-atomic" => depends(other, at, always),
+        "read-atomic" => reads(other, at, ALL_STEPS),
+        "update-atomic" => depends(other, at, ALL_STEPS),
         "cursor-stability" => members[order[at]].write(read.key).is_some(),
-        "causal-cerone" => leads(other, at, always, &reads),
+        "causal-cerone" => leads(other, at, ALL_STEPS, &reads),
         "monotonic-view" => leads(other, at, read.at, &depends),
         "repeatable-read" => true,
-        _ => leads(other, at, always, &depends),
+        _ => leads(other, at, ALL_STEPS, &depends),
     }
 }
 
-/// Whether one position leads to a later one by steps, the last of which counts up to a read.
+/// Whether a chain of `step` relations leads from position `from` to `to`. In the transaction at
+/// `to`, only the steps up to the index `until` count.
 fn leads(from: usize, to: usize, until: usize, step: &dyn Fn(usize, usize, usize) -> bool) -> bool {
     let mut reached = vec![from];
     for next in from + 1..=to {
-        let until = if next == to { until } else { usize::MAX };
+        let until = if next == to { until } else { ALL_STEPS };
         if reached.iter().any(|at| step(*at, next, until)) {
             reached.push(next);
         }

@@ -22,12 +22,15 @@ impl Verifier<'_> {
             if facts.has_happened(*place) {
                 continue;
             }
+            // A transaction that may not have happened is allowed only as a possible source of
+            // null.
             let mut writes = facts.transactions[*place as usize].writes();
             if !writes.any(|(key, _)| facts.deleters(key).contains(place)) {
                 return refuse(format!("{} may not have happened", self.describe(*place)));
             }
             uncertain.push(*place);
         }
+
         let (level, time) = parts(self.consistency);
         let unknown = || {
             let count = core.len();
@@ -58,7 +61,9 @@ fn is_explained(
     sessions: bool,
     mut steps_left: u64,
 ) -> Option<bool> {
-    for subset in 0..1_u32.checked_shl(u32::try_from(uncertain.len()).ok()?)? {
+    // Each bit of a subset says that one uncertain transaction did not happen.
+    let subset_count = 1_u32.checked_shl(u32::try_from(uncertain.len()).ok()?)?;
+    for subset in 0..subset_count {
         let absent = uncertain.iter().zip(0..).filter(|(_, bit)| subset >> bit & 1 == 1);
         let absent: Vec<_> = absent.map(|(place, _)| *place).collect();
         let present: Vec<_> = core.iter().copied().filter(|at| !absent.contains(at)).collect();
@@ -76,6 +81,7 @@ fn is_explained(
     Some(false)
 }
 
+/// Whether the level allows any order of the members. `None` if the steps run out.
 fn fits(level: &str, members: &[Member], steps_left: &mut u64) -> Option<bool> {
     match level {
         "update-serializable" => are_serializable(members, steps_left),

@@ -13,7 +13,7 @@ use super::super::verifier::{Refusal, Verifier, refuse};
 use super::facts::{Facts, Step, Transaction, Version};
 use super::level::{TimeOrder, allows_snapshots, parts, requires_snapshots};
 
-/// The most transactions of a core.
+/// The most transactions of a core, so that a set of them fits the bits of a `u64`.
 const CORE_MAX: usize = 64;
 
 /// Whether a level requires that transactions take effect one by one, or read from snapshots.
@@ -46,18 +46,18 @@ impl Verifier<'_> {
     }
 }
 
-/// A transaction of the core. Sets of others are bits.
+/// A transaction of the core. A set of members has one bit for each, by its index in the core.
 #[derive(Default)]
 struct Member {
     /// Its external reads whose writer is a member or does not exist: number of the key, and value.
     reads: Vec<(usize, ValueId)>,
     /// The last value that it wrote to each key.
     writes: Vec<(usize, ValueId)>,
-    /// Those that the level guarantees to take effect before it.
+    /// The members that must take effect before it.
     earlier: u64,
-    /// Those that the level guarantees to take effect after it.
+    /// The members that must take effect after it.
     later: u64,
-    /// Those that write a key that it writes.
+    /// The other members that write a key that it writes.
     conflicting: u64,
 }
 
@@ -79,22 +79,24 @@ struct Search {
     certain: u64,
     /// Whether a transaction may commit later than it reads.
     snapshots: bool,
+    /// The number of each key, which is its index in `Moment::values`.
     keys: HashMap<ValueId, usize>,
-    met: HashSet<Moment>,
+    visited: HashSet<Moment>,
 }
 
 impl Search {
     fn new(facts: &Facts, core: &[u32], time: TimeOrder, snapshots: bool) -> Self {
         let members = vec![];
         let keys = HashMap::new();
-        let met = HashSet::new();
-        let mut search = Self { members, certain: 0, snapshots, keys, met };
+        let visited = HashSet::new();
+        let mut search = Self { members, certain: 0, snapshots, keys, visited };
         let transaction = |place: &u32| &facts.transactions[*place as usize];
         for (at, place) in core.iter().enumerate() {
             search.add(facts, core, time, transaction(place));
             search.certain |= u64::from(transaction(place).outcome == Outcome::Ok) << at;
         }
 
+        // The set of members that write each key.
         let mut writers = vec![0_u64; search.keys.len()];
         for (at, member) in search.members.iter().enumerate() {
             member.writes.iter().for_each(|(key, _)| writers[*key] |= 1 << at);
@@ -147,18 +149,18 @@ impl Search {
                 return None;
             }
             for at in 0..self.members.len() {
-                let has = |set: u64| set >> at & 1 == 1;
-                let next = if has(moment.begun) {
-                    if has(moment.committed) {
-                        continue;
-                    }
+                let is_in = |set: u64| set >> at & 1 == 1;
+                if is_in(moment.committed) {
+                    continue;
+                }
+                let next = if is_in(moment.begun) {
                     self.commit(moment.clone(), at)
                 } else if self.may_begin(&moment, at) {
                     self.begin(&moment, at)
                 } else {
                     continue;
                 };
-                let is_new = self.met.insert(next.clone());
+                let is_new = self.visited.insert(next.clone());
                 if is_new {
                     pending.push(next);
                 }
@@ -179,6 +181,7 @@ impl Search {
         sees_its_reads && has_no_conflict && is_in_order
     }
 
+    /// Returns the moment after a member has read. Without snapshots it also commits at once.
     fn begin(&self, moment: &Moment, at: usize) -> Moment {
         let begun = Moment { begun: moment.begun | 1 << at, ..moment.clone() };
         if self.snapshots { begun } else { self.commit(begun, at) }

@@ -41,8 +41,9 @@ const VERSIONS_MAX: usize = 100_000;
 impl Verifier<'_> {
     /// Verifies that a cycle contradicts the isolation level.
     pub(super) fn cycle(&mut self, facts: &Facts, edges: &[Edge]) -> Result<(), Refusal> {
-        let closes = edges.iter().zip(edges.iter().cycle().skip(1));
-        if edges.is_empty() || !closes.into_iter().all(|(edge, next)| edge.to == next.from) {
+        let mut pairs = edges.iter().zip(edges.iter().cycle().skip(1));
+        let is_connected = pairs.all(|(edge, next)| edge.to == next.from);
+        if edges.is_empty() || !is_connected {
             return refuse("the edges do not form a cycle".into());
         }
         for edge in edges {
@@ -107,7 +108,7 @@ impl Verifier<'_> {
         match edge.kind {
             Dependency::RealTime => from.is_before(to),
             Dependency::Process => from.is_before_in_process(to),
-            _ if facts.lists => lists(facts, edge, version),
+            _ if facts.lists => holds_on_lists(facts, edge, version),
             Dependency::WriteRead => {
                 facts.writer(version) == Some(edge.from) && to.steps.contains(&Step::Read(version))
             }
@@ -121,7 +122,8 @@ impl Verifier<'_> {
                 // A version that was written twice may have been read after the second write. A
                 // version that was never written, or only by a failed transaction, is forbidden by
                 // every level that forbids cycles with anti-dependencies.
-                let once = |read| facts.writes((edge.key, read)) <= u32::from(read != ValueId::NIL);
+                let has_single_source =
+                    |read| facts.writes((edge.key, read)) <= u32::from(read != ValueId::NIL);
                 // Where a key has an initial value, deletes write a null of their own.
                 let is_null = |value| self.history.values().json(value).is_null();
                 let is_its_value = |value: ValueId| {
@@ -131,7 +133,7 @@ impl Verifier<'_> {
                 let written =
                     to.writes().find(|(key, value)| *key == edge.key && is_its_value(*value));
                 let (Some(written), Some(read)) = (written, read) else { return false };
-                once(read) && self.is_older(facts, (edge.key, read), written, to)
+                has_single_source(read) && self.is_older(facts, (edge.key, read), written, to)
             }
         }
     }
@@ -144,7 +146,9 @@ impl Verifier<'_> {
             return false;
         }
 
-        let mut met = HashSet::from([first]);
+        // Follow the versions that overwrote `first`, until one directly precedes the write of
+        // `last`.
+        let mut visited = HashSet::from([first]);
         let mut pending = vec![first];
         while let Some(version) = pending.pop() {
             let may_precede = version != second || is_delete;
@@ -152,10 +156,10 @@ impl Verifier<'_> {
                 return true;
             }
             for next in overwriters(facts, version) {
-                if met.len() >= VERSIONS_MAX {
+                if visited.len() >= VERSIONS_MAX {
                     break;
                 }
-                let is_new = met.insert(next);
+                let is_new = visited.insert(next);
                 if is_new {
                     pending.push(next);
                 }
@@ -207,13 +211,15 @@ fn is_fractured_read(facts: &Facts, edges: &[Edge]) -> bool {
     if !missed || edges.len() != 2 {
         return false;
     }
+
+    // A read of a list counts only if the writer's element is the last one in it.
     let lists = facts.transactions[read.to as usize].external_lists();
     let mut last = lists.iter().filter(|(key, _)| *key == read.key).map(|(_, list)| list.last());
     !facts.lists || last.any(|last| last == Some(&read.value))
 }
 
 /// Whether an edge between transactions on lists follows from them.
-fn lists(facts: &Facts, edge: &Edge, version: Version) -> bool {
+fn holds_on_lists(facts: &Facts, edge: &Edge, version: Version) -> bool {
     let from = &facts.transactions[edge.from as usize];
     let to = &facts.transactions[edge.to as usize];
     match edge.kind {

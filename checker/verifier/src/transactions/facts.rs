@@ -103,8 +103,8 @@ impl Transaction {
         self.completed != NEVER && self.completed < other.invoked
     }
 
-    /// Whether its process did it before another transaction. Where times decide, the two may
-    /// touch.
+    /// Whether the same process completed it before another transaction. This compares the
+    /// invocations, because its completion may have the same time as the next invocation.
     pub(super) fn is_before_in_process(&self, other: &Self) -> bool {
         let is_same = self.process == other.process;
         is_same && self.completed != NEVER && self.invoked < other.invoked
@@ -117,7 +117,8 @@ pub(super) struct Facts {
     pub(super) lists: bool,
     /// All transactions, by place.
     pub(super) transactions: Vec<Transaction>,
-    /// A possible writer of each version but null, and the number of writes.
+    /// For each version but null: the place of its first writer that did not fail, and the number
+    /// of such writes.
     writers: HashMap<Version, (u32, u32), FxBuildHasher>,
     /// A failed writer of each version.
     failed: HashMap<Version, u32, FxBuildHasher>,
@@ -152,12 +153,12 @@ impl Facts {
             positions: HashMap::default(),
             deleters: HashMap::default(),
         };
-        facts.find_writers();
-        facts.find_positions();
+        facts.record_writers();
+        facts.record_positions();
         Ok(facts)
     }
 
-    fn find_writers(&mut self) {
+    fn record_writers(&mut self) {
         for (place, transaction) in self.transactions.iter().enumerate() {
             for version in transaction.writes() {
                 let (key, value) = version;
@@ -176,7 +177,7 @@ impl Facts {
         }
     }
 
-    fn find_positions(&mut self) {
+    fn record_positions(&mut self) {
         let mut longest: HashMap<ValueId, &[ValueId]> = HashMap::new();
         for (key, list) in self.transactions.iter().flat_map(Transaction::external_lists) {
             let known = longest.entry(key).or_default();
@@ -264,6 +265,7 @@ impl Facts {
     }
 }
 
+/// Reads the transaction at `place`. Only one that succeeded has a completion.
 fn transaction(
     verifier: &mut Verifier<'_>,
     scans: &mut Scans<'_>,
@@ -281,6 +283,7 @@ fn transaction(
     })
 }
 
+/// Reads the steps of the transaction at `place`, with scans expanded to reads.
 fn steps(
     verifier: &mut Verifier<'_>,
     scans: &mut Scans<'_>,

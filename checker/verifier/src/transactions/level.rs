@@ -88,14 +88,15 @@ pub(super) fn requires_snapshots(level: &str) -> bool {
     implies(level, "snapshot-isolation")
 }
 
-/// Whether a level forbids a cycle of writes only, or one with this number of anti-dependencies,
-/// two of which are adjacent or not.
+/// Whether a level forbids a cycle. `writes_only` says that the cycle has no wr edge,
+/// `anti_dependencies` counts its rw edges, and `adjacent` says that two of those are consecutive.
 pub(super) fn forbids_cycle(
     level: &str,
     writes_only: bool,
     anti_dependencies: usize,
     adjacent: bool,
 ) -> bool {
+    // The weakest levels that forbid such a cycle. Every level that implies one of them does too.
     let weakest: &[&str] = match (anti_dependencies, adjacent) {
         (0, _) if writes_only => &["read-uncommitted"],
         (0, _) => &["read-committed"],

@@ -26,21 +26,21 @@ impl Verifier<'_> {
         let time = if is_known(level) { time } else { TimeOrder::RealTime };
 
         // How often each transaction is still to occur.
-        let mut left: HashMap<u32, u32> = HashMap::new();
-        order.iter().for_each(|place| *left.entry(*place).or_default() += 1);
+        let mut remaining: HashMap<u32, u32> = HashMap::new();
+        order.iter().for_each(|place| *remaining.entry(*place).or_default() += 1);
         let mut clock = Clock { time, latest: 0, of_process: HashMap::new() };
         let mut store = Store { allows_old_reads: allows_old_reads(level), ..Store::default() };
         // What each transaction between its two places wrote.
         let mut open: HashMap<u32, Snapshot> = HashMap::new();
 
         for (now, place) in order.iter().enumerate() {
-            let left = left.entry(*place).or_default();
-            *left -= 1;
+            let remaining = remaining.entry(*place).or_default();
+            *remaining -= 1;
             let snapshot = match open.remove(place) {
                 Some(snapshot) => snapshot,
                 None => {
                     self.name(ValueId::NIL, *place)?;
-                    if *left > 0 && !allows_snapshots(level) {
+                    if *remaining > 0 && !allows_snapshots(level) {
                         return refuse(format!("{} is named twice", self.describe(*place)));
                     }
                     let transaction = &facts.transactions[*place as usize];
@@ -60,7 +60,9 @@ impl Verifier<'_> {
                     snapshot
                 }
             };
-            match *left {
+
+            // A transaction commits at its last occurrence.
+            match *remaining {
                 0 => self.commit(&facts, *place, &clock, &mut store, snapshot, now)?,
                 1 => drop(open.insert(*place, snapshot)),
                 _ => return refuse(format!("{} is named too often", self.describe(*place))),
@@ -68,8 +70,8 @@ impl Verifier<'_> {
         }
 
         let missing = places.iter().find(|place| {
-            let must = facts.transactions[**place as usize].outcome == Outcome::Ok;
-            must && !self.named[**place as usize]
+            let has_succeeded = facts.transactions[**place as usize].outcome == Outcome::Ok;
+            has_succeeded && !self.named[**place as usize]
         });
         match missing {
             Some(place) => refuse(format!("{} is missing from the order", self.describe(*place))),
@@ -104,7 +106,9 @@ impl Verifier<'_> {
 /// The time-order guarantee that the order must respect.
 struct Clock {
     time: TimeOrder,
+    /// The latest invocation of the transactions that have begun in the order.
     latest: u32,
+    /// The latest such invocation of each process.
     of_process: HashMap<u32, u32>,
 }
 
@@ -143,8 +147,9 @@ struct Store {
     committed: HashMap<ValueId, usize>,
     /// Whether a read may return what any earlier commit left behind.
     allows_old_reads: bool,
-    /// If so: the values of registers, and the lengths of lists, after each commit.
+    /// The values of registers after each commit. Kept only if old reads are allowed.
     versions: HashSet<Version>,
+    /// The lengths of lists after each commit. Kept only if old reads are allowed.
     lengths: HashSet<(ValueId, usize)>,
 }
 
@@ -157,6 +162,9 @@ impl Store {
             let (Step::Read((key, _)) | Step::ReadList(key, _) | Step::Write((key, _))) = step;
             let own = writes.get(key).map_or(&[][..], Vec::as_slice);
             let committed = self.values.get(key).map_or(&[][..], Vec::as_slice);
+
+            // Whether an earlier commit left this value or list behind, and the level lets a read
+            // return it.
             let was_value = |value: ValueId| {
                 if !self.allows_old_reads {
                     return false;
@@ -189,8 +197,8 @@ impl Store {
 
     /// Commits writes, unless another transaction committed to the same keys since the snapshot.
     fn write(&mut self, snapshot: Snapshot, now: usize) -> bool {
-        let is_new = |key| self.committed.get(key).is_some_and(|at| *at > snapshot.began);
-        if snapshot.writes.keys().any(is_new) {
+        let has_conflict = |key| self.committed.get(key).is_some_and(|at| *at > snapshot.began);
+        if snapshot.writes.keys().any(has_conflict) {
             return false;
         }
         for (key, mut values) in snapshot.writes {

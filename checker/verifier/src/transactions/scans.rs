@@ -15,6 +15,9 @@ const READS_MAX: usize = 20_000_000;
 /// Orders keys: integers by value, strings by bytes.
 type Rank<'a> = (Option<i64>, Option<&'a str>);
 
+/// The rank that precedes every key. No key has it.
+const LOWEST: Rank<'static> = (None, None);
+
 /// Whether a successful scan returned a key twice (`duplicate-elements`), or a row that it did not
 /// ask for (`thin-air`). Every level forbids both.
 pub(super) fn has_stray_row(history: &History, place: u32, anomaly: &str) -> bool {
@@ -56,6 +59,7 @@ pub(super) struct Scans<'a> {
     has_gaps: bool,
     /// The keys of all other steps, once a scan needs them.
     keys: Option<BTreeMap<Rank<'a>, ValueId>>,
+    /// The number of keys that the scans so far have covered together.
     covered: usize,
 }
 
@@ -91,26 +95,28 @@ impl<'a> Scans<'a> {
         Ok(())
     }
 
+    /// Returns the keys of all steps but scans, in order. `None` if one is no integer or string.
     fn all_keys(&self) -> Option<BTreeMap<Rank<'a>, ValueId>> {
         let all = self.history.operations().iter();
         let steps = all.flat_map(|it| micro_operations(self.history, it).unwrap_or_default());
         steps.filter(|step| step.f != "scan").map(|it| Some((self.rank(it.key)?, it.key))).collect()
     }
 
-    /// Returns nothing for a key that cannot be compared with the others.
+    /// Returns the sort key of a key, or `None` if it cannot be compared with the others.
     fn rank(&self, key: ValueId) -> Option<Rank<'a>> {
         let values = self.history.values();
         let rank = (values.as_integer(key), values.as_text(key));
+        // Strings sort before integers, so the first and last key show which types occur.
         let ends = self.keys.iter().flat_map(|keys| [keys.keys().next(), keys.keys().next_back()]);
         let is_alike = ends.flatten().all(|other| is_integer(other) == is_integer(&rank));
-        if is_alike && rank != (None, None) { Some(rank) } else { None }
+        if is_alike && rank != LOWEST { Some(rank) } else { None }
     }
 
     /// Returns the start, the end and the limit of a scan.
     fn request(&self, range: ValueId) -> Option<(Rank<'a>, Option<Rank<'a>>, usize)> {
         let values = self.history.values();
         let [from, to, limit @ ..] = values.list(range)? else { return None };
-        let from = if *from == ValueId::NIL { (None, None) } else { self.rank(*from)? };
+        let from = if *from == ValueId::NIL { LOWEST } else { self.rank(*from)? };
         let to = if *to == ValueId::NIL { None } else { Some(self.rank(*to)?) };
         let limit = match limit {
             [] | [ValueId::NIL] => usize::MAX,

@@ -26,7 +26,7 @@ static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);
 /// Takes the place of standard error, once that has no reader.
 static ERROR_LOG: OnceLock<File> = OnceLock::new();
 
-/// Whether a CI service reads the output, and takes some of it for commands.
+/// Whether the output goes to a CI service that interprets some lines as commands.
 static HAS_LOG_COMMANDS: LazyLock<bool> = LazyLock::new(|| {
     ["GITHUB_ACTIONS", "TF_BUILD", "TEAMCITY_VERSION"]
         .iter()
@@ -46,7 +46,7 @@ pub struct Screen {
 impl Screen {
     /// The width of text that goes to a file or a pipe.
     const DEFAULT_WIDTH: u16 = 120;
-    /// On less, a table has a word a line.
+    /// The smallest width used. A narrower table would have one word in each line.
     const MIN_WIDTH: u16 = 40;
 
     /// Returns the screen behind a standard stream. Colours are for terminals only, and not wanted
@@ -55,14 +55,15 @@ impl Screen {
         let size =
             if stream.is_terminal() { terminal_size::terminal_size_of(stream) } else { None };
         let width = size.map_or(Self::DEFAULT_WIDTH, |(width, _)| width.0).max(Self::MIN_WIDTH);
-        let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+        let is_colour_disabled = std::env::var_os("NO_COLOR")
+            .is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
-        let colours = stream.is_terminal() && !is_refused;
+        let colours = stream.is_terminal() && !is_colour_disabled;
         Self { width, height: size.map(|(_, height)| height.0), colours }
     }
 }
 
-/// Returns a line that is rewritten. None unless standard error is a terminal.
+/// Returns a progress line that updates in place, if standard error is a terminal.
 pub fn progress_bar() -> Option<ProgressBar> {
     if !std::io::stderr().is_terminal() {
         return None;
@@ -123,6 +124,7 @@ pub fn write_workflow_command(command: &str) {
     let _ = writeln!(std::io::stderr(), "{}", secrets::for_output(command));
 }
 
+/// Escapes text that a CI service would execute as a command, if one reads the output.
 fn without_commands(text: String) -> String {
     if *HAS_LOG_COMMANDS { sanitize::without_workflow_commands(&text) } else { text }
 }

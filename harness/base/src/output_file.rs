@@ -54,9 +54,7 @@ pub fn write<E: From<io::Error>>(
     content: impl FnOnce(&mut BufWriter<File>) -> Result<(), E>,
 ) -> Result<(), E> {
     let Some(target) = replaceable(path)? else {
-        let mut out = BufWriter::new(File::create(path)?);
-        content(&mut out)?;
-        return Ok(out.flush()?);
+        return write_in_place(path, content);
     };
     // The permissions of the file decide, not only those of its directory.
     let exists = match File::options().write(true).open(&target) {
@@ -72,17 +70,16 @@ pub fn write<E: From<io::Error>>(
     let file = match file {
         Ok(file) => file,
         // Nothing can be made in this directory, but the file itself can be written.
-        Err(_) if exists => {
-            let mut out = BufWriter::new(File::create(&target)?);
-            content(&mut out)?;
-            return Ok(out.flush()?);
-        }
-        Err(error) => return Err(io::Error::new(error.kind(), unnamed(&error)).into()),
+        Err(_) if exists => return write_in_place(&target, content),
+        Err(error) => return Err(io::Error::new(error.kind(), without_path(&error)).into()),
     };
+
     let (file, temporary) = file.into_parts();
     let mut out = BufWriter::new(file);
     content(&mut out)?;
     let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
+
+    // The new file inherits the owner and the permissions of the one that it replaces.
     if let Ok(before) = std::fs::metadata(&target) {
         // Only root may give a file away.
         let _ = std::os::unix::fs::fchown(&file, Some(before.uid()), Some(before.gid()));
@@ -92,6 +89,16 @@ pub fn write<E: From<io::Error>>(
     Ok(())
 }
 
+/// Truncates a file and writes it. An error leaves it incomplete.
+fn write_in_place<E: From<io::Error>>(
+    path: &Path,
+    content: impl FnOnce(&mut BufWriter<File>) -> Result<(), E>,
+) -> Result<(), E> {
+    let mut out = BufWriter::new(File::create(path)?);
+    content(&mut out)?;
+    Ok(out.flush()?)
+}
+
 /// Whether two paths lead to the same file.
 pub fn is_same(a: &Path, b: &Path) -> bool {
     let id = |path: &Path| std::fs::metadata(path).map(|file| (file.dev(), file.ino())).ok();
@@ -99,7 +106,7 @@ pub fn is_same(a: &Path, b: &Path) -> bool {
 }
 
 /// An error without the name of a temporary file, of which the user knows nothing.
-fn unnamed(error: &io::Error) -> String {
+fn without_path(error: &io::Error) -> String {
     let text = error.to_string();
     text.split(" at path ").next().unwrap_or_default().to_string()
 }

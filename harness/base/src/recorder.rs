@@ -38,7 +38,7 @@ use crate::sanitize::secrets;
 /// The problem of a run that gave up on its cluster.
 pub const STALLED: &str = "the healed cluster did not serve within `stall_limit`";
 
-/// A sabotaged recorder loses one of this many completions, if it is a success.
+/// A sabotaged recorder loses every tenth completion, if that is a success.
 const LOST_EVERY: u64 = 10;
 /// A sabotaged clock goes back after this many events.
 const BACKWARDS_AFTER: u64 = 100;
@@ -96,6 +96,7 @@ struct State {
 struct Open {
     /// The phase in which it began.
     phase: String,
+    /// The time of its invocation, in nanoseconds since the run began.
     at: u64,
     node: Option<String>,
 }
@@ -159,7 +160,7 @@ impl Recorder {
         Self::buffered(path, 0)
     }
 
-    /// Creates a history of which so many bytes may be written later, and starts its clock.
+    /// Creates the history with a write buffer of `bytes`, and starts its clock.
     pub fn buffered(path: &Path, bytes: usize) -> anyhow::Result<Self> {
         let file =
             LineFile::create(path).with_context(|| format!("cannot write {}", path.display()))?;
@@ -216,11 +217,12 @@ impl Recorder {
         let is_client = line.process != Process::Nemesis;
         let kind = line.event_type;
         if is_client && kind != EventType::Invoke {
-            let before = self.completed.fetch_add(1, Ordering::Relaxed);
-            if kind == EventType::Ok && state.loses(before) {
+            let completed_before = self.completed.fetch_add(1, Ordering::Relaxed);
+            if kind == EventType::Ok && state.loses(completed_before) {
                 return time;
             }
         }
+
         let event = Event {
             index: state.next_index,
             time: time.as_nanos() as u64,
@@ -342,6 +344,7 @@ impl State {
         }
     }
 
+    /// Writes an event and updates the statistics. A failed write stops the run.
     fn append(&mut self, event: &Event, cause: Option<Cause>, pipeline: Option<u64>) {
         if self.failed.is_some() || self.is_closed {
             return;
@@ -361,7 +364,7 @@ impl State {
         baseline::track(&mut self.tracker, event, cause);
     }
 
-    /// Updates the figures of the progress line.
+    /// Updates the current phase, the open operations and the statistics for an event.
     fn count(&mut self, event: &Event, cause: Option<Cause>) {
         if event.f == "phase"
             && let Some(phase) = event.value["phase"].as_str()
@@ -393,6 +396,7 @@ impl State {
             return;
         }
 
+        // An operation that the object's state forbids, such as a failed cas, was served too.
         let failed_on_state = event.event_type == EventType::Fail && cause == Some(Cause::State);
         let is_served = event.event_type == EventType::Ok || failed_on_state;
         if let Some(open) = self.open.remove(&event.process) {

@@ -44,10 +44,10 @@ pub struct RunInfo {
     pub nodes: Vec<String>,
     /// The binary under test: `path`, `sha256`.
     pub node_binary: BTreeMap<String, String>,
-    /// The same for nodes with a binary of their own.
+    /// The `path` and `sha256` for each node that has a binary of its own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_binaries: BTreeMap<String, BTreeMap<String, String>>,
-    /// The same for the binary of upgraded nodes.
+    /// The `path` and `sha256` of the binary of upgraded nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_binary: Option<BTreeMap<String, String>>,
     /// The digests of the images that nodes ran from, by reference.
@@ -131,7 +131,7 @@ impl RunInfo {
 #[derive(Clone, Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// Reports `faultline cleanup` that the harness of this run is alive.
+    /// Tells `faultline cleanup` that the harness of this run is alive.
     _lock: Arc<Lock>,
 }
 
@@ -224,6 +224,7 @@ fn stamp() -> String {
 /// Points the link `latest` to a run. Errors are ignored: another run may be doing the same.
 fn point_latest(parent: &Path, name: &str) {
     let latest = parent.join("latest");
+    // A rename replaces the link atomically, so `latest` never goes missing.
     let fresh = parent.join(format!(".latest-{}", std::process::id()));
     let _ = std::fs::remove_file(&fresh);
     if std::os::unix::fs::symlink(name, &fresh).is_ok() {

@@ -32,7 +32,7 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
 fn escaped(text: &str, chars_max: usize) -> String {
     let mut shown = String::new();
     let mut rest = text.chars();
-    rest.by_ref().take(chars_max).for_each(|c| push(&mut shown, c));
+    rest.by_ref().take(chars_max).for_each(|c| push_escaped(&mut shown, c));
     match rest.count() {
         0 => {}
         more => {
@@ -53,13 +53,13 @@ pub fn shortened_within(text: &str, chars_max: usize) -> String {
     let first = chars_max / 4;
     let mut beginning = String::new();
     let mut end = String::new();
-    text.chars().take(first).for_each(|c| push(&mut beginning, c));
-    text.chars().skip(count - (chars_max - first)).for_each(|c| push(&mut end, c));
+    text.chars().take(first).for_each(|c| push_escaped(&mut beginning, c));
+    text.chars().skip(count - (chars_max - first)).for_each(|c| push_escaped(&mut end, c));
     format!("{beginning}… ({} more characters) …{end}", count - chars_max)
 }
 
-/// Makes a message of ours safe that may quote foreign text: its line ends stay, and each line is
-/// shortened.
+/// Sanitizes one of our messages, which may quote foreign text. Its line ends stay, and each line
+/// is shortened.
 pub fn message(text: &str) -> String {
     text.split('\n').map(|text| line(&text)).collect::<Vec<_>>().join("\n")
 }
@@ -77,7 +77,7 @@ pub fn output(text: &str) -> String {
         }
         match c {
             '\n' => shown.push(c),
-            c => push(&mut shown, c),
+            c => push_escaped(&mut shown, c),
         }
         rest = &rest[c.len_utf8()..];
     }
@@ -141,7 +141,8 @@ pub(crate) fn without_workflow_commands(text: &str) -> String {
     without_inline_commands(&text.split('\n').map(line).collect::<Vec<_>>().join("\n"))
 }
 
-/// These are the commands of GitHub Actions, Azure Pipelines and TeamCity.
+/// Escapes the commands of GitHub Actions, Azure Pipelines and TeamCity: `##[`, `##vso[` and
+/// `##teamcity[`.
 fn without_inline_commands(text: &str) -> String {
     let escape =
         |text: String, name| text.replace(&format!("##{name}["), &format!("#\\u0023{name}["));
@@ -175,8 +176,8 @@ pub fn html(text: &str) -> String {
 }
 
 /// Appends a character if it prints, else its escape sequence in JSON.
-fn push(shown: &mut String, c: char) {
-    if prints(c) {
+fn push_escaped(shown: &mut String, c: char) {
+    if is_printable(c) {
         shown.push(c);
         return;
     }
@@ -194,7 +195,7 @@ fn push(shown: &mut String, c: char) {
 
 /// Whether a character prints as itself. Control, formatting (bidirectional overrides among them)
 /// and unassigned characters and unusual spaces do not.
-fn prints(c: char) -> bool {
+fn is_printable(c: char) -> bool {
     if c.is_ascii() {
         return !c.is_ascii_control();
     }

@@ -17,11 +17,11 @@ const IMPORTS: [&str; 5] = ["import", "from", "require", "require_relative", "so
 /// Returns a script and what it imports from its directory, directly or not.
 pub fn with_imports(script: &Path) -> BTreeSet<PathBuf> {
     let mut found = BTreeSet::new();
-    let mut open = vec![script.to_path_buf()];
+    let mut pending = vec![script.to_path_buf()];
     while found.len() < FILES_MAX {
-        let Some(file) = open.pop() else { break };
+        let Some(file) = pending.pop() else { break };
         if !found.contains(&file) {
-            open.extend(imports(&file, script));
+            pending.extend(imports(&file, script));
             found.insert(file);
         }
     }
@@ -43,6 +43,8 @@ fn imports(file: &Path, script: &Path) -> Vec<PathBuf> {
         None => vec!["py", "js", "rb"],
     };
 
+    // The languages are not parsed. Every word of an import is tried as a module name, and only the
+    // files that exist are kept.
     let mut names = BTreeSet::new();
     let is_import = |words: &Vec<&str>| words.iter().any(|word| IMPORTS.contains(word));
     for words in statements(&text).iter().map(|line| words(line)).filter(is_import) {

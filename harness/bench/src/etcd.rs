@@ -25,6 +25,7 @@ impl System for Cluster {
     const NAME: &'static str = "etcd (no TLS)";
 
     async fn start(dir: &Path) -> anyhow::Result<Self> {
+        // Binding port 0 finds free ports. They are released again for etcd to bind.
         let listeners: Vec<_> =
             (0..2 * NODES).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
         let mut clients: Vec<_> =
@@ -53,11 +54,11 @@ impl System for Cluster {
         let url = |address: SocketAddr| format!("http://{address}");
         let members = self.peers.iter().enumerate();
         let members: Vec<_> = members.map(|(n, at)| format!("m{n}={}", url(*at))).collect();
-        let own = url(self.clients[place]);
+        let client = url(self.clients[place]);
         let peer = url(self.peers[place]);
         let mut command = guarded(Path::new("etcd"), vec![]);
         command.args(["--name", &name, "--data-dir"]).arg(self.dir.join(&name));
-        command.args(["--listen-client-urls", &own, "--advertise-client-urls", &own]);
+        command.args(["--listen-client-urls", &client, "--advertise-client-urls", &client]);
         command.args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer]);
         command.args(["--initial-cluster", &members.join(","), "--initial-cluster-state", "new"]);
         Process::start(&mut command, &self.dir.join(format!("{name}.log")))

@@ -54,11 +54,12 @@ enum Kind {
 
 /// The number of nodes of each system.
 const NODES: usize = 3;
-/// Pause between two looks at the state of a node, and their limit.
+/// The pause between two polls of a node's state.
 const POLL: Duration = Duration::from_millis(20);
+/// The most polls of one wait.
 const POLLS_MAX: u32 = 500;
 
-/// A running system.
+/// A running system. A `place` is the index of one of its nodes, from 0.
 trait System: Sized {
     /// A client with a connection to one node.
     type Client: Client;
@@ -115,7 +116,7 @@ trait System: Sized {
 #[derive(Clone, Copy, Debug)]
 struct State {
     leads: bool,
-    /// The index up to which the node has come.
+    /// The node's position in the log: its commit index, or its applied index for etcd.
     index: u64,
 }
 
@@ -132,6 +133,7 @@ trait Client: Clone + Send + 'static {
 #[derive(Debug)]
 struct Row {
     system: &'static str,
+    /// The number of clients, the kind of operation and the result of each load.
     loads: Vec<(usize, Kind, LoadResult)>,
     /// Durations that were measured several times, with their names.
     outages: Vec<(String, Vec<Duration>)>,

@@ -46,6 +46,7 @@ pub struct LinksPlan {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Route {
     Direct,
+    /// A minimal forwarder, which only copies datagrams.
     Bare,
     Relay,
     /// The packet relay during a fault that inspects every datagram and affects none.
@@ -68,6 +69,7 @@ impl Route {
 /// The results.
 #[derive(Debug)]
 pub struct LinksTable {
+    /// Whether the threads could be pinned to one core.
     pinned: bool,
     rows: Vec<Row>,
 }
@@ -156,6 +158,7 @@ pub(super) fn round_trips(
     stop.store(true, Ordering::Relaxed);
     echo.join().map_err(|_| anyhow!("the echo panicked"))??;
 
+    // More than 90% of the pings must return.
     anyhow::ensure!(times.len() * 10 > count * 9, "{name}: most pings were lost");
     Ok(times)
 }
@@ -232,13 +235,13 @@ pub(super) fn send_window(
     let mut last_progress = Instant::now();
     let mut last_arrived = 0;
     while begin.elapsed() < duration {
-        let there = arrived.load(Ordering::Relaxed);
-        if there != last_arrived {
+        let delivered = arrived.load(Ordering::Relaxed);
+        if delivered != last_arrived {
             last_progress = Instant::now();
-            last_arrived = there;
+            last_arrived = delivered;
         }
 
-        let in_flight = sent - there.min(sent);
+        let in_flight = sent - delivered.min(sent);
         if in_flight + batch as u64 <= WINDOW {
             match state.try_send(client.into(), &transmit) {
                 Ok(()) => sent += batch as u64,
@@ -246,7 +249,7 @@ pub(super) fn send_window(
                 Err(error) => return Err(error).context("cannot send"),
             }
         } else if last_progress.elapsed() > LOST_AFTER {
-            sent = there; // The rest is lost.
+            sent = delivered; // The rest is lost.
         } else {
             std::thread::yield_now();
         }
@@ -346,6 +349,7 @@ pub(super) fn inspect_all(links: &dyn Links, a: &str, b: &str) {
     links.begin("judging", &both);
 }
 
+/// Forwards every datagram that arrives at `from` to the address `to`, through the socket `by`.
 async fn copy(from: Arc<tokio::net::UdpSocket>, by: Arc<tokio::net::UdpSocket>, to: SocketAddr) {
     let mut buffer = vec![0; 65_535];
     while let Ok((length, _)) = from.recv_from(&mut buffer).await {
@@ -358,6 +362,7 @@ impl LinksTable {
         self.rows.iter().find(|row| row.route == route).expect("every route was measured")
     }
 
+    /// Returns the latency that a route adds to the median round trip of the direct one.
     fn added(&self, route: Route) -> Duration {
         self.row(route).p50.saturating_sub(self.row(Route::Direct).p50)
     }
@@ -379,15 +384,15 @@ impl fmt::Display for LinksTable {
         let microseconds = |duration: Duration| duration.as_secs_f64() * 1e6;
         for row in &self.rows {
             let added = self.added(row.route);
-            let by_direct = row.p50.as_secs_f64() / self.row(Route::Direct).p50.as_secs_f64();
-            let by_bare = added.as_secs_f64() / self.added(Route::Bare).as_secs_f64();
+            let ratio_to_direct = row.p50.as_secs_f64() / self.row(Route::Direct).p50.as_secs_f64();
+            let ratio_to_bare = added.as_secs_f64() / self.added(Route::Bare).as_secs_f64();
             let [single, batched] = match row.throughput {
                 Some(rates) => rates.map(|rate| format!("{rate:.0}")),
                 None => ["".to_string(), "".to_string()],
             };
             writeln!(
                 f,
-                "| {} | {:.1} | {:.1} | {by_direct:.2} | {:.1} | {by_bare:.2} | {single} | {batched} |",
+                "| {} | {:.1} | {:.1} | {ratio_to_direct:.2} | {:.1} | {ratio_to_bare:.2} | {single} | {batched} |",
                 row.route.name(),
                 microseconds(row.p50),
                 microseconds(row.p99),

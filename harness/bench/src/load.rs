@@ -15,9 +15,9 @@ const KEYS: u64 = 1_000;
 /// The distance between the first keys of two clients.
 const KEY_STRIDE: u64 = 7_919;
 /// The timeout of a write while there may be no leader.
-const ATTEMPT: Duration = Duration::from_millis(200);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(200);
 /// Pause after a refused attempt.
-const PAUSE: Duration = Duration::from_millis(5);
+const RETRY_PAUSE: Duration = Duration::from_millis(5);
 /// The limit for electing a leader.
 const FAILOVER_MAX: Duration = Duration::from_secs(30);
 
@@ -66,19 +66,19 @@ pub(super) async fn load<S: System>(
     let end = begin + duration;
     let clients = connected.into_iter().zip(0..);
     let running =
-        clients.map(|(one, number)| tokio::spawn(run_client(one, number, kind, begin, end)));
+        clients.map(|(client, number)| tokio::spawn(run_client(client, number, kind, begin, end)));
     let running: Vec<_> = running.collect();
     tokio::time::sleep_until(begin.into()).await;
-    let before = used(system);
+    let before = total_usage(system);
     tokio::time::sleep_until(end.into()).await;
-    let after = used(system);
+    let after = total_usage(system);
 
     let mut latencies = Vec::new();
     let mut failed = 0;
     for client in running {
-        let (own, own_failed) = client.await?;
-        latencies.extend(own);
-        failed += own_failed;
+        let (client_latencies, client_failed) = client.await?;
+        latencies.extend(client_latencies);
+        failed += client_failed;
     }
     if latencies.is_empty() {
         bail!("no operation succeeded: nothing was measured");
@@ -120,7 +120,7 @@ async fn run_client(
         }
         if !is_done {
             failed += 1;
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_PAUSE).await;
         } else if invoked >= begin {
             latencies.push(completed - invoked);
         }
@@ -129,7 +129,7 @@ async fn run_client(
 }
 
 /// Returns the CPU time of all nodes and the memory of the largest.
-fn used(system: &mut impl System) -> Usage {
+fn total_usage(system: &mut impl System) -> Usage {
     let each = system.processes().iter().map(|process| process.usage());
     each.fold(Usage::default(), |sum, one| Usage {
         cpu: sum.cpu + one.cpu,
@@ -162,10 +162,10 @@ pub(super) async fn first_write(clients: &mut [impl Client], since: Instant) -> 
             bail!("no leader for {} s", FAILOVER_MAX.as_secs());
         }
         let write = clients[turn % count].write("failover".into(), turn as i64);
-        if tokio::time::timeout(ATTEMPT, write).await == Ok(true) {
+        if tokio::time::timeout(ATTEMPT_TIMEOUT, write).await == Ok(true) {
             break;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
     Ok(())
 }

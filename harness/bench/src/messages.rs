@@ -27,6 +27,10 @@ use super::links::{ServerThread, p50_and_p99, pin};
 const ENTRY_BYTES: usize = 256;
 /// The number of messages in flight.
 const WINDOW: usize = 64;
+/// The core on which the relay runs.
+const RELAY_CORE: usize = 0;
+/// The core on which the nodes run while throughput is measured.
+const OTHER_CORE: usize = 1;
 
 /// The results.
 #[derive(Debug)]
@@ -47,13 +51,22 @@ struct Row {
 
 /// Measures both routes.
 pub fn bench_messages(pings: usize, flood: Duration) -> anyhow::Result<MessagesTable> {
-    Ok(MessagesTable { direct: row(false, pings, flood)?, relay: row(true, pings, flood)? })
+    let direct = row(Route::Direct, pings, flood)?;
+    let relay = row(Route::Relay, pings, flood)?;
+    Ok(MessagesTable { direct, relay })
 }
 
-fn row(relayed: bool, pings: usize, flood: Duration) -> anyhow::Result<Row> {
-    let (times, _) = with_ends(relayed, 0, async |ends| ends.ping(pings).await)?;
+/// A route between the two nodes.
+#[derive(Clone, Copy)]
+enum Route {
+    Direct,
+    Relay,
+}
+
+fn row(route: Route, pings: usize, flood: Duration) -> anyhow::Result<Row> {
+    let (times, _) = with_ends(route, RELAY_CORE, async |ends| ends.ping(pings).await)?;
     let (p50, p99) = p50_and_p99(times);
-    let (count, used) = with_ends(relayed, 1, async |ends| ends.flood(flood).await)?;
+    let (count, used) = with_ends(route, OTHER_CORE, async |ends| ends.flood(flood).await)?;
     Ok(Row {
         p50,
         p99,
@@ -78,7 +91,7 @@ struct Channel {
 
 /// Runs a measurement on this core, and returns the CPU time that a relay used meanwhile.
 fn with_ends<T>(
-    relayed: bool,
+    route: Route,
     core: usize,
     work: impl AsyncFnOnce(NodePair) -> anyhow::Result<T>,
 ) -> anyhow::Result<(T, Option<Duration>)> {
@@ -97,7 +110,10 @@ fn with_ends<T>(
         let n1 = n1_listener.local_addr()?;
         let n2 = n2_listener.local_addr()?;
 
-        let relay = if relayed { Some(start_relay(directory.path(), n1, n2)?) } else { None };
+        let relay = match route {
+            Route::Direct => None,
+            Route::Relay => Some(start_relay(directory.path(), n1, n2)?),
+        };
         let (to_n1, to_n2) = relay.as_ref().map_or((n1, n2), |(entrances, _)| *entrances);
         let ends = NodePair {
             there: join(directory.path(), "n1", &n2_listener, to_n2, "n2").await?,
@@ -198,7 +214,7 @@ fn start_relay(
 ) -> anyhow::Result<((SocketAddr, SocketAddr), ServerThread)> {
     let directory = directory.to_path_buf();
     let started = ServerThread::start(async move || {
-        pin(0);
+        pin(RELAY_CORE);
         let recorder = Arc::new(Recorder::create(&directory.join("history.jsonl"))?);
         let journal = Journal::create(&directory.join("messages.jsonl"), recorder)?;
         let names = ["n1".to_string(), "n2".to_string()];

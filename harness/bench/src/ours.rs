@@ -36,7 +36,7 @@ impl System for Cluster {
     const NAME: &'static str = "faultline (mutual TLS over QUIC)";
 
     async fn start(dir: &Path) -> anyhow::Result<Self> {
-        Self::prepare(dir, NODES)?.launched()
+        Self::prepare(dir, NODES)?.launch_all()
     }
 
     async fn connect(&self, place: usize) -> anyhow::Result<Connection> {
@@ -49,6 +49,7 @@ impl System for Cluster {
 
     fn launch(&self, place: usize) -> anyhow::Result<Process> {
         let name = node_at(place).to_string();
+        // If the links can be cut, the node reaches each peer through the relay of that link.
         let peers = self.addresses.iter().enumerate().map(|(peer, at)| {
             let at = match &self.network {
                 Some(network) if peer != place => {
@@ -60,9 +61,9 @@ impl System for Cluster {
         });
         let peers: Vec<_> = peers.collect();
 
-        let ourselves =
+        let executable =
             std::env::current_exe().context("cannot find the path of this executable")?;
-        let mut command = guarded(&ourselves, vec!["node".into()]);
+        let mut command = guarded(&executable, vec!["node".into()]);
         command.args(["--id", &name, "--listen", &self.addresses[place].to_string()]);
         command.args(["--peers", &peers.join(",")]).arg("--certs").arg(&self.dir);
         command
@@ -100,7 +101,7 @@ impl Cluster {
         Ok(Self { dir: dir.into(), addresses, network, options, processes, client })
     }
 
-    fn launched(mut self) -> anyhow::Result<Self> {
+    fn launch_all(mut self) -> anyhow::Result<Self> {
         for place in 0..self.addresses.len() {
             let process = self.launch(place)?;
             self.processes.push(process);
@@ -112,7 +113,7 @@ impl Cluster {
     pub(super) fn alone(dir: &Path, options: &[String]) -> anyhow::Result<Self> {
         let mut cluster = Self::prepare(dir, 1)?;
         cluster.options = options.to_vec();
-        cluster.launched()
+        cluster.launch_all()
     }
 
     /// Starts three nodes whose links can be cut.
@@ -123,7 +124,7 @@ impl Cluster {
             network.set_address(&node_at(place).to_string(), *address);
         }
         cluster.network = Some(network);
-        cluster.launched()
+        cluster.launch_all()
     }
 
     /// Cuts every link between nodes for a while.

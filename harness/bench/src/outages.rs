@@ -14,7 +14,7 @@ use super::{Client, NODES, Plan, System, keep_logs, scratch};
 
 /// Duration of the partition, long enough for connections to time out.
 const PARTITION: Duration = Duration::from_secs(3);
-/// The number of measure_restarts with a long log.
+/// The number of restarts with a long log.
 const RESTARTS: usize = 3;
 /// The limit for a node to serve again.
 const RESTART_MAX: Duration = Duration::from_secs(60);
@@ -24,7 +24,7 @@ const RESTART_ATTEMPT: Duration = Duration::from_millis(30);
 /// Requests in flight while the log is filled.
 const WRITERS: usize = 512;
 /// Requests in flight on one connection.
-const WRITERS_A_CONNECTION: usize = 128;
+const WRITERS_PER_CONNECTION: usize = 128;
 
 /// Measures all outages, and returns their names and durations.
 pub(super) async fn measure(plan: &Plan) -> anyhow::Result<Vec<(String, Vec<Duration>)>> {
@@ -43,8 +43,11 @@ pub(super) async fn measure(plan: &Plan) -> anyhow::Result<Vec<(String, Vec<Dura
         outages.push((what.to_string(), took));
     }
     if plan.restart_entries > 0 {
-        let uncut = ["--snapshot-entries".to_string(), (2 * plan.restart_entries).to_string()];
-        for (options, how) in [(&[][..], "default snapshots"), (&uncut, "no snapshots")] {
+        // The log never reaches this threshold, so the node takes no snapshot.
+        let without_snapshots =
+            ["--snapshot-entries".to_string(), (2 * plan.restart_entries).to_string()];
+        for (options, how) in [(&[][..], "default snapshots"), (&without_snapshots, "no snapshots")]
+        {
             let dir = scratch()?;
             let restarted = measure_restarts(dir.path(), plan.restart_entries, options).await;
             let took = restarted.map_err(|error| keep_logs(error, dir))?;
@@ -97,16 +100,19 @@ async fn rejoin(system: &Cluster) -> anyhow::Result<Duration> {
     while begin.elapsed() < PARTITION {
         first_write(&mut clients, begin).await?;
     }
-    let missed_after = index(system, isolated).await?;
+
+    let isolated_index = commit_index(system, isolated).await?;
     let healed = Instant::now();
     system.heal();
     first_write(&mut clients, healed).await?;
+
+    // The old leader has caught up once it reaches the highest commit index of the others.
     let mut newest = 0;
     for place in (0..NODES).filter(|place| *place != isolated) {
-        newest = newest.max(index(system, place).await?);
+        newest = newest.max(commit_index(system, place).await?);
     }
-    ensure!(missed_after < newest, "the leader was not isolated");
-    while index(system, isolated).await? < newest {
+    ensure!(isolated_index < newest, "the leader was not isolated");
+    while commit_index(system, isolated).await? < newest {
         ensure!(healed.elapsed() < RESTART_MAX, "the isolated node does not catch up");
         tokio::time::sleep(RESTART_POLL).await;
     }
@@ -114,7 +120,7 @@ async fn rejoin(system: &Cluster) -> anyhow::Result<Duration> {
 }
 
 /// Returns the commit index of a node.
-async fn index(system: &Cluster, place: usize) -> anyhow::Result<u64> {
+async fn commit_index(system: &Cluster, place: usize) -> anyhow::Result<u64> {
     let state = system.state(place).await;
     Ok(state.with_context(|| format!("the node at index {place} does not respond"))?.index)
 }
@@ -162,9 +168,9 @@ async fn serves(system: &Cluster) -> bool {
 async fn fill(system: &Cluster, entries: u64) -> anyhow::Result<()> {
     until_it_serves(system).await?;
     let mut writers = tokio::task::JoinSet::new();
-    for first in (0..WRITERS).step_by(WRITERS_A_CONNECTION) {
+    for first in (0..WRITERS).step_by(WRITERS_PER_CONNECTION) {
         let client = system.connect(0).await?;
-        for writer in first..first + WRITERS_A_CONNECTION {
+        for writer in first..first + WRITERS_PER_CONNECTION {
             let mut client = client.clone();
             writers.spawn(async move {
                 for value in 0..entries / WRITERS as u64 + 1 {

@@ -91,25 +91,25 @@ fn rate(
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     runtime.block_on(async {
         let recorder = Arc::new(Recorder::create(&directory.join("history.jsonl"))?);
-        let drive = ClientPool::new(recorder.clone(), connect()?, vec!["n1".to_string()]);
+        let pool = ClientPool::new(recorder.clone(), connect()?, vec!["n1".to_string()]);
         let stop = CancellationToken::new();
         let measured = async {
-            tokio::time::sleep(duration / 4).await; // Handshakes.
+            tokio::time::sleep(duration / 4).await; // Warm up until the handshakes are done.
             let begin = recorder.now();
-            let before = completed(&recorder);
+            let before = successes(&recorder);
             tokio::time::sleep(duration).await;
-            let done = completed(&recorder) - before;
+            let done = successes(&recorder) - before;
             let rate = done as f64 / (recorder.now() - begin).as_secs_f64();
             stop.cancel();
             rate
         };
-        let clients = drive.open(&workload, 1).await;
-        let ((), rate) = tokio::join!(drive.run(clients, &workload, 1, &stop), measured);
+        let clients = pool.open(&workload, 1).await;
+        let ((), rate) = tokio::join!(pool.run(clients, &workload, 1, &stop), measured);
         Ok(rate)
     })
 }
 
-fn completed(recorder: &Recorder) -> u64 {
+fn successes(recorder: &Recorder) -> u64 {
     recorder.counts().values().map(|counts| counts.ok).sum()
 }
 
@@ -158,7 +158,7 @@ async fn serve(connection: Connection) {
     while let Ok((mut send, mut receive)) = connection.accept_bi().await {
         let Ok(bytes) = receive.read_to_end(FRAME_BYTES_MAX).await else { return };
         if decode::<Request>(&bytes).is_ok() && send.write_all(&done).await.is_ok() {
-            let _ = send.finish(); // Whoever asked is gone otherwise.
+            let _ = send.finish(); // This fails only if the client is gone.
         }
     }
 }

@@ -68,7 +68,7 @@ struct Row {
 /// Measures every path.
 pub fn bench_switch(plan: &LinksPlan) -> anyhow::Result<SwitchTable> {
     let plan = *plan;
-    // The thread takes its network namespace and its choice of core with it.
+    // A separate thread keeps the namespace and the pinning from affecting the caller.
     let thread = std::thread::spawn(move || {
         enter_network_namespace().context("cannot create a network namespace")?;
         measure(&plan)
@@ -81,8 +81,12 @@ fn measure(plan: &LinksPlan) -> anyhow::Result<SwitchTable> {
     labs.sort_unstable();
     let mut speeds = Vec::new();
     for path in Path::ALL {
-        speeds.push((stream(&Joined::open(path)?, plan.flood)?, flood(path, plan.flood)?));
+        let joined = Joined::open(path)?;
+        let tcp = stream(&joined, plan.flood)?;
+        let datagrams = flood(path, plan.flood)?;
+        speeds.push((tcp, datagrams));
     }
+
     pin(0);
     let mut samples = vec![Vec::new(); Path::ALL.len()];
     for _ in 0..ROUNDS {
@@ -90,12 +94,14 @@ fn measure(plan: &LinksPlan) -> anyhow::Result<SwitchTable> {
             times.extend(ping(path, plan.pings)?);
         }
     }
-    let row = |((path, (tcp, datagrams)), times): ((Path, _), _)| {
+
+    let mut rows = Vec::new();
+    for ((path, (tcp, datagrams)), times) in Path::ALL.into_iter().zip(speeds).zip(samples) {
         let (p50, p99) = p50_and_p99(times);
-        Row { path, p50, p99, tcp, datagrams }
-    };
-    let rows = Path::ALL.into_iter().zip(speeds).zip(samples).map(row).collect();
-    Ok(SwitchTable { rows, lab: labs[labs.len() / 2] })
+        rows.push(Row { path, p50, p99, tcp, datagrams });
+    }
+    let median_lab = labs[labs.len() / 2];
+    Ok(SwitchTable { rows, lab: median_lab })
 }
 
 /// Returns how long it takes until a lab is up.
@@ -112,6 +118,7 @@ fn open_lab() -> anyhow::Result<Duration> {
 struct Joined {
     client: (Arc<Namespace>, Ipv4Addr),
     server: (Arc<Namespace>, Ipv4Addr),
+    /// Keeps the bridge or the switch alive.
     _path: Box<dyn std::any::Any>,
 }
 
@@ -207,6 +214,7 @@ fn cpu_time_of_ports() -> anyhow::Result<Duration> {
         let name = std::fs::read_to_string(thread.join("comm")).unwrap_or_default();
         if name.starts_with("port ") {
             let times = std::fs::read_to_string(thread.join("schedstat"))?;
+            // The first field is the time on a CPU, in nanoseconds.
             let running = times.split(' ').next().and_then(|time| time.parse::<u64>().ok());
             total += running.context("the kernel does not report the CPU time of threads")?;
         }

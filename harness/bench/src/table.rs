@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use super::{Kind, LoadResult, Row};
 
+/// The rate, two latencies, the CPU time and the memory.
+const COLUMNS_PER_SYSTEM: usize = 5;
+
 /// A formatted table.
 #[derive(Debug)]
 pub struct Table(String);
@@ -15,11 +18,12 @@ impl Table {
         for row in rows {
             text += &format!(" {} /s | p50 ms | p99 ms | CPU µs/op | MB a node |", row.system);
         }
-        if rows.len() == 2 {
+        let has_ratio = rows.len() == 2;
+        if has_ratio {
             text += " ratio |";
         }
         text += "\n|---|---|";
-        text += &"---|".repeat(5 * rows.len() + usize::from(rows.len() == 2));
+        text += &"---|".repeat(COLUMNS_PER_SYSTEM * rows.len() + usize::from(has_ratio));
         text.push('\n');
         for place in 0..rows[0].loads.len() {
             text += &line(rows, place);

@@ -86,16 +86,19 @@ impl HttpClient {
         let has_tls = server.tls.is_some();
         let reply = timeout_at(deadline, received(response, scope)).await;
         let reply = reply.map_err(|_| TimedOut)?.map_err(|error| {
-            Disconnected(if is_unframed && has_tls {
-                format!("{NO_CLOSE_NOTIFY}: {error}")
+            if is_unframed && has_tls {
+                Disconnected(format!("{NO_CLOSE_NOTIFY}: {error}"))
             } else {
-                error
-            })
+                Disconnected(error)
+            }
         })?;
         if !is_unframed {
             self.idle.insert(server, connection);
             return Ok(Received::complete(reply));
         }
+
+        // Only the end of the connection ended the body, and a crash looks the same. TLS tells them
+        // apart by close_notify. Without TLS, the server must show that it is still alive.
         let body = reply.text("text").unwrap_or_default().to_string();
         let reply = Received::without_length(reply, body);
         if needs_body && !has_tls && reply.unframed.is_some() {
@@ -129,10 +132,11 @@ impl HttpClient {
                 // The request is returned if the connection was found closed before a byte was
                 // written.
                 Err(mut error) => {
-                    error.take_message().ok_or_else(|| Disconnected(chain(error.error())))?
+                    error.take_message().ok_or_else(|| Disconnected(with_causes(error.error())))?
                 }
             };
         }
+
         let mut new = within(deadline, self.connect(server)).await?.map_err(NotSent)?;
         let sent = timeout_at(deadline, new.sender.try_send_request(message)).await;
         match sent.map_err(|_| TimedOut)? {
@@ -178,8 +182,8 @@ impl HttpConnection {
         }
         match rejection(&error) {
             Some(rejection) => NotSent(rejection),
-            None if is_unsent => NotSent(chain(&error)),
-            None => Disconnected(chain(&error)),
+            None if is_unsent => NotSent(with_causes(&error)),
+            None => Disconnected(with_causes(&error)),
         }
     }
 }
@@ -196,7 +200,7 @@ pub fn shown(request: &HttpRequest, scope: &Scope) -> Option<String> {
     Some(format!("{} {} {body}", message.method(), message.uri()).trim_end().into())
 }
 
-/// Fills in the values.
+/// Renders the templates of a request, and returns its server and its HTTP message.
 fn rendered(request: &HttpRequest, scope: &Scope) -> Result<(Server, HttpMessage), String> {
     let url = request.url.render(scope)?;
     let uri: Uri = url.parse().map_err(|error| format!("`{url}` is not a URL: {error}"))?;
@@ -213,6 +217,7 @@ fn rendered(request: &HttpRequest, scope: &Scope) -> Result<(Server, HttpMessage
     Ok((server, message(request, &uri, authority, scope)?))
 }
 
+/// Returns the host and port of a URL, after checking its scheme and its port.
 fn authority<'a>(uri: &'a Uri, url: &str) -> Result<&'a Authority, String> {
     let (Some("http" | "https"), Some(authority)) = (uri.scheme_str(), uri.authority()) else {
         return Err(format!("`{url}` is not a URL that begins with http:// or https://"));
@@ -247,6 +252,8 @@ fn message(
     if is_empty && [Method::POST, Method::PUT, Method::PATCH].contains(&request.method) {
         message.headers_mut().insert(CONTENT_LENGTH, 0.into());
     }
+
+    // `auth` overrides the credentials of the URL, and `headers` override everything.
     if let Some(user_info) = user_info {
         let (user, password) = user_info.split_once(':').unwrap_or((user_info, ""));
         let decoded: Vec<_> = percent_decode_str(&format!("{user}:{password}")).collect();
@@ -332,7 +339,7 @@ async fn received(response: Response<Incoming>, scope: &Scope) -> Result<Scope, 
 }
 
 /// Formats an error with its causes. Hyper's own texts say little without them.
-fn chain(error: &dyn std::error::Error) -> String {
+fn with_causes(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(error.source(), |error| error.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

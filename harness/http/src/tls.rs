@@ -50,7 +50,9 @@ pub struct Tls {
 /// Whose certificates are accepted.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Trust {
+    /// Those signed by a certificate authority that this machine trusts.
     Host,
+    /// Those signed by a certificate authority in this file.
     File(PathBuf),
     Anybody,
 }
@@ -79,7 +81,9 @@ impl Tls {
         };
         let identity = path(&spec.certificate)?.zip(path(&spec.key)?);
         let tls = Self { server_name, trust, identity };
-        tls.name().map(|_| tls)
+        // Report an invalid name now, not at the first handshake.
+        tls.name()?;
+        Ok(tls)
     }
 
     /// Fills in the values for a connection to the node of a scope, if it uses TLS.
@@ -190,7 +194,8 @@ fn read(file: &Path) -> Result<Vec<u8>, String> {
         .map_err(|error| format!("cannot read {}: {error}", file.display()))
 }
 
-/// The errors of the parser quote the file, which may hold a key, so they are not shown.
+/// Reads a PEM file of certificates. The errors of the parser quote the file, which may hold a key,
+/// so they are not shown.
 fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(file)?).collect();
     let all = all.ok().filter(|all| !all.is_empty());
@@ -205,6 +210,7 @@ fn roots(file: &Path) -> Result<RootCertStore, String> {
     Ok(roots)
 }
 
+/// Reads the client's certificate and key, and checks that they belong together.
 fn identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
     let wrong = |what: &str| format!("{}: {what}", key.display());
     let parsed = PrivateKeyDer::from_pem_slice(&read(key)?)

@@ -1,7 +1,8 @@
 //! Tracks how each node treats clients, and decides which nodes should serve at the end.
 //!
-//! A healthy follower may refuse every request, so a node is compared with the others: what several
-//! nodes served in turns, without a fault, needs no leader.
+//! A healthy follower may refuse every request, so a node is compared with the others. If several
+//! nodes served a kind of operation in turns, without a fault, that kind needs no leader. Every
+//! node should then serve it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,12 +12,12 @@ use checker_base::history::{Cause, Event, EventType, Stage, operation_kind};
 use super::{Open, Recorder};
 
 /// An operation that waits longer than this has no response yet, in nanoseconds.
-const SILENCE: u64 = 200_000_000;
+const SILENCE_NANOS: u64 = 200_000_000;
 /// How often successes must alternate between nodes to rule out a change of the leader.
 const TURNS_MIN: u32 = 6;
 /// Turns count after the first fault only until so many successes were seen: a deposed leader may
 /// serve for a while beside its successor.
-const SAMPLE: u32 = 30;
+const SAMPLE_SUCCESSES: u32 = 30;
 
 /// How a node treated the operations that began after some moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,13 +68,14 @@ struct Turns {
     changes: u32,
 }
 
-/// Times are those at which operations began.
+/// How one node has treated clients.
 #[derive(Debug, Default)]
 struct Node {
+    /// The number of operations that clients began on it.
     begun: u64,
-    /// The latest operation that it served.
+    /// When the latest operation that it served began.
     served: Option<u64>,
-    /// The latest one that it did not.
+    /// When the latest operation that it did not serve began.
     unserved: Option<u64>,
     /// Whether it ever accepted a request, as opposed to refusing the connection.
     listens: bool,
@@ -127,7 +129,7 @@ impl Recorder {
         let waits = |open: &Open| {
             open.node.as_deref() == Some(node)
                 && open.at >= since
-                && now.saturating_sub(open.at) > SILENCE
+                && now.saturating_sub(open.at) > SILENCE_NANOS
         };
         let unserved = is_later(|node| node.unserved) || state.open.values().any(waits);
         Service { served: is_later(|node| node.served), unserved }
@@ -138,7 +140,8 @@ impl Recorder {
         self.lock().nodes.nodes.get(node).is_some_and(Node::has_served_since_heal)
     }
 
-    /// Returns what a node still owes the clients that have asked it in the time `recently`.
+    /// Returns what a node should have done since the heal, and has not. A node that no client has
+    /// asked within the period `recently` falls short of nothing.
     pub fn shortfall(&self, node: &str, leaders: Leaders, recently: Duration) -> Option<Shortfall> {
         let state = self.lock();
         let known = state.nodes.nodes.get(node)?;
@@ -146,6 +149,7 @@ impl Recorder {
         let is_recent = |kind: &Kind| self.now() < Duration::from_nanos(kind.ended) + recently;
         let is_shared = |f: &String| leaders != Leaders::PerShard && state.nodes.needs_no_leader(f);
 
+        // A node that serves again must also serve each kind that needs no leader.
         if known.has_served_since_heal() {
             let is_owed =
                 |(f, kind): &(&String, &Kind)| kind.is_overdue() && is_shared(f) && is_recent(kind);
@@ -154,6 +158,8 @@ impl Recorder {
             return Some(Shortfall { what, failures: kind.ended_since_heal });
         }
 
+        // The node has served nothing since the heal. If it may be a follower, it need only
+        // respond.
         let has_shared_kind = state.nodes.turns.keys().any(is_shared);
         let may_have_served = known.served.is_some() || known.has_unclear_errors;
         let keeps_right_to_serve = leaders == Leaders::None && may_have_served;
@@ -181,6 +187,7 @@ impl Nodes {
         self.active_faults += u32::from(stage == Stage::Plan);
         if stage == Stage::End {
             self.active_faults = self.active_faults.saturating_sub(1);
+            // A fault may change the leader, so turns before and after it must not add up.
             let unknown = self.turns.values_mut().filter(|turns| turns.changes < TURNS_MIN);
             for turns in unknown {
                 turns.changes = 0;
@@ -207,7 +214,7 @@ impl Nodes {
         if end.event_type == EventType::Ok && self.active_faults == 0 {
             let turns = self.turns.entry(operation_kind(&end.f, &end.value).into()).or_default();
             turns.seen = turns.seen.saturating_add(1);
-            let counts_turns = self.first_fault.is_none() || turns.seen <= SAMPLE;
+            let counts_turns = self.first_fault.is_none() || turns.seen <= SAMPLE_SUCCESSES;
             if counts_turns && turns.last_node != *name {
                 turns.last_node.clone_from(name);
                 turns.changes = turns.changes.saturating_add(1);
@@ -248,6 +255,7 @@ impl Node {
 }
 
 impl Kind {
+    /// Whether this kind once succeeded on the node, but has not been served again.
     fn is_overdue(&self) -> bool {
         self.has_succeeded && !self.is_served && !self.is_served_since_heal
     }

@@ -59,10 +59,6 @@ impl LogWriter {
         let before = std::fs::read(path)?;
         let bytes = before.len() as u64;
         let lines = line_ends(&before);
-        let last_time = None;
-        let end = VecDeque::new();
-        let end_bytes = 0;
-        let end_bytes_max = 0;
         Ok(Self {
             text,
             times,
@@ -70,14 +66,14 @@ impl LogWriter {
             bytes,
             bytes_max,
             lines,
-            last_time,
-            end,
-            end_bytes,
-            end_bytes_max,
+            last_time: None,
+            end: VecDeque::new(),
+            end_bytes: 0,
+            end_bytes_max: 0,
         })
     }
 
-    /// Also keeps so much of the end of a full log, where a program reports its crash.
+    /// Also keeps the last `bytes_max` bytes of a full log, where a program reports its crash.
     pub fn keeping_end(mut self, bytes_max: usize) -> Self {
         self.end_bytes_max = bytes_max;
         self
@@ -97,6 +93,8 @@ impl LogWriter {
             }
             return;
         }
+
+        // The log is full. Only the latest texts are kept, in memory.
         self.end_bytes += text.len();
         self.end.push_back((time, text.into()));
         while self.end_bytes > self.end_bytes_max {
@@ -125,7 +123,8 @@ impl Drop for LogWriter {
     }
 }
 
-/// When the lines of a log were written.
+/// When the lines of a log were written: pairs of a line number and a time, which holds until the
+/// next pair. Never empty.
 #[derive(Debug)]
 pub struct LineTimes(Vec<(usize, u64)>);
 
@@ -144,7 +143,10 @@ impl LineTimes {
 
     /// Returns the time of a line, counted from 1, in nanoseconds since the run began.
     pub fn of(&self, line: usize) -> u64 {
-        self.0[self.0.partition_point(|(first, _)| *first <= line).saturating_sub(1)].1
+        // The last entry that begins at or before the line applies.
+        let entries_begun = self.0.partition_point(|(first, _)| *first <= line);
+        let (_, time) = self.0[entries_begun.saturating_sub(1)];
+        time
     }
 }
 
@@ -166,6 +168,7 @@ pub fn names(run: &Path) -> Vec<String> {
     };
     let files = names_of(files);
     let others = names_of(others);
+    // A name is left out if its plain or its compressed form is not a regular file.
     files.difference(&others).filter(|name| name.ends_with(".log")).cloned().collect()
 }
 

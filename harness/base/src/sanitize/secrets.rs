@@ -25,13 +25,13 @@ pub use self::pattern::{BYTES_MAX, Pattern};
 
 /// What is shown in place of a secret.
 pub const MASK: &str = "***";
-/// The same where a number is needed.
+/// What is shown in place of a secret where a number is needed.
 pub const MASKED_NUMBER: u64 = 1000;
-/// How the variables for the passwords of `--set` begin.
+/// The prefix of the environment variables that hold the passwords of `--set`.
 pub const SET_PREFIX: &str = "FAULTLINE_SECRET_";
-/// Shorter values occur in any text.
+/// The shortest value that is masked. Shorter ones occur in any text.
 const CHARS_MIN: usize = 4;
-/// Shorter values may occur by chance.
+/// The shortest value that is unlikely to occur by chance.
 const DISTINCTIVE_CHARS_MIN: usize = 10;
 /// The longest name or number in a history that checks interpret.
 const NAME_CHARS_MAX: usize = 24;
@@ -71,7 +71,7 @@ pub fn hide(value: &str, configuration: &str) -> bool {
     true
 }
 
-/// Whether a text that contains the value does not do so by chance.
+/// Whether a value is too long to occur in a text by chance.
 pub fn is_distinctive(value: &str) -> bool {
     value.len() >= DISTINCTIVE_CHARS_MIN
 }
@@ -84,7 +84,7 @@ pub fn masked(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// The same for bytes. They stay borrowed if they contain no secret.
+/// Masks bytes as [`masked`] masks text. They stay borrowed if they contain no secret.
 pub fn masked_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
     let mut bytes = Cow::Borrowed(bytes);
     let known = read();

@@ -17,7 +17,8 @@ const PASSING_MAX: usize = 100_000;
 /// An id of this many hexadecimal digits may happen to have only letters.
 const HEX_DIGITS_MIN: usize = 4;
 /// The constants of FNV-1a. Kinds are stored, so their hash must not change between builds.
-const FNV: (u64, u64) = (0xcbf2_9ce4_8422_2325, 0x0100_0000_01b3);
+const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// Returns the kind of a line: a hash of those of its words that are not numbers.
 pub fn kind(line: &str) -> u64 {
@@ -34,14 +35,14 @@ pub fn kind(line: &str) -> u64 {
     hash(words.filter(|word| !is_number(word)).flatten())
 }
 
-/// Hashes whom a line is about: its file, and those of the `names` that it has.
+/// Hashes the subject of a line: its file, and the `names` that it mentions.
 pub fn subject(file: &str, line: &str, names: &[&str]) -> u64 {
     let words = line.split(|it: char| !it.is_alphanumeric() && !matches!(it, '.' | '-'));
     hash(words.filter(|word| names.contains(word)).chain([file]).flat_map(str::as_bytes))
 }
 
 fn hash<'a>(bytes: impl Iterator<Item = &'a u8>) -> u64 {
-    bytes.fold(FNV.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(FNV.1))
+    bytes.fold(FNV_OFFSET_BASIS, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(FNV_PRIME))
 }
 
 /// Removes the escape sequences with which programs colour their logs.
@@ -53,7 +54,10 @@ pub fn without_colours(line: &str) -> Cow<'_, str> {
 
 /// Returns the kinds that passing runs had, if this run belongs to a campaign or search with any.
 pub fn of_passing_runs(run: &Path) -> Option<BTreeSet<u64>> {
-    stored(run.canonicalize().ok()?.ancestors().nth(3)?).filter(|kinds| kinds.len() < PASSING_MAX)
+    // Such a run is in `CAMPAIGN/trials/TRIAL/RUN`.
+    let run = run.canonicalize().ok()?;
+    let campaign = run.ancestors().nth(3)?;
+    stored(campaign).filter(|kinds| kinds.len() < PASSING_MAX)
 }
 
 /// Adds the kinds of a run that passed to those of the campaign or search in `directory`.

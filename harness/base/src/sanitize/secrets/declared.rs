@@ -23,6 +23,7 @@ static JSON_STRING: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*""#).expect("it is well-formed"));
 
 struct Declared {
+    /// The pattern of each secret, by its value.
     patterns: BTreeMap<String, Pattern>,
     /// The texts of [`publish`].
     public: BTreeSet<String>,
@@ -37,7 +38,7 @@ pub fn declare(value: &str) {
     }
     let passwords = literals(value).into_iter().map(|range| &value[range]);
     for value in passwords.chain([value]) {
-        if is_distinctive(value) && !public.iter().any(|text| shows(text, value)) {
+        if is_distinctive(value) && !public.iter().any(|text| is_public_in(text, value)) {
             patterns.extend(Pattern::whole(value).map(|pattern| (value.into(), pattern)));
         }
     }
@@ -49,7 +50,7 @@ pub fn publish(text: &str) {
     let Declared { patterns, public } =
         &mut *DECLARED.write().unwrap_or_else(PoisonError::into_inner);
     if public.insert(text.into()) {
-        patterns.retain(|value, _| !shows(text, value));
+        patterns.retain(|value, _| !is_public_in(text, value));
     }
 }
 
@@ -97,8 +98,8 @@ fn is_json(text: &str) -> bool {
     text.starts_with('{') && objects.all(|object| object.is_ok())
 }
 
-/// Whether a text has a value, other than as a password.
-fn shows(text: &str, value: &str) -> bool {
+/// Whether a text contains a value other than as a password.
+fn is_public_in(text: &str, value: &str) -> bool {
     text.contains(value) && without_literals(text).contains(value)
 }
 

@@ -24,10 +24,15 @@ static NAME: LazyLock<Regex> = LazyLock::new(|| regex(&format!("{ENDING}$")));
 static PLACES: LazyLock<[Regex; 7]> = LazyLock::new(|| {
     let flag = format!("-{ENDING}|(?i-u:requirepass|masterauth|identified by)|redis-cli{FLAGS}-a");
     [
+        // `password: VALUE` or `password=VALUE`
         regex(&format!(r#"{ENDING}\\?["']?[ \t]*[:=][ \t]*(?:&[a-zA-Z_-]+ +)?{VALUE}"#)),
+        // `--password VALUE`, also as two items of a list
         regex(&format!(r#"(?:{flag})(?:["']?(?:,\s*|\r?\n *- +)| +){VALUE}"#)),
+        // `://user:VALUE@host`
         regex(r#"://[^/\s:@"']*:([^/\s"']+)@"#),
+        // `<password>VALUE</password>`
         regex(&format!(r"{ENDING}>([^<\s]+)</")),
+        // `mysql -pVALUE`
         regex(&format!(r#"(?:^|[\s"'\[]){MYSQL}{FLAGS}-p["']?([^\s"',;\]]+)"#)),
         regex(r"(?:Bearer|Basic) +([0-9A-Za-z._~+/=-]+)"),
         regex(r"(?s)PRIVATE KEY-----\s*(.+?)\s*-----END"),
@@ -50,11 +55,15 @@ pub fn literals(text: &str) -> Vec<Range<usize>> {
         let name = text[..value.start()].trim_end_matches(|c: char| !c.is_alphanumeric());
         is_literal(value.as_str()) && !is_cluster_token(name)
     });
+
+    // Several patterns may match the same text, so overlapping ranges are merged.
     let mut found: Vec<_> = values.map(|value| value.range()).collect();
     found.sort_by_key(|range| range.start);
     found.dedup_by(|next, last| {
         let overlaps = next.start < last.end;
-        last.end = if overlaps { last.end.max(next.end) } else { last.end };
+        if overlaps {
+            last.end = last.end.max(next.end);
+        }
         overlaps
     });
     found
@@ -81,7 +90,8 @@ pub fn has_private_key(text: &str) -> bool {
     is_web_key && has_private_member()
 }
 
-/// Templates, variables, paths and flags only say where a value is.
+/// Whether a value may be the secret itself. Templates, variables, paths and flags only say where
+/// one is.
 fn is_literal(value: &str) -> bool {
     let is_variable = |name: &str| !name.contains(char::is_lowercase);
     !is_switch(value)

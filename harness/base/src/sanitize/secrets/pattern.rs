@@ -31,6 +31,7 @@ impl Pattern {
         }
         let texts = [value].into_iter().chain(lines);
         let mut forms: Vec<String> = texts.map(|it| it.chars().map(escapes).collect()).collect();
+        // Base64 encodes groups of three bytes, and the value may begin at any of them.
         forms.extend((0..3).map(|offset| in_base64(value, offset)));
         forms.push(in_hex("", value));
         RegexBuilder::new(&forms.join("|")).size_limit(1 << 28).build().ok().map(Self)
@@ -49,7 +50,8 @@ impl Pattern {
     }
 }
 
-/// Encoders differ in which characters they escape, so each character may have any form.
+/// Returns a regex for a character in any escaped form. Encoders differ in which characters they
+/// escape, so each character is matched by itself.
 fn escapes(c: char) -> String {
     let text = c.to_string();
     if c.is_ascii_alphanumeric() {
@@ -67,10 +69,12 @@ fn escapes(c: char) -> String {
     format!(r"(?:{bytes}|{}|&#?[0-9A-Za-z]+;|\\*{plain}{special})", units.concat())
 }
 
+/// Returns a regex for the bytes of a text in hexadecimal, each after `prefix`.
 fn in_hex(prefix: &str, text: &str) -> String {
     text.bytes().map(|byte| format!("{prefix}(?i:{byte:02x})")).collect::<Vec<_>>().concat()
 }
 
+/// Returns a regex for a value in Base64: standard, URL-safe or percent-encoded.
 fn in_base64(value: &str, offset: usize) -> String {
     base64_digits(value, offset).replace('+', "(?:[-+]|%2[bB])").replace('/', r"(?:\\*/|_|%2[fF])")
 }
@@ -79,6 +83,7 @@ fn in_base64(value: &str, offset: usize) -> String {
 /// does in basic authentication.
 pub(super) fn base64_digits(value: &str, offset: usize) -> String {
     let bytes = [&[0; 2][..offset], value.as_bytes()].concat();
+    // A digit has 6 bits. Those at either end that share bits with other bytes are dropped.
     let digits = &BASE64_STANDARD_NO_PAD.encode(&bytes)[..bytes.len() * 8 / 6];
     digits[(offset * 8).div_ceil(6)..].into()
 }

@@ -36,7 +36,7 @@ pub struct Conversion {
     pub text: String,
     /// A workload for the same directory, if the services hold test templates.
     pub workload: Option<String>,
-    /// What was ignored, filled in or changed. The text has the same in comments.
+    /// What was ignored, filled in or changed. The text repeats these in comments.
     pub warnings: Vec<String>,
     /// The number of `TODO` comments in the text.
     pub todos: usize,
@@ -80,7 +80,9 @@ fn convert_with(
         let budget = Budget::default();
         Project::load(files, &Variables::new(environment.clone(), &budget, usage, &secrets))
     };
-    // Only the last use of a variable may show that it is secret.
+
+    // Load twice, because only the last use of a variable may show that it is secret. The first
+    // pass just fills `secrets`.
     load(&Usage::default())?;
     let cluster =
         Cluster::new(load(&usage)?, images).with_context(|| first.display().to_string())?;

@@ -13,7 +13,7 @@ pub(crate) struct Section {
 }
 
 impl Section {
-    /// Null is an empty section.
+    /// Creates the section at the key path `path`. Null is an empty section.
     pub(crate) fn new(path: &str, value: Value) -> Result<Self> {
         let map = match value {
             Value::Null => Mapping::new(),
@@ -32,6 +32,7 @@ impl Section {
         }
     }
 
+    /// Removes a key and returns its value. Null counts as missing.
     pub(crate) fn take(&mut self, key: &str) -> Option<Value> {
         self.map.shift_remove(key).filter(|value| !value.is_null())
     }
@@ -64,7 +65,7 @@ impl Section {
         self.parsed(key, "a duration such as 1m30s", go_duration)
     }
 
-    /// A single value is a list of one.
+    /// Reads a list. A single value is a list of one.
     pub(crate) fn list(&mut self, key: &str) -> Vec<Value> {
         match self.take(key) {
             Some(Value::Sequence(items)) => items,
@@ -79,6 +80,7 @@ impl Section {
         texts.with_context(|| format!("`{}` must be a list of strings", self.path_of(key)))
     }
 
+    /// Returns a value without marking its key as read.
     pub(crate) fn get(&self, key: &str) -> Option<&Value> {
         self.map.get(key)
     }
@@ -109,7 +111,8 @@ impl Section {
     }
 }
 
-/// Go allows a fraction without digits on one side: `.5s` and `1.s`.
+/// Parses a duration as Go does. Go allows `.5s` and `1.s`, which `humantime` needs padded to
+/// `0.5s` and `1.0s`.
 fn go_duration(text: &str) -> Option<Duration> {
     let is_digit = |c: char| c.is_ascii_digit();
     let padded = text.trim_start_matches('+').split('.').map(String::from).reduce(|left, right| {

@@ -54,17 +54,18 @@ impl Loader<'_> {
             self.add_files(format, &Files::archive(file)?, name)
         };
         match stamp {
-            Some(stamp) => self.once(&format!("{format:?} {stamp} {name:?}"), load),
+            Some(stamp) => self.recall_or_load(&format!("{format:?} {stamp} {name:?}"), load),
             None => load(),
         }
     }
 
-    /// The ID of the daemon is a digest, though not always that of the configuration.
+    /// Exports an image from the daemon, unless its ID is cached. That ID is a digest, though not
+    /// always that of the configuration.
     fn load_from_daemon(&self, name: &str) -> Result<Image> {
         let workspace = self.store.workspace()?;
         let daemon = Daemon::find(workspace.path())?;
         let id = daemon.image_id(name)?;
-        self.once(&format!("daemon {id}"), || {
+        self.recall_or_load(&format!("daemon {id}"), || {
             err!("faultline: exporting {}", self.name);
             self.add_files(Format::DockerArchive, &Files::archive(daemon.save(&id)?)?, None)
         })
@@ -74,11 +75,13 @@ impl Loader<'_> {
     fn load_from_registry(&self, name: &Name) -> Result<Image> {
         let key = name.to_string();
         if let Version::Digest(_) = name.version {
-            return self.once(&key, || self.pull(&Registry::new(name)?, name));
+            return self.recall_or_load(&key, || self.pull(&Registry::new(name)?, name));
         }
+
         let registry = Registry::new(name)?;
         let known = self.store.recall(&key);
         let ask = || registry.current_digest();
+        // With a cached image to fall back on, a busy registry is not worth waiting for.
         let current = if known.is_some() { ask() } else { registry::while_busy(ask) };
         let current = match (current, known) {
             (Err(error), Some(image)) if registry::is_unavailable(&error) => {
@@ -92,14 +95,16 @@ impl Loader<'_> {
             }
             (current, _) => current?,
         };
+
         let cached = current.and_then(|digest| self.store.recall(&name.at(digest).to_string()));
         let image = cached.map_or_else(|| self.pull(&registry, name), Ok)?;
         self.store.remember(&key, &image)?;
         Ok(image)
     }
 
-    /// Loads an image whose key always stands for the same contents.
-    fn once(&self, key: &str, load: impl FnOnce() -> Result<Image>) -> Result<Image> {
+    /// Returns the image that is cached under a key, or loads and remembers it. The key must always
+    /// stand for the same contents.
+    fn recall_or_load(&self, key: &str, load: impl FnOnce() -> Result<Image>) -> Result<Image> {
         if let Some(image) = self.store.recall(key) {
             return Ok(image);
         }
@@ -124,7 +129,9 @@ impl Loader<'_> {
     fn download(&self, registry: &Registry<'_>, layer: &Blob, label: &str) -> Result<File> {
         layer.check_layer()?;
         let path = self.store.layer(&layer.digest);
-        if !File::open(&path).is_ok_and(|file| layer.copy(file, io::sink()).is_ok()) {
+        // Copying to a sink verifies the size and the digest.
+        let is_cached = File::open(&path).is_ok_and(|file| layer.copy(file, io::sink()).is_ok());
+        if !is_cached {
             self.store.write(&path, |file| registry.download(layer, file, label))?;
         }
         Ok(File::open(path)?)

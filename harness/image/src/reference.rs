@@ -95,7 +95,8 @@ impl Name {
             None => Version::Tag(tag.unwrap_or("latest").into()),
         };
         let is_official = registry == DOCKER_HUB && !repository.contains('/');
-        let repository = format!("{}{repository}", if is_official { "library/" } else { "" });
+        let namespace = if is_official { "library/" } else { "" };
+        let repository = format!("{namespace}{repository}");
         Ok(Self { registry: registry.into(), repository, version })
     }
 
@@ -135,7 +136,8 @@ fn split(text: &str, separator: char) -> (&str, Option<&str>) {
     text.split_once(separator).map_or((text, None), |(head, tail)| (head, Some(tail)))
 }
 
-/// The first part of a name is a host only if it cannot be the name of a user.
+/// Splits a name into its registry and the rest. The first part is a host only if it cannot be the
+/// name of a user.
 fn split_registry(text: &str) -> (&str, &str) {
     let is_host = |part: &str| {
         part == "localhost" || part.contains(['.', ':']) || part.contains(char::is_uppercase)
@@ -160,6 +162,7 @@ fn is_registry(text: &str) -> bool {
     }
 }
 
+/// Whether a text is a valid part of a repository between slashes, such as `a__b.c--d`.
 fn is_component(text: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let is_separator = |run: &str| [".", "_", "__"].contains(&run) || run.chars().all(|c| c == '-');

@@ -29,6 +29,11 @@ const LOCKS: &str = "locks";
 /// Unfinished work.
 const WORK: &str = "work";
 
+/// The pause between two attempts to take the lock of an image.
+const LOCK_POLL: Duration = Duration::from_millis(50);
+/// The user is told about the wait after this many attempts.
+const LOCK_ATTEMPTS_BEFORE_NOTICE: u64 = 40;
+
 /// An unpacked image.
 #[derive(Clone, Debug)]
 pub struct Image {
@@ -106,6 +111,7 @@ impl Store {
             return Ok(image);
         }
         let _lock = self.lock(&digest)?;
+        // Another process may have unpacked it while this one waited for the lock.
         if self.image(&digest)?.is_none() {
             let workspace = self.workspace()?;
             let new = workspace.path().join("new");
@@ -119,12 +125,12 @@ impl Store {
 
     /// Returns the image that was last remembered under a name, if it is still there.
     pub(crate) fn recall(&self, name: &str) -> Option<Image> {
-        let digest = Digest::parse(&fs::read_to_string(self.note(name)).ok()?).ok()?;
+        let digest = Digest::parse(&fs::read_to_string(self.name_file(name)).ok()?).ok()?;
         self.image(&digest).ok()?
     }
 
     pub(crate) fn remember(&self, name: &str, image: &Image) -> Result<()> {
-        let path = self.note(name);
+        let path = self.name_file(name);
         let digest = image.digest.as_bytes();
         if fs::read(&path).is_ok_and(|old| old == digest) {
             return Ok(());
@@ -154,6 +160,7 @@ impl Store {
         let create = || {
             let path = self.0.join(LOCKS).join(WORK);
             let lock = File::options().read(true).append(true).create(true).open(path)?;
+            // Every workspace holds a shared lock. An exclusive one proves that none is in use.
             if lock.try_lock().is_ok() {
                 self.remove_abandoned_work();
                 lock.unlock()?;
@@ -180,19 +187,19 @@ impl Store {
         let path = self.0.join(LOCKS).join(digest.hex());
         let mut attempts = 0_u64;
         loop {
-            if let Some(lock) =
-                Lock::take(File::create(&path).with_context(|| self.cannot_write())?)
-            {
+            let file = File::create(&path).with_context(|| self.cannot_write())?;
+            if let Some(lock) = Lock::take(file) {
                 return Ok(lock);
             }
             attempts += 1;
-            if attempts == 40 {
+            if attempts == LOCK_ATTEMPTS_BEFORE_NOTICE {
                 err!("faultline: waiting for another process that unpacks the image {digest}");
             }
-            std::thread::sleep(Duration::from_millis(50));
+            std::thread::sleep(LOCK_POLL);
         }
     }
 
+    /// Moves a complete image from a workspace to its place in the cache.
     fn publish(&self, new: &Path, digest: &Digest) -> Result<()> {
         // After a power loss the files could be empty otherwise, and nothing verifies them again.
         rustix::fs::syncfs(File::open(new)?)?;
@@ -205,8 +212,9 @@ impl Store {
         Ok(())
     }
 
-    /// Hosts of several architectures may share a home directory.
-    fn note(&self, name: &str) -> PathBuf {
+    /// Returns the file that records the image of a name. It depends on the architecture, because
+    /// different hosts may share a home directory.
+    fn name_file(&self, name: &str) -> PathBuf {
         let key = format!("{} {name}", std::env::consts::ARCH);
         self.0.join(NAMES).join(Digest::of(key.as_bytes()).hex())
     }

@@ -23,22 +23,24 @@ const REPORTER_WORDS: [&str; 6] =
 
 /// Puts each service after those that it depends on, and otherwise keeps their order.
 pub(super) fn sorted(mut waiting: Vec<Service>) -> Result<Vec<Service>> {
-    let mut names: BTreeSet<_> = waiting.iter().map(|service| service.name.clone()).collect();
+    let mut unstarted: BTreeSet<_> = waiting.iter().map(|service| service.name.clone()).collect();
     for Service { name, dependencies, .. } in &waiting {
         for (other, dependency) in dependencies {
             ensure!(
-                names.contains(other) || !dependency.required,
+                unstarted.contains(other) || !dependency.required,
                 "service `{name}` depends on `{other}`, which is not defined or not enabled"
             );
         }
     }
+
     let mut sorted = Vec::new();
     while !waiting.is_empty() {
-        let can_start = |it: &Service| names.iter().all(|name| !it.dependencies.contains_key(name));
+        let can_start =
+            |it: &Service| unstarted.iter().all(|name| !it.dependencies.contains_key(name));
         let Some(next) = waiting.iter().position(can_start) else {
-            bail!("`depends_on` has a cycle among {}", Vec::from_iter(names).join(", "));
+            bail!("`depends_on` has a cycle among {}", Vec::from_iter(unstarted).join(", "));
         };
-        names.remove(&waiting[next].name);
+        unstarted.remove(&waiting[next].name);
         sorted.push(waiting.remove(next));
     }
     Ok(sorted)
@@ -54,11 +56,16 @@ pub(super) fn split_setup(
         all.any(|dependency| dependency.condition == Condition::Completed)
     };
     let awaited: Vec<_> = services.iter().map(|it| it.name.clone()).filter(is_awaited).collect();
-    let words =
-        [&INIT_WORDS[..], if with_templates.is_empty() { &[] } else { &REPORTER_WORDS }].concat();
+
+    // A service is an init container if another waits for its completion. Otherwise its name may
+    // suggest that, unless it looks like a server.
+    let mut words = INIT_WORDS.to_vec();
+    if !with_templates.is_empty() {
+        words.extend(REPORTER_WORDS);
+    }
     let seems_init =
         |it: &Service| it.is_named(&words) && !with_templates.contains(&it.name) && !it.is_idle();
-    let is_guessed_init = |it: &Service| seems_init(it) && !serves(it);
+    let is_guessed_init = |it: &Service| seems_init(it) && !looks_like_server(it);
     let runs_once = |it: &mut Service| awaited.contains(&it.name) || is_guessed_init(it);
 
     let mut setup: Vec<_> = services.extract_if(.., runs_once).collect();
@@ -95,7 +102,7 @@ fn keys_of_nodes(step: &Service) -> Vec<String> {
     keys.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (*key).into()).collect()
 }
 
-fn serves(service: &Service) -> bool {
+fn looks_like_server(service: &Service) -> bool {
     service.restart == Some(Restart::Always)
         || service.health.is_some()
         || !service.network.ports.is_empty()

@@ -59,6 +59,8 @@ impl Role {
     /// Whether a service can join without waiting for more or less than in Compose. `after` has
     /// the other roles that it depends on.
     fn admits(&self, service: &Service, after: &BTreeSet<usize>) -> bool {
+        // A service that awaits a node of the role can only extend a chain in which each node
+        // awaits the one before it.
         let keeps_order = if self.is_awaited_by(service) {
             let follows = self.nodes.last().is_some_and(|last| awaits(service, last));
             let can_be_ordered = self.in_order || self.nodes.len() == 1;
@@ -81,15 +83,16 @@ impl Role {
     fn natural_name(&self) -> String {
         let first = &self.nodes[0];
         let common = stem(&first.name);
+        let is_plain =
+            |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
         if self.nodes.len() == 1 {
             first.name.clone()
-        } else if let Some(set) = replica_set(first)
-            .filter(|set| set.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)))
-        {
+        } else if let Some(set) = replica_set(first).filter(|set| is_plain(set)) {
             set.into()
         } else if self.nodes.iter().all(|node| stem(&node.name) == common) {
             common
         } else {
+            // The name of the image: `etcd` for `quay.io/coreos/etcd:v3`.
             let path = first.image.trim_start_matches("docker-daemon:").rsplit('/').next();
             path.and_then(|name| name.split([':', '@']).next()).unwrap_or_default().into()
         }
@@ -101,7 +104,8 @@ fn awaits(service: &Service, other: &Service) -> bool {
     service.dependencies.get(&other.name).is_some_and(|it| it.condition == Condition::Healthy)
 }
 
-/// One image can run a server or its proxy, so values may differ only if the names are alike.
+/// Whether two services can be nodes of one role. One image can run a server or its proxy, so their
+/// values may differ only if their names are alike.
 fn are_replicas(a: &Service, b: &Service) -> bool {
     let is_built_or_same = a.build.is_some() || a.image == b.image;
     let same_image = a.build == b.build && is_built_or_same;
@@ -167,12 +171,14 @@ fn name_all(roles: &mut [Role], project: &str) {
         let services = std::mem::take(&mut role.nodes).into_iter();
         role.nodes = services.flat_map(|service| nodes_of(service, project, &mut taken)).collect();
     }
+
+    // A role with several nodes needs a name that no node has.
     let nodes = roles.iter().flat_map(|role| &role.nodes);
     let mut taken: BTreeSet<_> = nodes.map(|node| node.name.clone()).collect();
     for (role, name) in roles.iter_mut().zip(names) {
         role.name = match &role.nodes[..] {
             [only] => only.name.clone(),
-            _ => free_name(&name, "nodes", &mut taken),
+            _ => reserve_name(&name, "nodes", &mut taken),
         };
     }
 }
@@ -181,7 +187,7 @@ fn name_all(roles: &mut [Role], project: &str) {
 fn nodes_of(service: Service, project: &str, taken: &mut BTreeSet<String>) -> Vec<Service> {
     let Service { name, replicas, .. } = &service;
     let mut renamed = |wanted: &str| {
-        let mut node = Service { name: free_name(wanted, "node", taken), ..service.clone() };
+        let mut node = Service { name: reserve_name(wanted, "node", taken), ..service.clone() };
         node.add_alias(name.clone());
         node
     };
@@ -208,7 +214,7 @@ fn is_usable(name: &str) -> bool {
 }
 
 /// Takes a name, with a suffix if it is taken or reserved.
-fn free_name(wanted: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
+fn reserve_name(wanted: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
     let mut name = wanted.trim_start_matches(['-', '_', '.']).to_string();
     while !is_usable(&name) || taken.contains(&name) {
         name = if name.is_empty() { suffix.into() } else { format!("{name}-{suffix}") };

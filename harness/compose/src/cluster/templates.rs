@@ -18,18 +18,21 @@ const CLIENT_WORDS: [&str; 6] = ["client", "workload", "driver", "tester", "test
 pub(crate) type Images<'a> = &'a dyn Fn(&str) -> Result<Image>;
 
 /// Returns the names of the services with templates. Unless they are expected, this looks only into
-/// images that are files, so an ordinary conversion needs no registry and no daemon.
+/// images that are files, so an ordinary conversion needs no registry and no daemon. Each service
+/// whose image was loaded gets the reference that worked, and learns whether it has a volume.
 pub(super) fn find(
     services: &mut [Service],
     are_expected: bool,
     images: Images<'_>,
 ) -> BTreeSet<String> {
-    let mut found = BTreeSet::from_iter(
-        services.iter().filter(|it| mounts_template(it)).map(|it| it.name.clone()),
-    );
+    let mounting = services.iter().filter(|service| mounts_template(service));
+    let mut found = BTreeSet::from_iter(mounting.map(|service| service.name.clone()));
+
     let mut loaded = BTreeMap::new();
-    for service in services.iter_mut().filter(|it| are_expected || local_path(&it.image).is_some())
-    {
+    for service in services.iter_mut() {
+        if !are_expected && local_path(&service.image).is_none() {
+            continue;
+        }
         match loaded.entry(service.image.clone()).or_insert_with_key(|name| load(name, images)) {
             Ok((reference, image)) => {
                 let has_template = image.root.join(&TEMPLATES[1..]).symlink_metadata().is_ok();
@@ -55,6 +58,8 @@ pub(super) fn mark_clients(nodes: &mut [Service], with_templates: &BTreeSet<Stri
             && node.network.ports.is_empty()
             && !is_contacted(node, nodes)
     };
+    // The signs of a client, in order of preference. The first that applies to some nodes, but not
+    // to all, decides.
     let signs: [&dyn Fn(&Service) -> bool; 3] = [
         &|node| node.is_named(&CLIENT_WORDS),
         &|node| holds_commands(node) && node.is_idle(),
@@ -67,7 +72,8 @@ pub(super) fn mark_clients(nodes: &mut [Service], with_templates: &BTreeSet<Stri
     }
 }
 
-/// Prefers the engine's image, as Compose does: those with templates are rarely published.
+/// Loads an image, and returns it with the reference that worked. Prefers the daemon's image, as
+/// Compose does: images with templates are rarely published.
 fn load(reference: &str, images: Images<'_>) -> Result<(String, Image)> {
     let load = |reference: String| images(&reference).map(|image| (reference, image));
     if local_path(reference).is_some() || reference.starts_with(DAEMON) {
@@ -76,6 +82,7 @@ fn load(reference: &str, images: Images<'_>) -> Result<(String, Image)> {
     load(format!("{DAEMON}{reference}")).or_else(|_| load(reference.into()))
 }
 
+/// Whether a mount lies within the directory of templates, or contains it.
 fn mounts_template(service: &Service) -> bool {
     service.mounts.iter().any(|(target, source)| match Path::new(TEMPLATES).strip_prefix(target) {
         Ok(rest) => source.join(rest).is_dir(),

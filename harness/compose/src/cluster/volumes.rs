@@ -14,8 +14,8 @@ struct Users {
     servers: Vec<Shared>,
 }
 
-/// A volume with one server stays its `data`, so that disk faults act on it, and the others refer
-/// to that. Any other shared volume becomes a directory of the run.
+/// Decides where each shared volume lives. A volume with one server stays its `data`, so that disk
+/// faults act on it, and the others refer to that. Any other becomes a directory of the run.
 pub(super) fn share(nodes: &mut [Service], setup: &mut [Service]) {
     let all = users(nodes, setup);
     for (number, (source, users)) in all.iter().enumerate() {
@@ -42,10 +42,11 @@ pub(super) fn share(nodes: &mut [Service], setup: &mut [Service]) {
     }
 }
 
-/// Follows the owners of volumes whose nodes could not keep the name of their service.
+/// Updates the owners of volumes whose nodes could not keep the name of their service.
 pub(super) fn rename_owners(roles: &mut [Role], setup: &mut [Service]) {
     let nodes = || roles.iter().flat_map(|role| &role.nodes);
     let aliases = nodes().flat_map(|node| node.names().map(move |name| (name, node)));
+    // Real names come last, so that they override an equal alias.
     let names = aliases.chain(nodes().map(|node| (&node.name, node)));
     let names = BTreeMap::from_iter(names.map(|(name, node)| (name.clone(), node.name.clone())));
     let services = roles.iter_mut().flat_map(|role| &mut role.nodes).chain(setup);
@@ -56,6 +57,7 @@ pub(super) fn rename_owners(roles: &mut [Role], setup: &mut [Service]) {
     }
 }
 
+/// Returns the users of each volume, by its name or host path.
 fn users(nodes: &[Service], setup: &[Service]) -> BTreeMap<String, Users> {
     let sources = nodes.iter().chain(setup).flat_map(|service| service.volumes.values());
     let users_of = |source: &String| {
@@ -83,6 +85,7 @@ fn paths_of(service: &Service, source: &str) -> Vec<String> {
     if own.is_empty() { mounts.map(|(path, _)| path.clone()).collect() } else { own }
 }
 
+/// Makes `path` of a service refer to the shared volume at `place`, unless the service owns it.
 fn refer(service: &mut Service, path: String, place: &Shared) {
     if *place == (Shared::Data { owner: service.name.clone(), path: path.clone() }) {
         return;
@@ -94,6 +97,9 @@ fn refer(service: &mut Service, path: String, place: &Shared) {
         ));
     }
     service.data.retain(|own| *own != path);
-    service.read_only.extend(service.mounts.remove(&path).map(|_| path.clone()));
+    let was_mount = service.mounts.remove(&path).is_some();
+    if was_mount {
+        service.read_only.insert(path.clone());
+    }
     service.shared.insert(path, place.clone());
 }

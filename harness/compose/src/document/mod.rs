@@ -27,6 +27,7 @@ pub(crate) fn parse(text: &str, budget: &Budget) -> Result<Value> {
     Ok(reader.deserialize(serde_yaml::Deserializer::from_str(source))?)
 }
 
+/// Reads a YAML value, and charges its size to the budget.
 #[derive(Clone, Copy)]
 struct Reader<'a> {
     source: &'a str,
@@ -38,6 +39,8 @@ struct Reader<'a> {
 impl Reader<'_> {
     /// Whether a slice of the source is an unquoted scalar.
     fn is_plain(self, scalar: &str) -> bool {
+        // serde does not report quoting, but the address of a borrowed scalar shows where it is in
+        // the source. Any other scalar gives an offset that is out of range.
         let start = scalar.as_ptr().addr().wrapping_sub(self.source.as_ptr().addr());
         let before = self.source.get(..start);
         before.is_some_and(|text| !text.ends_with(['"', '\'']) && !text.ends_with("!!str "))
@@ -137,6 +140,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 }
 
+/// Expands the key `<<`. The mapping's own keys win, and then those of earlier sources.
 fn expand_merge_key(mut map: Mapping) -> Result<Value, &'static str> {
     let sources = match map.shift_remove("<<") {
         None => Vec::new(),

@@ -75,12 +75,13 @@ impl Writer<'_> {
         let mut entries = BTreeMap::new();
         let path = |path: &Path| scalar(&self.paths.show(path));
         for (key, source) in secrets.used_in(self.cluster.services().flat_map(Service::texts)) {
-            let file = source.env_file.map(|file| format!(", env_file: {}", path(&file)));
-            entries.insert(
-                key,
-                format!("secret_env: {}{}", scalar(&source.variable), file.unwrap_or_default()),
-            );
+            let mut entry = format!("secret_env: {}", scalar(&source.variable));
+            if let Some(file) = source.env_file {
+                entry += &format!(", env_file: {}", path(&file));
+            }
+            entries.insert(key, entry);
         }
+
         let files = BTreeMap::from_iter(self.cluster.services().flat_map(|it| &it.secret_files));
         for (name, file) in files {
             let mut key = identifier(name);
@@ -89,11 +90,12 @@ impl Writer<'_> {
             }
             entries.insert(key, format!("secret_file: {}", path(file)));
         }
+
         if !entries.is_empty() {
             text.nested("with:   # secrets, which each run reads anew", |text| {
-                entries
-                    .iter()
-                    .for_each(|(key, it)| text.line(&format!("{}: {{ {it} }}", scalar(key))));
+                for (key, entry) in &entries {
+                    text.line(&format!("{}: {{ {entry} }}", scalar(key)));
+                }
             });
             text.line("");
         }
@@ -117,6 +119,7 @@ impl Writer<'_> {
         });
     }
 
+    /// Writes whether a role votes and serves, or a TODO if the user must decide that.
     fn write_duties(&self, text: &mut Text, role: &Role) {
         if role.nodes[0].is_client {
             text.comment(
@@ -222,6 +225,7 @@ impl Writer<'_> {
     }
 }
 
+/// Writes the ignored keys, notes and TODOs of some services, each once.
 fn write_remarks(text: &mut Text, services: &[Service]) {
     let distinct =
         |of: fn(&Service) -> &[String]| BTreeSet::from_iter(services.iter().flat_map(of));

@@ -107,6 +107,7 @@ impl Nodes<'_> {
         self.all[0].network.ports.iter().copied().find(is_common)
     }
 
+    /// Writes `files`, `mounts` and `shared`. Each inline file is mounted from the node's files.
     fn write_mounts(&self, text: &mut Text) {
         let first = &self.all[0];
         let mut files = Vec::new();
@@ -132,6 +133,7 @@ impl Nodes<'_> {
         text.mapping("shared", &Vec::from_iter(shared));
     }
 
+    /// Returns a template for each item of a list, which is equally long for all nodes.
     fn values(&self, of: impl Fn(&Service) -> &[String]) -> Vec<String> {
         (0..of(&self.all[0]).len()).map(|index| self.value(|node| &of(node)[index])).collect()
     }
@@ -151,13 +153,17 @@ impl Nodes<'_> {
 }
 
 impl Paths {
+    /// Formats a path for the system file: relative to the output directory if it is near, and
+    /// otherwise absolute.
     pub(super) fn show(&self, path: &Path) -> String {
         let is_near = path.starts_with(&self.compose) || path.starts_with(&self.output);
+        // The closest common ancestor is `ups` levels above the output directory.
         let mut ancestors = self.output.ancestors().enumerate();
         let found = ancestors.find_map(|(ups, base)| Some((ups, path.strip_prefix(base).ok()?)));
         // Within one home or project, a relative path also works in a bundle.
         let depth = self.output.components().count();
-        match found.filter(|(ups, _)| is_near || depth - ups > Path::new("/home").iter().count()) {
+        let home_depth = Path::new("/home").iter().count();
+        match found.filter(|(ups, _)| is_near || depth - ups > home_depth) {
             Some((0, rest)) => format!("./{}", rest.display()),
             Some((ups, rest)) => format!("{}{}", "../".repeat(ups), rest.display()),
             None => path.display().to_string(),

@@ -1,5 +1,7 @@
 //! Writes one template that gives each node of a role its own text.
 //!
+//! For example, `--id=1` on one node and `--id=2` on the next become `--id={{ node.index + 1 }}`.
+//!
 //! The texts are consumed in lockstep. Each step removes from every text exactly what its piece
 //! renders for that node, so no value can change.
 
@@ -68,11 +70,12 @@ impl Addresses {
         let names: Vec<_> = nodes.iter().map(|(name, _)| *name).collect();
         let texts: Vec<_> = nodes.iter().map(|(_, text)| self.tokens(text)).collect();
         let name_tokens: Vec<_> = names.iter().map(|name| self.tokens(name)).collect();
-        let differ = texts.iter().any(|text| *text != texts[0]);
+        let texts_differ = texts.iter().any(|text| *text != texts[0]);
         let mut rests: Vec<_> = texts.iter().map(Vec::as_slice).collect();
         let mut pieces = Vec::new();
         while rests.iter().any(|rest| !rest.is_empty()) {
-            if differ && let Some(name) = take_name(&mut rests, &name_tokens) {
+            // If all nodes have the same text, a name in it is not meant as each node's own.
+            if texts_differ && let Some(name) = take_name(&mut rests, &name_tokens) {
                 pieces.push(name);
             } else if let Some(token) = take_token(&mut rests, &names) {
                 pieces.push(token);
@@ -91,8 +94,8 @@ impl Addresses {
             let secret = placeholder_at(rest).map(|(key, length)| (Token::Secret(key), length));
             let special = secret.or_else(|| self.address_at(&text[..start], rest));
             let length = match first {
-                '0'..='9' => run(rest, |c| c.is_ascii_digit()).len(),
-                _ => run(rest, char::is_alphabetic).len().max(first.len_utf8()),
+                '0'..='9' => prefix_while(rest, |c| c.is_ascii_digit()).len(),
+                _ => prefix_while(rest, char::is_alphabetic).len().max(first.len_utf8()),
             };
             let (token, length) = special.unwrap_or((Token::Text(&rest[..length]), length));
             tokens.push(token);
@@ -107,13 +110,13 @@ impl Addresses {
         if before.ends_with(in_word) {
             return None;
         }
-        let word = run(rest, in_word).trim_end_matches('.');
+        let word = prefix_while(rest, in_word).trim_end_matches('.');
         Some((Token::Address(self.0.get(word)?), word.len()))
     }
 }
 
 /// Returns the longest prefix whose characters all belong.
-fn run(text: &str, belongs: impl Fn(char) -> bool) -> &str {
+fn prefix_while(text: &str, belongs: impl Fn(char) -> bool) -> &str {
     &text[..text.find(|c| !belongs(c)).unwrap_or(text.len())]
 }
 
@@ -163,7 +166,7 @@ fn numbers(tokens: &[Token<'_>]) -> Option<String> {
     }
 }
 
-/// Takes all but the common end of the texts.
+/// Takes all but the common suffix of the texts, as a lookup by the node's index.
 fn take_difference(rests: &mut [&[Token<'_>]]) -> Piece {
     let common = |rest: &&[Token<'_>]| {
         rest.iter().rev().zip(rests[0].iter().rev()).take_while(|(a, b)| a == b).count()

@@ -51,7 +51,7 @@ impl Text {
         }
     }
 
-    /// Writes nothing if there are no entries.
+    /// Writes a mapping, unless it is empty.
     pub(super) fn mapping(&mut self, key: &str, entries: &[(String, String)]) {
         if !entries.is_empty() {
             self.nested(&format!("{key}:"), |text| {
@@ -72,7 +72,7 @@ impl Text {
         self.line(&line);
     }
 
-    /// Writes what the user must do, and lines that do it without their `# `.
+    /// Writes a TODO comment, followed by example lines that the user can uncomment.
     pub(super) fn todo(&mut self, sentence: &str, example: &str) {
         self.todos += 1;
         self.comment(&format!("TODO: {sentence}."));
@@ -86,7 +86,9 @@ impl Text {
         if !value.contains('\n') || !is_plain || is_padded {
             return self.line(&format!("{start} {}", scalar(value)));
         }
-        let header = format!("{start} |{}", if value.ends_with('\n') { "" } else { "-" });
+        // `|-` strips the final line end that a block would otherwise add.
+        let indicator = if value.ends_with('\n') { "|" } else { "|-" };
+        let header = format!("{start} {indicator}");
         self.nested(&header, |text| value.lines().for_each(|line| text.line(line)));
     }
 }

@@ -25,7 +25,8 @@ pub(super) fn load(paths: &[PathBuf], base: Base<'_>, including: &[&Path]) -> Re
 
 /// Returns the `.env` of a directory, if it has one.
 pub(super) fn default_env_file(directory: &Path) -> Vec<PathBuf> {
-    Vec::from_iter(Some(directory.join(".env")).filter(|path| path.is_file()))
+    let path = directory.join(".env");
+    if path.is_file() { vec![path] } else { Vec::new() }
 }
 
 fn load_one(path: &Path, base: Base<'_>, including: &[&Path]) -> Result<Value> {
@@ -55,6 +56,7 @@ fn read(path: &Path, base: Base<'_>) -> Result<Value> {
     Ok(file)
 }
 
+/// Loads one entry of `include`, with its own project directory and env files.
 fn include(entry: Value, base: Base<'_>, including: &[&Path]) -> Result<Value> {
     let mut entry = Section::or_short("include", entry, "path")?;
     let mut paths = |key| -> Result<Vec<PathBuf>> {
@@ -65,6 +67,7 @@ fn include(entry: Value, base: Base<'_>, including: &[&Path]) -> Result<Value> {
     let first = files.first().context("`include.path` is missing")?;
     let directory = paths("project_directory")?.pop().unwrap_or_else(|| parent(first).into());
     ensure!(entry.rest().is_empty(), "unknown key `{}`", entry.rest()[0]);
+
     if env_files.is_empty() {
         env_files = default_env_file(&directory);
     }
@@ -95,18 +98,21 @@ fn extended(file: &Value, name: &str, base: Base<'_>, depth: usize) -> Result<Va
     let mut service = base.variables.budget.copy(service)?;
     let extends = service.as_mapping_mut().and_then(|service| service.shift_remove("extends"));
     let Some(extends) = extends else { return Ok(service) };
+
     let mut extends = Section::or_short("extends", extends, "service")?;
     let name = extends.required("service")?;
     let path = extends.text("file")?;
     ensure!(extends.rest().is_empty(), "unknown key `{}`", extends.rest()[0]);
-    let mut merged = apply_tags(match path.map(|path| base.path(&path)) {
+
+    let inherited = match path.map(|path| base.path(&path)) {
         None => extended(file, &name, base, depth + 1)?,
         Some(path) => {
             let base = Base { directory: parent(&path), ..base };
             let file = read(&path, base).with_context(|| path.display().to_string())?;
             extended(&file, &name, base, depth + 1)?
         }
-    });
+    };
+    let mut merged = apply_tags(inherited);
     merge(&mut merged, service);
     Ok(merged)
 }

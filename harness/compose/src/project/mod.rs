@@ -35,7 +35,7 @@ pub(crate) struct Project {
 }
 
 impl Project {
-    /// `paths` is not empty.
+    /// Loads and merges Compose files. `paths` must not be empty.
     pub(crate) fn load(paths: &[PathBuf], environment: &Variables<'_>) -> Result<Self> {
         let context = || paths[0].display().to_string();
         let directory = std::path::absolute(&paths[0])
@@ -47,6 +47,7 @@ impl Project {
         let variables = variables.with([(NAME_VARIABLE.into(), name.clone())].into());
         let merged =
             files::load(paths, Base { directory: &directory, variables: &variables }, &[])?;
+
         let warnings = Vec::from_iter(unread_override(paths));
         let mentions_antithesis = mentions_antithesis(paths, &directory, variables.budget);
         let mut project = Self {
@@ -113,6 +114,7 @@ impl Project {
 
 /// Returns the project's name, with which the names of built images and containers begin.
 fn name(paths: &[PathBuf], directory: &Path, variables: &Variables<'_>) -> Result<String> {
+    // The directory's name is the default. Each file's `name` overrides it, then the variable.
     let mut name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
     for path in paths {
         let declared = || -> Result<Option<String>> {
@@ -124,6 +126,7 @@ fn name(paths: &[PathBuf], directory: &Path, variables: &Variables<'_>) -> Resul
     }
     let chosen = variables.peek(NAME_VARIABLE).filter(|name| !name.is_empty());
     let mut name = chosen.map_or(name, String::from);
+
     variables.reveal(&mut name)?;
     name = name.to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
@@ -148,8 +151,9 @@ fn mentions_antithesis(paths: &[PathBuf], directory: &Path, budget: &Budget) -> 
     let mut texts = paths.iter().map(|path| text(path)).chain([directory.display().to_string()]);
     let beside = directory.read_dir().into_iter().flatten().flatten();
     let dockerfiles = beside.filter(|it| it.file_name().to_string_lossy().contains("Dockerfile"));
+    let packs_compose_file = |dockerfile: String| {
+        dockerfile.contains("scratch") && dockerfile.contains("docker-compose")
+    };
     texts.any(|text| text.to_lowercase().contains("antithesis"))
-        || dockerfiles
-            .map(|it| text(&it.path()))
-            .any(|it| it.contains("scratch") && it.contains("docker-compose"))
+        || dockerfiles.map(|entry| text(&entry.path())).any(packs_compose_file)
 }

@@ -58,7 +58,7 @@ impl Base<'_> {
         for file in items(service, "env_file") {
             self.resolve(long_form(file, "path"), "path");
         }
-        // As a list, it is merged with those of other files.
+        // `items` turns a single path into a list, which is then merged with those of other files.
         items(service, "tmpfs").for_each(drop);
         if let Some(build) = field(service, "build") {
             self.resolve(long_form(build, "context"), "context");
@@ -90,6 +90,7 @@ impl Base<'_> {
         Ok(())
     }
 
+    /// Makes the path under a key absolute, in place.
     fn resolve(self, section: &mut Value, key: &str) {
         if let Some(Value::String(path)) = field(section, key) {
             *path = self.path(path).to_string_lossy().into_owned();
@@ -112,7 +113,7 @@ fn entries<'v>(
     field(section, key).and_then(Value::as_mapping_mut).into_iter().flatten()
 }
 
-/// Returns the items of a list. A string becomes a list of one.
+/// Returns the items of a list. A string is first replaced, in place, by a list of one.
 fn items<'v>(section: &'v mut Value, key: &str) -> impl Iterator<Item = &'v mut Value> + use<'v> {
     let list = field(section, key).and_then(|value| {
         if value.is_string() {
@@ -156,7 +157,12 @@ fn long_volume(short: &str) -> Result<Value> {
     let is_path = source.is_some_and(|source| source.starts_with(['.', '/', '~']));
     let mut long = vec![("type", if is_path { "bind" } else { "volume" }), ("target", target)];
     long.extend(source.map(|source| ("source", source)));
-    let options = options.split(',').filter(|option| *option != "rw");
-    long.extend(options.map(|option| (if option == "ro" { "read_only" } else { option }, "true")));
+    for option in options.split(',') {
+        match option {
+            "rw" => {}
+            "ro" => long.push(("read_only", "true")),
+            other => long.push((other, "true")),
+        }
+    }
     Ok(Value::Mapping(long.into_iter().map(|(key, value)| (key.into(), value.into())).collect()))
 }

@@ -9,7 +9,8 @@ use super::Service;
 use crate::section::Section;
 
 impl Service {
-    /// `program` replaces the image's command too, as `entrypoint` does.
+    /// Reads `entrypoint` and `command` into `program` and `arguments`. `program` replaces the
+    /// image's command too, as `entrypoint` does.
     pub(super) fn read_command(&mut self, keys: &mut Section) -> Result<()> {
         let entrypoint = self.words(keys, "entrypoint")?;
         let command = self.words(keys, "command")?;
@@ -35,6 +36,7 @@ impl Service {
         ends.iter().any(|end| command.trim_end().ends_with(end))
     }
 
+    /// Reads a command that is a string or a list of words.
     fn words(&mut self, keys: &mut Section, key: &str) -> Result<Option<Vec<String>>> {
         match keys.get(key) {
             Some(Value::String(_)) => {
@@ -46,7 +48,11 @@ impl Service {
                 Ok(Some(words))
             }
             Some(Value::Sequence(_) | Value::Mapping(_)) => keys.texts(key).map(Some),
-            _ => Ok(keys.take(key).and(None)),
+            _ => {
+                // Take a null too, so that it is not reported as ignored.
+                keys.take(key);
+                Ok(None)
+            }
         }
     }
 }
@@ -64,14 +70,15 @@ fn split(command: &str) -> Result<(Vec<String>, Option<char>)> {
                 continue;
             }
             ';' | '&' | '|' | '<' | '>' => {
+                // The `2` of `2>file` belongs to the operator.
                 let is_descriptor = |word: &String| c == '>' && word.starts_with(char::is_numeric);
                 words.extend(word.filter(|word| !is_descriptor(word)));
                 return Ok((words, Some(c)));
             }
-            '\\' => escaped(&mut chars)?.into(),
-            '\'' | '"' => until(c, &mut chars)?,
-            '`' => format!("`{}`", until(c, &mut chars)?),
-            '(' => format!("({})", until(')', &mut chars)?),
+            '\\' => read_escaped(&mut chars)?.into(),
+            '\'' | '"' => read_until(c, &mut chars)?,
+            '`' => format!("`{}`", read_until(c, &mut chars)?),
+            '(' => format!("({})", read_until(')', &mut chars)?),
             c => c.into(),
         };
         word.get_or_insert_default().push_str(&part);
@@ -80,19 +87,19 @@ fn split(command: &str) -> Result<(Vec<String>, Option<char>)> {
     Ok((words, None))
 }
 
-fn until(end: char, chars: &mut Chars<'_>) -> Result<String> {
+fn read_until(end: char, chars: &mut Chars<'_>) -> Result<String> {
     let mut text = String::new();
     while let Some(c) = chars.next() {
         if c == end {
             return Ok(text);
         }
         let is_escape = c == '\\' && end != '\'';
-        text.push(if is_escape { escaped(chars)? } else { c });
+        text.push(if is_escape { read_escaped(chars)? } else { c });
     }
     bail!("the closing {end} is missing")
 }
 
-fn escaped(chars: &mut Chars<'_>) -> Result<char> {
+fn read_escaped(chars: &mut Chars<'_>) -> Result<char> {
     Ok(match chars.next().context("it ends with a backslash")? {
         'n' => '\n',
         't' => '\t',

@@ -16,7 +16,7 @@ const DEFAULT_START_INTERVAL: Duration = Duration::from_secs(5);
 const DEFAULT_RETRIES: u32 = 3;
 /// The default of `ready.within`. Nodes start more slowly under faults than a check may assume.
 const WITHIN_MIN: Duration = Duration::from_secs(30);
-/// The default of `ready.timeout`, likewise.
+/// The default of `ready.timeout`. Shorter timeouts of checks are not carried over.
 const TIMEOUT_MIN: Duration = Duration::from_secs(10);
 /// Many files retry almost forever, but a run must end.
 const WITHIN_MAX: Duration = Duration::from_secs(600);
@@ -65,6 +65,7 @@ fn command(keys: &mut Section) -> Result<Vec<String>> {
     })
 }
 
+/// Reads a duration. Zero means the default, as in Docker.
 fn time(keys: &mut Section, key: &str, default: Duration) -> Result<Duration> {
     Ok(keys.duration(key)?.filter(|time| !time.is_zero()).unwrap_or(default))
 }
@@ -75,7 +76,10 @@ fn schedule(keys: &mut Section, timeout: Duration) -> Result<(Duration, Duration
     let start_interval = time(keys, "start_interval", DEFAULT_START_INTERVAL)?;
     let retries = keys.number("retries")?.filter(|retries| *retries > 0).unwrap_or(DEFAULT_RETRIES);
     let start = keys.duration("start_period")?.unwrap_or_default();
+
+    // Docker checks at `start_interval` during the start period, and at `interval` otherwise.
     let delay = if start.is_zero() { interval } else { start_interval.min(start) };
+    // Leave room for `WITHIN_MIN`, because `clamp` panics if its bounds cross.
     let delay = delay.min(WITHIN_MAX - WITHIN_MIN);
     let within = interval.saturating_add(timeout).saturating_mul(retries).saturating_add(start);
     Ok((delay, within.clamp(delay + WITHIN_MIN, WITHIN_MAX)))

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use faultline_image::{STOP_SIGNALS, stop_signal};
 use serde_yaml::Value;
 
@@ -129,6 +129,8 @@ impl Service {
         }
         service.report_passwords();
         service.ignored.extend(keys.rest());
+
+        // Each replica will get its own copy of the texts.
         let bytes: usize = service.texts().map(String::len).sum();
         shared.variables.budget.spend(bytes.saturating_mul(service.replicas as usize))?;
         Ok(service)
@@ -146,7 +148,7 @@ impl Service {
         self.name.to_lowercase().split(|c: char| !c.is_alphabetic()).any(|it| words.contains(&it))
     }
 
-    /// `deploy.restart_policy` overrides `restart`, as in Compose.
+    /// Reads the restart policy. `deploy.restart_policy` overrides `restart`, as in Compose.
     fn read_restart(&mut self, keys: &mut Section, deploy: &mut Section) -> Result<()> {
         let mut policy = keys.text("restart")?.unwrap_or_default();
         if deploy.get("restart_policy").is_some() {
@@ -170,6 +172,7 @@ impl Service {
         Ok(())
     }
 
+    /// Adds a TODO if the arguments, the environment or a file seem to contain a literal password.
     fn report_passwords(&mut self) {
         let command = ("arguments".to_string(), self.arguments.join(" "));
         let values = self.environment.iter().chain(&self.files).chain([(&command.0, &command.1)]);
@@ -217,6 +220,8 @@ impl Service {
                 _ => bail!("`environment.{name}` must be a string"),
             }
         }
+
+        // Env files may refer to the variables of `environment`, which also override theirs.
         let declared = variables.with(self.environment.clone());
         let mut files = declared.with(BTreeMap::new());
         for file in distinct_env_files(keys.list("env_file")) {
@@ -237,16 +242,20 @@ impl Service {
         let path = file.required("path")?;
         let format = file.text("format")?;
         ensure!(matches!(format.as_deref(), None | Some("raw")), "`env_file.format` must be raw");
-        if file.flag("required")? != Some(false) || Path::new(&path).exists() {
-            into.read(Path::new(&path), format.is_some())?
+        let is_raw = format.is_some();
+        let is_required = file.flag("required")?.unwrap_or(true);
+        if is_required || Path::new(&path).exists() {
+            into.read(Path::new(&path), is_raw)?
         } else {
             self.notes.push(format!("the optional `env_file` {path} does not exist"))
         }
-        if format.is_some() && into.own.values().any(|it| secrets::placeholder_at(it).is_some()) {
+
+        let has_secrets = into.own.values().any(|value| secrets::placeholder_at(value).is_some());
+        if is_raw && has_secrets {
             let todo = "runs do not read secrets as `format: raw`: quotes, `#` and `$` are syntax";
             self.todos.push(todo.into());
         }
-        if into.own.values().any(|it| secrets::placeholder_at(it).is_some()) {
+        if has_secrets {
             self.todos
                 .push("shell variables override the secrets of `env_file`: unset them".into());
         }
@@ -284,10 +293,12 @@ impl Service {
     fn read_replicas(&mut self, keys: &mut Section, deploy: &mut Section) -> Result<()> {
         let scale = keys.number("scale")?;
         let replicas = deploy.number("replicas")?;
-        ensure!(scale.or(replicas) == replicas.or(scale), "`scale` and `deploy.replicas` differ");
-        self.replicas = Some(scale.or(replicas).unwrap_or(1))
-            .filter(|replicas| *replicas <= REPLICAS_MAX)
-            .with_context(|| format!("more than {REPLICAS_MAX} replicas"))?;
+        if let (Some(scale), Some(replicas)) = (scale, replicas) {
+            ensure!(scale == replicas, "`scale` and `deploy.replicas` differ");
+        }
+        let count = scale.or(replicas).unwrap_or(1);
+        ensure!(count <= REPLICAS_MAX, "more than {REPLICAS_MAX} replicas");
+        self.replicas = count;
         Ok(())
     }
 }

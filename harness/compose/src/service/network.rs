@@ -58,6 +58,7 @@ impl Service {
         self.read_ports(keys)
     }
 
+    /// Reads the aliases and the address that the service has in one network.
     fn read_attachment(&mut self, name: &str, network: Value) -> Result<()> {
         let mut keys = Section::new(&format!("networks.{name}"), network)?;
         for alias in keys.texts("aliases")? {
@@ -103,6 +104,7 @@ fn tcp_port(mut keys: Section) -> Result<Option<u16>> {
     Ok(protocol.eq_ignore_ascii_case("tcp").then_some(port))
 }
 
+/// Reads `extra_hosts`, which is a mapping or a list of `NAME=ADDRESS`.
 fn extra_hosts(keys: &mut Section) -> Result<Vec<(String, String)>> {
     const KEY: &str = "extra_hosts";
     if keys.get(KEY).is_some_and(Value::is_mapping) {

@@ -61,6 +61,7 @@ impl<'a> Definitions<'a> {
 
 impl Service {
     pub(super) fn read_storage(&mut self, keys: &mut Section, all: &Definitions<'_>) -> Result<()> {
+        // A later volume replaces an earlier one with the same target.
         let mut volumes: Vec<(String, Section)> = Vec::new();
         for volume in keys.list("volumes") {
             let mut volume = Section::new("volumes", volume)?;
@@ -68,7 +69,7 @@ impl Service {
             // Comparing with all earlier ones takes time.
             all.variables.budget.spend(volumes.len())?;
             match volumes.iter_mut().find(|(known, _)| *known == target) {
-                Some(overridden) => overridden.1 = volume,
+                Some((_, overridden)) => *overridden = volume,
                 None => volumes.push((target, volume)),
             }
         }
@@ -161,7 +162,7 @@ impl Service {
             let source = source.display();
             self.todos
                 .push(format!("{source} is not mounted: nodes cannot share it with the host"));
-        } else if !read_only && self.holds_state(&target, &source) {
+        } else if !read_only && self.guess_is_state(&target, &source) {
             self.volumes.insert(target.clone(), source.display().to_string());
             self.data.push(target);
         } else {
@@ -177,8 +178,9 @@ impl Service {
     }
 
     /// Whether a writable bind is data. Only a directory that has content needs a guess: it may be
-    /// configuration, or the data of an earlier `docker compose up`.
-    fn holds_state(&mut self, target: &str, source: &Path) -> bool {
+    /// configuration, or the data of an earlier `docker compose up`. An uncertain guess adds a
+    /// TODO.
+    fn guess_is_state(&mut self, target: &str, source: &Path) -> bool {
         let suggests =
             |words: &[&str]| words.iter().any(|word| format!("{target}/").contains(word));
         let Ok(mut entries) = source.read_dir() else {
@@ -226,8 +228,11 @@ impl Service {
             let definition =
                 definition.with_context(|| format!("`{kind}.{name}` is not defined"))?;
             let definition = all.variables.budget.copy(definition)?;
-            let secret = if kind == "secrets" { definition["file"].as_str() } else { None };
-            self.secret_files.extend(secret.map(|file| (name.clone(), file.into())));
+            if kind == "secrets"
+                && let Some(file) = definition["file"].as_str()
+            {
+                self.secret_files.insert(name.clone(), file.into());
+            }
             self.add_file(target, Section::new(&format!("{kind}.{name}"), definition)?)?;
             self.ignored.extend(entry.rest());
         }
@@ -253,6 +258,7 @@ fn absolute(directory: &str, path: &str) -> String {
     Path::new(directory).join(path).components().collect::<PathBuf>().display().to_string()
 }
 
+/// Whether a path is a socket, a device or another interface of the host.
 fn belongs_to_host(source: &Path) -> bool {
     let is_special = source.exists() && !source.is_file() && !source.is_dir();
     is_special

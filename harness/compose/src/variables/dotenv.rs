@@ -31,13 +31,15 @@ fn statement<'t>(
     variables: &mut Variables<'_>,
 ) -> Result<&'t str> {
     let (line, next) = first_line(text);
-    variables.budget.spend(line.len())?; // A line of many statements is read for each of them.
+    // A line with many statements is scanned once for each of them, so each scan is charged.
+    variables.budget.spend(line.len())?;
     if line.starts_with('#') {
         return Ok(next);
     }
     let separator = line.find(['=', ':']);
     let name = name(&line[..separator.unwrap_or(line.len())])?;
     let (value, rest) = match separator {
+        // A bare name inherits its value.
         None => (variables.wanted(name)?, next),
         Some(place) if raw => (Some(line[place + 1..].into()), next),
         Some(place) => {
@@ -108,6 +110,7 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
 /// Reads the three digits after `\0`.
 fn octal(chars: &mut Chars<'_>) -> Option<char> {
     let (digits, rest) = chars.as_str().split_at_checked(3)?;
+    // `from_str_radix` would accept a sign.
     if digits.starts_with('+') {
         return None;
     }
@@ -126,7 +129,7 @@ fn escape(c: char) -> Option<&'static str> {
         't' => "\t",
         'v' => "\x0b",
         '\\' => "\\",
-        // Substitution follows.
+        // The value is substituted later, which turns `$$` into a literal `$`.
         '$' => "$$",
         _ => return None,
     })

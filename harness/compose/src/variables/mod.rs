@@ -27,13 +27,12 @@ pub fn env_file_value(name: &str, file: &Path, project: &Path) -> Result<String>
             .chain(unset.iter().map(|name| (name.clone(), "?".into())));
         let shell = Variables::new(all.collect(), &budget, &usage, &secrets);
         let outer = shell.with_files(&defaults).map_err(only_position)?;
-        outer
-            .with_files(&[file])
-            .map_err(only_position)?
-            .own
-            .remove(name)
-            .context("no line sets it")
+        let mut variables = outer.with_files(&[file]).map_err(only_position)?;
+        variables.own.remove(name).context("no line sets it")
     };
+
+    // Read again with a dummy value for each unset variable. If the result changes, it depends on
+    // one of them.
     let value = read(&BTreeSet::new())?;
     let unset = usage.0.borrow_mut().remove(&Origin::Unset).unwrap_or_default();
     ensure!(read(&unset)? == value, "its value uses an unset variable; write `$$` for `$`");
@@ -49,6 +48,7 @@ fn only_position(error: anyhow::Error) -> anyhow::Error {
 /// Variables in layers, of which outer ones take precedence.
 pub(crate) struct Variables<'a> {
     outer: Option<&'a Self>,
+    /// The variables of this layer.
     pub(crate) own: BTreeMap<String, String>,
     /// None if the user need not know that these were used.
     origin: Option<Origin>,
@@ -105,7 +105,8 @@ impl<'a> Variables<'a> {
         self.find(name).map(|(value, _)| value)
     }
 
-    /// Returns a value that will be part of the output.
+    /// Returns a value that will be part of the output, and records its use. A secret is returned
+    /// as a placeholder.
     pub(crate) fn get(&self, name: &str) -> Result<Option<String>> {
         let Some((value, origin)) = self.find(name) else { return Ok(None) };
         self.budget.spend(value.len())?;
@@ -121,7 +122,7 @@ impl<'a> Variables<'a> {
         Ok(Some(value))
     }
 
-    /// Like `get`, for a variable that has no default.
+    /// Like `get`, for a variable that has no default. Also records it if it is unset.
     pub(crate) fn wanted(&self, name: &str) -> Result<Option<String>> {
         if self.peek(name).is_none() {
             self.record(Origin::Unset, name);

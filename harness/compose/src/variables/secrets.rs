@@ -13,7 +13,8 @@ use super::substitute::name_at;
 const OPEN: char = '\u{fdd0}';
 const CLOSE: char = '\u{fdd1}';
 
-/// A shorter value of `ROUTING_KEY` or `REQUIRE_AUTH` is a setting.
+/// The shortest secret under a name such as `ROUTING_KEY` or `REQUIRE_AUTH`. A shorter value is a
+/// setting.
 const KEY_BYTES_MIN: usize = 12;
 
 #[derive(Default)]
@@ -72,6 +73,7 @@ impl Secrets {
             && value.len() >= KEY_BYTES_MIN
             && !value.starts_with(['/', '.']);
         let is_declared = may_be_key || self.declared.borrow().contains(name);
+        // Under the name "secret" only the value is tested: a switch such as `true` is no secret.
         let is_declared_secret =
             is_declared && looks_secret("secret", &value) && !value.contains(OPEN);
         let is_secret = is_declared_secret || has_literal(name, &value);
@@ -82,6 +84,7 @@ impl Secrets {
         let source = Source { variable: name.into(), env_file: env_file.map(PathBuf::from), value };
         let mut key = identifier(name);
         let mut sources = self.sources.borrow_mut();
+        // Env files may give one name several values, and each needs its own key.
         while sources.get(&key).is_some_and(|other| *other != source) {
             key.push('_');
         }
@@ -115,7 +118,8 @@ pub(crate) fn has_literal(name: &str, value: &str) -> bool {
 pub(crate) fn placeholder_at(text: &str) -> Option<(&str, usize)> {
     let inner = text.strip_prefix(OPEN)?;
     let key = name_at(inner);
-    Some((key, text.len() - inner[key.len()..].strip_prefix(CLOSE)?.len()))
+    let rest = inner[key.len()..].strip_prefix(CLOSE)?;
+    Some((key, text.len() - rest.len()))
 }
 
 pub(super) fn placeholder(key: &str) -> String {

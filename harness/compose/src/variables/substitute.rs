@@ -33,12 +33,9 @@ impl Variables<'_> {
 
                 let is_extension = path.first().is_some_and(|key| key.starts_with("x-"));
                 // A placeholder would turn several flags into one argument.
-                let has_flags = matches!(path.last(), Some(&("command" | "entrypoint")))
-                    && self
-                        .secrets
-                        .used_in([&*text].into_iter())
-                        .values()
-                        .any(|it| it.value.contains("--") && it.value.contains(' '));
+                let is_command = matches!(path.last(), Some(&("command" | "entrypoint")));
+                let has_flags = is_command && self.hides_flags([&*text].into_iter());
+                // The first two keys are the section and a name that the user chose.
                 let may_hide = path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key));
                 let needs_value = has_flags || !may_hide;
                 if needs_value && !is_extension {
@@ -61,6 +58,12 @@ impl Variables<'_> {
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
         Ok(())
+    }
+
+    /// Whether a placeholder in one of these texts stands for several flags of a command.
+    fn hides_flags<'t>(&self, texts: impl Iterator<Item = &'t String>) -> bool {
+        let sources = self.secrets.used_in(texts);
+        sources.values().any(|source| source.value.contains("--") && source.value.contains(' '))
     }
 
     /// Fills in the secrets of a name or a path, and reports that.
@@ -103,6 +106,8 @@ impl Variables<'_> {
         if modifier.is_empty() && !name.is_empty() {
             return Ok(self.wanted(name)?.unwrap_or_default());
         }
+
+        // With a colon, as in `${NAME:-default}`, an empty variable counts as unset.
         let without_colon = modifier.strip_prefix(':');
         let is_set = self.peek(name).is_some_and(|set| without_colon.is_none() || !set.is_empty());
         let operation = if name.is_empty() {

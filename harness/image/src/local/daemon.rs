@@ -40,7 +40,8 @@ impl<'a> Daemon<'a> {
             .with_context(|| format!("{} printed `{id}`, which is not an image ID", self.client))
     }
 
-    /// Takes the ID, because a build may give the name to another image meanwhile.
+    /// Exports an image as an archive. Takes the ID, because a build may give the name to another
+    /// image meanwhile.
     pub(crate) fn save(&self, id: &Digest) -> Result<File> {
         self.run(&["image", "save", id.as_str()], SAVE_TIMEOUT)
     }
@@ -55,14 +56,17 @@ impl<'a> Daemon<'a> {
         command.stdout(output.try_clone()?).stderr(errors.try_clone()?);
         let mut child = command.spawn().with_context(failed)?;
         let status = wait(&mut child, &output, timeout).inspect_err(|_| {
+            // The client exceeded a limit, and may still run. The error of `wait` is reported.
             let _ = child.kill();
             let _ = child.wait();
         });
-        ensure!(status.with_context(failed)?.success(), "{}: {}", failed(), text(errors)?);
+        let status = status.with_context(failed)?;
+        ensure!(status.success(), "{}: {}", failed(), text(errors)?);
         Ok(output)
     }
 }
 
+/// Waits for the client to exit. Fails if it takes too long, or if its output grows too large.
 fn wait(child: &mut Child, output: &File, timeout: Duration) -> Result<ExitStatus> {
     let started = Instant::now();
     while started.elapsed() < timeout {

@@ -21,6 +21,7 @@ const MEMBERS_MAX: usize = 100_000;
 /// File systems round times by up to this much, so a younger file can change and keep its times.
 const TIME_RESOLUTION: Duration = Duration::from_secs(2);
 
+/// The files of a local image.
 pub(crate) enum Files {
     Directory(PathBuf),
     Archive(File, HashMap<PathBuf, Member>),
@@ -28,6 +29,7 @@ pub(crate) enum Files {
 
 /// An entry of an archive.
 pub(crate) enum Member {
+    /// The position of its content in the archive.
     Bytes(Range<u64>),
     /// `docker save` links to a layer that occurs twice.
     Link(PathBuf),
@@ -134,6 +136,7 @@ fn cannot_read(path: &Path) -> String {
     format!("cannot read {}", sanitize::line(&path.display()))
 }
 
+/// Indexes the entries of an archive by their paths.
 fn members(file: &File) -> Result<HashMap<PathBuf, Member>> {
     let limit = HeaderLimit::default();
     let length = file.metadata()?.len();
@@ -143,8 +146,8 @@ fn members(file: &File) -> Result<HashMap<PathBuf, Member>> {
     for _ in 0..=MEMBERS_MAX {
         let Some(entry) = limit.next(&mut entries).transpose()? else { return Ok(members) };
         let path = cleaned(&entry.path()?)?;
-        let bytes =
-            entry.raw_file_position()..entry.raw_file_position().saturating_add(entry.size());
+        let start = entry.raw_file_position();
+        let bytes = start..start.saturating_add(entry.size());
         ensure!(bytes.end <= length, "it ends within `{}`", path.display());
         let member = link(&path, &entry)?.map_or(Member::Bytes(bytes), Member::Link);
         members.insert(path, member);
@@ -162,6 +165,7 @@ fn link(path: &Path, entry: &Entry<'_, impl Read>) -> Result<Option<PathBuf>> {
     cleaned(&target).map(Some)
 }
 
+/// Follows links to a file, and returns the position of its content in the archive.
 fn follow<'a>(members: &'a HashMap<PathBuf, Member>, mut path: &'a Path) -> Result<Range<u64>> {
     for _ in 0..=LINKS_MAX {
         match members.get(path).context("the archive lacks this file; is it truncated?")? {

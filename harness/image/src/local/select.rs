@@ -71,7 +71,7 @@ pub(crate) fn layout_image(files: &Files, name: Option<&str>) -> Result<Manifest
     index.resolve(|manifest| manifest.read(files.blob(manifest)?))
 }
 
-/// Returns the images with a name, or all without one: at least one.
+/// Returns the images with a name, or all images if no name is given. Fails if there are none.
 fn named<'a, T>(
     images: &'a [T],
     name: Option<&str>,

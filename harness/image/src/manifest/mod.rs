@@ -117,7 +117,10 @@ impl Document {
     pub(crate) fn resolve(mut self, fetch: impl Fn(&Blob) -> Result<Vec<u8>>) -> Result<Manifest> {
         for _ in 0..=INDEXES_MAX {
             self = match self {
-                Self::Index(entries) => Self::parse(&fetch(&Blob::new(for_host(&entries)?)?)?)?,
+                Self::Index(entries) => {
+                    let blob = Blob::new(for_host(&entries)?)?;
+                    Self::parse(&fetch(&blob)?)?
+                }
                 Self::Manifest(manifest) => return Ok(manifest),
             };
         }
@@ -166,6 +169,7 @@ impl Blob {
     /// Copies a blob, and verifies its size and digest.
     pub(crate) fn copy(&self, source: impl Read, mut target: impl Write) -> Result<()> {
         let size = self.size;
+        // One more byte than expected is enough to notice a blob that is too long.
         let mut source = Hashing::new(source.take(size.saturating_add(1)));
         let copied = io::copy(&mut source, &mut target)?;
         ensure!(copied >= size, "truncated: it has {copied} of {size} bytes");
@@ -196,7 +200,7 @@ fn is_configuration(media_type: &str) -> bool {
     ends.iter().any(|end| media_type.ends_with(end))
 }
 
-/// Chooses from the entries of an index.
+/// Chooses the entry of an index that fits this host's platform.
 fn for_host(entries: &[Descriptor]) -> Result<&Descriptor> {
     let platforms = || entries.iter().filter_map(|entry| Some((entry, entry.platform().as_ref()?)));
     let fitting = platforms().filter(|(_, it)| is_host(it.os(), it.architecture()));
@@ -204,6 +208,8 @@ fn for_host(entries: &[Descriptor]) -> Result<&Descriptor> {
     if let Some((entry, _)) = fitting.min_by_key(|(_, platform)| platform.variant()) {
         return Ok(entry);
     }
+
+    // An entry without a platform is accepted if it is the only such image.
     let mut unspecified = entries.iter().filter(|entry| entry.platform().is_none());
     match unspecified.next() {
         Some(first) if unspecified.all(|other| other.digest() == first.digest()) => Ok(first),

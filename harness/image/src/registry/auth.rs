@@ -41,7 +41,8 @@ impl<'a> Login<'a> {
         };
         match challenge("bearer") {
             Some(challenge) => self.token(client, &challenge, credential).map(Some),
-            None => Ok(challenge("basic").and(credential).and_then(basic)),
+            None if challenge("basic").is_some() => Ok(credential.and_then(basic)),
+            None => Ok(None),
         }
     }
 
@@ -65,6 +66,7 @@ impl<'a> Login<'a> {
         self.credential.get_or_init(|| credentials::find(key))
     }
 
+    /// Fetches the token that a Bearer challenge asks for, and returns the `Authorization` header.
     fn token(
         &self,
         client: &Client,
@@ -88,6 +90,7 @@ impl<'a> Login<'a> {
     }
 }
 
+/// Requests a token from `realm`: by an OAuth 2 form for an identity token, otherwise by GET.
 fn request_token<'a>(
     client: &Client,
     realm: &str,

@@ -14,7 +14,10 @@ const CONFIG_MIB_MAX: u64 = 8;
 
 /// Returns the credentials, or why there are none.
 pub(super) fn find(server: &str) -> Result<DockerCredential, String> {
-    from_environment(server).map_or_else(|| from_config(server).map_err(why_none), Ok)
+    match from_environment(server) {
+        Some(credential) => Ok(credential),
+        None => from_config(server).map_err(why_none),
+    }
 }
 
 /// Returns the directory of Docker's client.
@@ -32,7 +35,8 @@ fn from_environment(server: &str) -> Option<DockerCredential> {
     found.ok()
 }
 
-/// With a helper, entries of `auths` are stale. An empty one in `credHelpers` selects `auths`.
+/// Looks up a server in `config.json`. If a helper is configured, the entries of `auths` are stale.
+/// An empty helper name in `credHelpers` selects `auths`.
 fn from_config(server: &str) -> Result<DockerCredential, CredentialRetrievalError> {
     let directory = docker_directory().ok_or(CredentialRetrievalError::ConfigNotFound)?;
     let text = read_text(&directory.join("config.json"), CONFIG_MIB_MAX).unwrap_or_default();
@@ -65,7 +69,8 @@ fn from_helper(helper: String, server: &str) -> Result<DockerCredential, Credent
     }
 }
 
-/// `docker_credential` fails at random with a helper that exits without reading its input.
+/// Runs a credential helper. The crate `docker_credential` could do that, but fails at random with
+/// a helper that exits without reading its input.
 fn run_helper(helper: &str, server: &str) -> io::Result<Output> {
     let mut command = Command::new(helper);
     command.arg("get").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -74,7 +79,8 @@ fn run_helper(helper: &str, server: &str) -> io::Result<Output> {
     child.wait_with_output()
 }
 
-/// A public image needs no credentials, so this is only shown if access is denied.
+/// Explains why there are no credentials. A public image needs none, so this is only shown if
+/// access is denied.
 fn why_none(error: CredentialRetrievalError) -> String {
     use CredentialRetrievalError::*;
     match error {

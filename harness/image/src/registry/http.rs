@@ -105,6 +105,8 @@ impl Client {
         Ok(Reply { origin, response })
     }
 
+    /// Probes the registry by HTTPS. A failed connection means plain HTTP; a refusal in TLS does
+    /// not.
     fn lacks_tls(&self) -> Result<bool> {
         let probe = Request::head(self.origin() + "/v2/").body(())?;
         Ok(self.send(probe).is_err_and(|error| retry::cause(&error) == Some(Cause::Connection)))
@@ -116,6 +118,7 @@ impl Reply {
         self.response.status().as_u16()
     }
 
+    /// Whether the status is temporary: a timeout, a rate limit, or a server error other than 501.
     pub(super) fn is_unavailable(&self) -> bool {
         matches!(self.status(), 408 | 429 | 500 | 502..)
     }
@@ -202,7 +205,8 @@ fn is_loopback(url: &Uri) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-/// A remote registry must not direct requests at the plain services of this host either.
+/// Whether a URL may be requested. Plain HTTP needs both the URL and the registry on loopback, so
+/// that a remote registry cannot direct requests at the services of this host.
 fn is_allowed(url: &Uri, registry_is_local: bool) -> bool {
     match url.scheme_str() {
         Some("https") => true,

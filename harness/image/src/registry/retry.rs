@@ -1,4 +1,4 @@
-//! Which failures may be gone later, and how long to wait for that.
+//! Retries requests after transient failures, with exponential backoff.
 
 use std::time::{Duration, SystemTime};
 use std::{fmt, io};
@@ -49,6 +49,7 @@ pub(super) fn requested_pause(header: &str, now: SystemTime) -> Option<Duration>
     })
 }
 
+/// Returns the cause of an [`Unavailable`], which a reader may have wrapped in an I/O error.
 pub(super) fn cause(error: &anyhow::Error) -> Option<Cause> {
     let inner = || error.downcast_ref::<io::Error>()?.get_ref()?.downcast_ref();
     error.downcast_ref::<Unavailable>().or_else(inner).map(|failure| failure.cause)

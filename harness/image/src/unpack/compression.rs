@@ -26,6 +26,7 @@ impl Compression {
         source.take(10).read_to_end(&mut prefix)?;
         let compression = match prefix[..] {
             [0x1f, 0x8b, ..] => Self::Gzip,
+            // The magic number of an ordinary frame, or of a skippable one.
             [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Self::Zstd,
             [0xfd, b'7', b'z', b'X', b'Z', ..] | [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => {
                 bail!("xz and bzip2 are not supported; use gzip, zstd or no compression")
@@ -66,6 +67,7 @@ struct Zstd<R> {
 }
 
 impl<R: BufRead> Zstd<R> {
+    /// Reads the header of the next frame, or skips a skippable frame.
     fn begin_frame(&mut self) -> io::Result<()> {
         use {FrameDecoderError::ReadFrameHeaderError as Header, ReadFrameHeaderError::SkipFrame};
         self.frame.set_max_window_size(WINDOW_MIB_MAX << 20);
@@ -75,9 +77,9 @@ impl<R: BufRead> Zstd<R> {
                 format!("its zstd window exceeds {WINDOW_MIB_MAX} MiB; compress without `--long`"),
             )),
             Err(Header(SkipFrame { length, .. })) => {
-                let skipped =
-                    io::copy(&mut self.source.by_ref().take(length.into()), &mut io::sink());
-                if skipped? < u64::from(length) {
+                let mut frame = self.source.by_ref().take(length.into());
+                let skipped = io::copy(&mut frame, &mut io::sink())?;
+                if skipped < u64::from(length) {
                     Err(ErrorKind::UnexpectedEof.into())
                 } else {
                     Ok(())

@@ -36,6 +36,12 @@ const AUFS: &[u8] = b".wh..wh.";
 /// Where AUFS keeps the files that hard links of the same layer refer to.
 const AUFS_LINKS: &str = ".wh..wh.plnk";
 
+/// The bits of a mode that are kept: the permissions and the sticky bit.
+const KEPT_MODE: u32 = 0o1777;
+/// The permissions that the owner has on every file, and on every directory.
+const OWNER_READ: u32 = 0o400;
+const OWNER_ALL: u32 = 0o700;
+
 pub(crate) struct Unpacker {
     tree: Tree,
     /// The devices that were left out. So are hard links to them.
@@ -61,12 +67,15 @@ impl Unpacker {
     /// Applies a layer, which may be compressed. After an error the tree must be discarded.
     pub(crate) fn apply(&mut self, layer: &mut dyn Read, diff_id: &Digest) -> Result<()> {
         self.tree.begin_layer();
+        // One byte beyond the limit is enough to notice that it was exceeded.
         let allowed = self.bytes_max - self.layer_bytes + 1;
         let mut source = Hashing::new(decompressed(layer)?).take(allowed);
         // Some tools omit the padding of the last file. The digest distinguishes that from a
         // truncation.
         let applied = self.apply_entries(&mut source.by_ref().chain(&[0; 1024][..]));
         let applied = applied.and_then(|()| Ok(io::copy(&mut source, &mut io::sink())?));
+
+        // The size is checked first, because reaching the limit looks like a truncated archive.
         self.layer_bytes += allowed - source.limit();
         self.check_size()?;
         applied?;
@@ -122,9 +131,9 @@ impl Unpacker {
     }
 
     fn create(&mut self, path: &Path, entry: &mut Entry<'_, impl Read>) -> Result<()> {
-        let mode = entry.header().mode()? & 0o1777;
+        let mode = entry.header().mode()? & KEPT_MODE;
         let created = match kind(entry)? {
-            EntryType::Directory => return self.tree.directory(path, mode | 0o700),
+            EntryType::Directory => return self.tree.directory(path, mode | OWNER_ALL),
             EntryType::Link => return self.hard_link(path, &cleaned(&link_target(entry)?)?),
             EntryType::Char | EntryType::Block => return self.omit_device(path),
             EntryType::Symlink => {
@@ -135,12 +144,12 @@ impl Unpacker {
             EntryType::Fifo => {
                 let fifo = self.tree.vacate(path)?;
                 rustix::fs::mknodat(CWD, &fifo, FileType::Fifo, Mode::empty(), 0)?;
-                fs::set_permissions(&fifo, Permissions::from_mode(mode | 0o400))?;
+                fs::set_permissions(&fifo, Permissions::from_mode(mode | OWNER_READ))?;
                 fifo
             }
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
                 let file = self.tree.vacate(path)?;
-                write_file(&file, entry, mode | 0o400)?;
+                write_file(&file, entry, mode | OWNER_READ)?;
                 file
             }
             other => bail!("entries of type {other:?} are not supported"),

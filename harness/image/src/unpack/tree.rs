@@ -18,7 +18,8 @@ use crate::limits::{LINKS_MAX, PATH_BYTES_MAX};
 /// The mode of a directory that has no entry of its own.
 const IMPLIED_MODE: u32 = 0o755;
 
-/// Its methods take paths of the image that are [`cleaned`], and return paths of the host.
+/// The root file system. Its methods take paths of the image that are [`cleaned`], and return paths
+/// of the host.
 pub(super) struct Tree {
     root: PathBuf,
     /// What the current layer has written, with all parents. Its whiteouts spare these.
@@ -128,6 +129,7 @@ impl Tree {
         let path = self.locate(path, Purpose::Write)?.context("its parent is not a directory")?;
         self.written.insert(path.clone());
         for parent in path.ancestors().skip(1).take_while(|parent| *parent != self.root) {
+            // If a parent is already recorded, so are all above it.
             if !self.written.insert(parent.into()) {
                 break;
             }
@@ -145,6 +147,7 @@ impl Tree {
 
     /// Resolves the path of a directory. Returns None if there is no such directory.
     fn resolve(&mut self, path: &Path, purpose: Purpose) -> Result<Option<PathBuf>> {
+        // `pending` is a stack with the next part on top. A link pushes the parts of its target.
         let parts = |path: &Path| Vec::from_iter(path.iter().rev().map(OsString::from));
         let mut resolved = self.root.clone();
         let mut pending = parts(path);
@@ -171,7 +174,8 @@ impl Tree {
         Ok(Some(resolved))
     }
 
-    /// Looks at one part of a path that is being resolved.
+    /// Returns the type of one part of a path that is being resolved. For a write, a missing
+    /// directory is created.
     fn kind_for(&mut self, path: &Path, purpose: Purpose) -> Result<Option<FileType>> {
         check_length(path.as_os_str().len() - self.root.as_os_str().len())?;
         match (kind(path)?, purpose) {

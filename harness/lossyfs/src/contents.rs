@@ -1,4 +1,4 @@
-//! PURE. What the device has of a file, as far as the file has changed since.
+//! PURE. The durable content of a changed file, kept as an undo log of its overwritten pages.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -104,7 +104,8 @@ impl Contents {
         self.first_new_page.is_some()
     }
 
-    /// Makes the writes to blocks durable that the file has on the device.
+    /// Makes overwrites durable for the pages that already have a block, by dropping their old
+    /// bytes.
     pub(crate) fn overwrite_blocks(&mut self) {
         let kept = self.pages.keys().copied();
         for page in kept.filter(|page| self.has_block(*page)).collect::<Vec<_>>() {
@@ -133,6 +134,7 @@ impl Contents {
         }
         (self.size, self.data_end) = (self.next_size, self.next_data_end);
         self.pages.retain(|page, _| page * PAGE < self.data_end);
+        // The data may now end within the last kept page.
         if let Some((page, bytes)) = self.pages.iter_mut().next_back() {
             bytes.truncate((self.data_end - page * PAGE) as usize);
         }
@@ -142,6 +144,7 @@ impl Contents {
     pub(crate) fn written_pages(&self, size: u64) -> BTreeSet<u64> {
         let mut written = BTreeSet::from_iter(self.writes.iter().flat_map(pages));
         if self.writes.len() == WRITES_MAX {
+            // Older writes may have been forgotten, so every kept or appended page counts.
             written.extend(self.pages.keys().copied().chain(pages(&(self.data_end..size))));
         }
         written.retain(|page| page * PAGE < size);
@@ -167,7 +170,7 @@ impl Contents {
     }
 }
 
-/// Returns the numbers of the pages from that of the start up to the end.
+/// Returns the numbers of the pages that a range of bytes touches.
 pub(crate) fn pages(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE..bytes.end.div_ceil(PAGE)
 }

@@ -44,6 +44,7 @@ impl DirtyFiles {
         let range = &(range.start.min(size)..range.end);
         let before = file.pages();
         let kept = file.versions().try_for_each(|version| version.keep(range, &mut read));
+        // Some pages may have been kept even if a read failed.
         self.kept_pages += file.pages() - before;
         kept.map(|()| file)
     }
@@ -79,14 +80,15 @@ impl DirtyFiles {
         self.kept_pages = self.files.values().map(DirtyFile::pages).sum();
     }
 
-    /// Takes a file out. Returns what was durable of it.
+    /// Stops tracking a file, and returns its durable content.
     pub(crate) fn take(&mut self, inode: u64) -> Option<Contents> {
         let file = self.files.remove(&inode)?;
         self.kept_pages -= file.pages();
         Some(file.durable)
     }
 
-    /// Takes a file out. Returns it as it is without the writes that the device does not have.
+    /// Stops tracking a file. Returns its content with the current size and holes, but without the
+    /// writes that the device lacks.
     pub(crate) fn take_unwritten(&mut self, inode: u64) -> Option<Contents> {
         let file = self.files.remove(&inode)?;
         self.kept_pages -= file.pages();
@@ -95,7 +97,7 @@ impl DirtyFiles {
         Some(contents)
     }
 
-    /// Takes all files out.
+    /// Stops tracking all files, and returns their durable contents.
     pub(crate) fn take_all(&mut self) -> BTreeMap<u64, Contents> {
         let files = std::mem::take(self).files.into_iter();
         files.map(|(inode, file)| (inode, file.durable)).collect()
@@ -136,6 +138,7 @@ impl DirtyFile {
         self.versions().for_each(|version| version.punched(size, range.clone()));
     }
 
+    /// Returns the contents that a change must update: the durable one, and any flushed one.
     fn versions(&mut self) -> impl Iterator<Item = &mut Contents> {
         std::iter::once(&mut self.durable).chain(&mut self.flushed)
     }

@@ -79,6 +79,7 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) journal: Journal,
     pub(crate) nodes: BTreeMap<Inode, Node>,
     pub(crate) objects: S,
+    /// The number of the next new inode.
     next: Inode,
     /// Files and directories without a name, which may still be open or be restored.
     nameless: BTreeSet<Inode>,
@@ -140,6 +141,7 @@ impl<S: ObjectStore> Disk<S> {
             crtime: now,
             kind: kind.kind,
             perm: kind.permissions,
+            // A directory links to itself by `.`, and the root also by `..`.
             nlink: u32::from(is_directory) + u32::from(inode == ROOT),
             uid: kind.user,
             gid: kind.group,
@@ -235,7 +237,7 @@ impl<S: ObjectStore> Disk<S> {
         let inode = self.find(directory, name)?;
         self.expect_empty(inode)?;
         self.set_name(directory, name, None)?;
-        self.lost_name(inode)
+        self.drop_link(inode)
     }
 
     /// Renames a file or directory. What had the new name loses it.
@@ -253,7 +255,7 @@ impl<S: ObjectStore> Disk<S> {
         if let Some(replaced) = replaced {
             let size = self.get(inode)?.attributes.size;
             self.journal.replaced(inode, size);
-            self.lost_name(replaced)?;
+            self.drop_link(replaced)?;
         }
         Ok(())
     }
@@ -272,9 +274,9 @@ impl<S: ObjectStore> Disk<S> {
         let is_directory =
             |inode: Option<Inode>| inode.and_then(|it| self.journal.names(it)).is_some();
         let lost = is_directory(before);
-        let won = is_directory(to);
+        let gained = is_directory(to);
         let links = &mut self.get(directory)?.attributes.nlink;
-        *links = *links + u32::from(won) - u32::from(lost);
+        *links = *links + u32::from(gained) - u32::from(lost);
         for inode in before.into_iter().chain(to) {
             self.get(inode)?.attributes.ctime = self.now();
         }
@@ -325,7 +327,7 @@ impl<S: ObjectStore> Disk<S> {
         if range.end > size {
             self.journal.resized(inode);
         }
-        self.changed(inode, range.end.max(size))
+        self.record_change(inode, range.end.max(size))
     }
 
     /// Truncates a file, or extends it by zeros.
@@ -345,7 +347,7 @@ impl<S: ObjectStore> Disk<S> {
             self.journal.emptied(inode);
         }
         self.writes += 1;
-        self.changed(inode, to)
+        self.record_change(inode, to)
     }
 
     /// Replaces a range of a file by a hole. The size stays.
@@ -363,7 +365,7 @@ impl<S: ObjectStore> Disk<S> {
         old.punched(size, &range);
         self.journal.resized(inode);
         self.writes += 1;
-        self.changed(inode, size)
+        self.record_change(inode, size)
     }
 
     /// Reserves blocks for a file, and extends it by zeros if it is shorter than `size`.
@@ -380,21 +382,21 @@ impl<S: ObjectStore> Disk<S> {
         self.syncs += 1;
         self.clean_cached(inode);
         self.journal.sync(inode, data_only);
-        self.has_synced();
+        self.after_sync();
     }
 
     /// Makes all files and names durable.
     pub(crate) fn synced_all(&mut self) {
         self.syncs += 1;
         self.journal.all_durable();
-        self.has_synced();
+        self.after_sync();
     }
 
     /// Makes the names in a directory durable.
     pub(crate) fn synced_directory(&mut self, directory: Inode) {
         self.syncs += 1;
         self.journal.sync_directory(directory);
-        self.has_synced();
+        self.after_sync();
     }
 
     /// Makes durable what has been dirty for long, as a kernel does. Nothing changes between two
@@ -402,16 +404,16 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn write_back(&mut self) {
         let Some((age, start)) = self.writeback else { return };
         if self.journal.write_back(start.elapsed(), age) {
-            self.has_synced();
+            self.after_sync();
         }
     }
 
-    fn has_synced(&mut self) {
+    fn after_sync(&mut self) {
         let Self { nameless, journal, followed, .. } = self;
         if let Some(followed) = followed {
             followed.synced(|inode| !nameless.contains(&inode) && journal.is_safe(inode));
         }
-        self.collect();
+        self.remove_unreachable();
     }
 
     pub(crate) fn close(&mut self, inode: Inode) -> io::Result<()> {
@@ -426,15 +428,16 @@ impl<S: ObjectStore> Disk<S> {
         node.references = node.references.saturating_sub(references);
         // After a power failure, files without a name may have one again.
         if !self.is_off && self.nameless.contains(&inode) {
-            self.collect();
+            self.remove_unreachable();
         }
     }
 
     /// Forgets files and directories that are no longer reachable.
-    fn collect(&mut self) {
+    fn remove_unreachable(&mut self) {
         let Self { nameless, nodes, journal, objects, followed, unwritten, .. } = self;
         nameless.retain(|inode| {
             let is_open = nodes.get(inode).is_some_and(|node| node.references > 0);
+            // A power loss would bring back a file that still has a durable name.
             let stays = is_open || journal.is_durable(*inode);
             if !stays {
                 nodes.remove(inode);
@@ -449,14 +452,15 @@ impl<S: ObjectStore> Disk<S> {
         });
     }
 
-    /// Takes note that a file or directory has a name less.
-    fn lost_name(&mut self, inode: Inode) -> io::Result<()> {
+    /// Updates the link count of a file or directory that has lost a name.
+    fn drop_link(&mut self, inode: Inode) -> io::Result<()> {
         let attributes = &mut self.get(inode)?.attributes;
+        // A directory also loses the link from its own `.`.
         attributes.nlink -= if attributes.kind == FileType::Directory { 2 } else { 1 };
         if attributes.nlink == 0 {
             self.nameless.insert(inode);
         }
-        self.collect();
+        self.remove_unreachable();
         Ok(())
     }
 
@@ -468,8 +472,8 @@ impl<S: ObjectStore> Disk<S> {
         }
     }
 
-    /// Takes note that a file has other content.
-    fn changed(&mut self, inode: Inode, size: u64) -> io::Result<()> {
+    /// Sets the size and the times of a file whose content has changed.
+    fn record_change(&mut self, inode: Inode, size: u64) -> io::Result<()> {
         self.get(inode)?.attributes.size = size;
         self.touch(inode)
     }

@@ -9,15 +9,15 @@ use crate::journal::Inode;
 /// both.
 const SEAM: usize = 32;
 
-/// Looks for something in what programs write, and hears when it is durable.
+/// Searches the writes of programs for numbered items, and is told when those become durable.
 pub trait Follower: Debug + Send {
-    /// Returns the numbers of what these bytes contain.
+    /// Returns the numbers of the items that these bytes contain.
     fn find(&self, bytes: &[u8]) -> Vec<u64>;
 
-    /// Hears that this has become durable. The program that asked for the sync still waits.
+    /// Is called when items have become durable. The program that asked for the sync still waits.
     fn durable(&mut self, found: Vec<u64>);
 
-    /// Hears that this was never durable: its file was removed, or the disk ended.
+    /// Is called for items that never became durable: their file was removed, or the disk ended.
     fn lost(&mut self, found: Vec<u64>);
 }
 
@@ -37,12 +37,12 @@ impl Followed {
 
     /// Forgets all files.
     pub(crate) fn restart(mut self) -> Self {
-        self.lose();
+        self.report_all_lost();
         self.ends.clear();
         self
     }
 
-    fn lose(&mut self) {
+    fn report_all_lost(&mut self) {
         let lost: Vec<_> = std::mem::take(&mut self.by_file).into_values().flatten().collect();
         if !lost.is_empty() {
             self.follower.lost(lost);
@@ -56,6 +56,8 @@ impl Followed {
         if *end != offset {
             last.clear();
         }
+        // An item may span this write and the one that it continues. Items that lie within one of
+        // the two are already counted.
         if !last.is_empty() {
             let before = self.follower.find(last);
             let seam = [last.as_slice(), &bytes[..bytes.len().min(SEAM)]].concat();
@@ -63,6 +65,7 @@ impl Followed {
             let is_new = |it: &u64| !before.contains(it) && !found.contains(it);
             found.extend(across.filter(is_new).collect::<Vec<_>>());
         }
+
         last.extend(&bytes[bytes.len().saturating_sub(SEAM)..]);
         last.drain(..last.len().saturating_sub(SEAM));
         *end = offset + bytes.len() as u64;
@@ -97,6 +100,6 @@ impl Followed {
 
 impl Drop for Followed {
     fn drop(&mut self) {
-        self.lose();
+        self.report_all_lost();
     }
 }

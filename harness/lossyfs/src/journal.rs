@@ -150,6 +150,8 @@ impl Journal {
         };
         self.uncommitted.entry(directory).or_insert(self.now);
         before.into_iter().chain(to).for_each(|inode| self.touched(inode));
+
+        // The first change remembers the durable inode. A change back to it leaves nothing to undo.
         let key = (directory, name.to_os_string());
         let durable = *self.old_names.entry(key.clone()).or_insert(before);
         if durable == to {
@@ -182,6 +184,7 @@ impl Journal {
 
     /// Makes the content of a file durable, and names by the rule. `data_only` is `fdatasync`.
     pub(crate) fn sync(&mut self, inode: Inode, data_only: bool) {
+        // `fdatasync` commits only if the content needs it; `fsync` also for other metadata.
         let syncs_metadata = !data_only && self.uncommitted.contains_key(&inode);
         let commits = self.needs_commit(inode) || syncs_metadata;
         self.dirty.take(inode);
@@ -224,8 +227,8 @@ impl Journal {
         !files.is_empty() || !directories.is_empty()
     }
 
-    /// Prepares that a part of a write survives a power failure. If ext4 shows data in new blocks
-    /// or behind the old end of a file, it has committed all that happened before.
+    /// Prepares for a torn write, of which a part survives a power failure. If ext4 shows data in
+    /// new blocks or behind the old end of a file, it has committed all that happened before.
     pub(crate) fn before_tearing(&mut self) {
         let commits = |(inode, old): (_, &Contents)| old.written > 0 && self.needs_commit(inode);
         if self.dirty.durable().any(commits) {
@@ -276,7 +279,7 @@ impl Journal {
         }
     }
 
-    /// Whether a file or directory has a name that survives a power loss.
+    /// Whether a power loss would give a file or directory back a name that it has lost.
     pub(crate) fn is_durable(&self, inode: Inode) -> bool {
         self.old_names.values().any(|old| *old == Some(inode))
     }
@@ -323,7 +326,8 @@ impl Journal {
         Undone { names, contents: self.dirty.take_all() }
     }
 
-    /// Takes out what a file is without its unsynced writes. None if it has not changed.
+    /// Stops tracking a file, and returns its content without the unsynced writes. None if it has
+    /// not changed.
     pub(crate) fn take_content(&mut self, inode: Inode) -> Option<Contents> {
         self.dirty.take_unwritten(inode)
     }

@@ -87,18 +87,19 @@ pub fn unmount(directory: &Path) -> io::Result<()> {
     Ok(rustix::mount::unmount(directory, UnmountFlags::NOFOLLOW | UnmountFlags::DETACH)?)
 }
 
-/// A disk that is mounted. Dropped, it keeps everything.
+/// A mounted disk. If it is dropped, it keeps everything that was written.
 #[derive(Debug)]
 pub struct LossyDisk {
     directory: PathBuf,
     disk: Arc<Mutex<Disk>>,
+    /// Whether it has been turned back into an ordinary directory.
     is_stored: bool,
     /// Tells the kernel that its cache is stale.
     notifier: Option<Notifier>,
 }
 
-/// Keeps requests to a disk waiting that has just lost its power. When this is dropped, they fail.
-/// So whoever kills the processes that use the disk first keeps them from noticing.
+/// Blocks the requests to a disk that has just lost its power. They fail once this is dropped. If
+/// the processes that use the disk are killed before that, they never see an error.
 #[derive(Debug)]
 pub struct PowerOff<'a>(#[expect(dead_code, reason = "it is held, not used")] MutexGuard<'a, Disk>);
 
@@ -196,7 +197,9 @@ impl LossyDisk {
     /// kernel does.
     pub fn write_back_after(&mut self, age: Duration) {
         let writeback = &mut lock(&self.disk).writeback;
-        *writeback = Some((age, writeback.map_or_else(Instant::now, |(_, start)| start)));
+        // A running clock is kept, because the journal holds times that were read from it.
+        let start = writeback.map_or_else(Instant::now, |(_, start)| start);
+        *writeback = Some((age, start));
     }
 
     /// Lets a follower observe what programs write from now on, until the end of the disk.

@@ -76,6 +76,8 @@ impl<S: ObjectStore> Disk<S> {
         if torn.is_some() {
             self.journal.before_tearing();
         }
+
+        // Note the state before the failure, then undo the changes of names.
         let mut paths = self.paths();
         let before = self.files();
         let lost = self.journal.changed().map(|(inode, old)| (inode, old.written));
@@ -94,6 +96,8 @@ impl<S: ObjectStore> Disk<S> {
             syncs: self.syncs,
             ..Loss::default()
         };
+
+        // Restore the content of each file, except for the parts of a torn write that survive.
         let mut sizes_after = BTreeMap::new();
         for (inode, old) in &undone.contents {
             let sizes = Sizes { durable: old.size, now: self.get(*inode)?.attributes.size };
@@ -102,22 +106,26 @@ impl<S: ObjectStore> Disk<S> {
                 self.objects.read_at(*inode, sector.start, &mut now).is_err()
                     || old.old(sector) != Some(&now)
             };
-            let torn = torn.as_mut();
-            let torn =
-                torn.and_then(|(which, draw)| tear(*which, &old.writes, sizes, differs, draw));
-            let (write, parts) = torn.unwrap_or_default();
+            let torn_write = match torn.as_mut() {
+                Some((which, draw)) => tear(*which, &old.writes, sizes, differs, draw),
+                None => None,
+            };
+            let (write, parts) = torn_write.unwrap_or_default();
             restore(&mut self.objects, *inode, old, &parts)?;
             sizes_after.insert(*inode, parts.iter().map(|part| part.end).fold(old.size, u64::max));
-            let within = |part: &Range<u64>| {
+
+            let bytes_in_write = |part: &Range<u64>| {
                 part.end.min(write.end).saturating_sub(part.start.max(write.start))
             };
-            let survived = parts.iter().map(within).sum();
+            let survived = parts.iter().map(bytes_in_write).sum();
             if survived > 0 && loss.torn.len() < FILES_MAX {
                 let file = paths[inode].clone();
                 let bytes = write.end - write.start;
                 loss.torn.push(Torn { file, bytes, survived });
             }
         }
+
+        // The attributes still have the sizes from before the failure.
         let mut after = self.files();
         for (inode, size) in after.values_mut() {
             *size = sizes_after.get(inode).copied().unwrap_or(*size);
@@ -189,9 +197,9 @@ fn damaged_files(
     before.iter().chain(returned).filter_map(damaged).collect()
 }
 
-/// Puts the files first whose whole content is gone, the smallest first: metadata is small, and a
-/// server may not start without it. Only the file that lost the most writes, often a log, precedes
-/// them.
+/// Sorts files by how likely they explain a failure. First comes the file that lost the most
+/// writes, often a log. Files whose whole content is gone follow, the smallest first: metadata is
+/// small, and a server may not start without it.
 fn rank(files: &mut [DamagedFile]) {
     files.sort_by_key(|it| match it.damage {
         Damage::Missing | Damage::Emptied if it.size > 0 => (0, it.size),
@@ -202,19 +210,21 @@ fn rank(files: &mut [DamagedFile]) {
     }
 }
 
-/// Gives a file its old content, but for some parts.
+/// Gives a file its old content back, except for the `surviving` ranges.
 fn restore(
     objects: &mut impl ObjectStore,
     inode: Inode,
     old: &Contents,
-    but: &[Range<u64>],
+    surviving: &[Range<u64>],
 ) -> io::Result<()> {
     let mut survivors = Vec::new();
-    for part in but {
+    for part in surviving {
         let mut bytes = vec![0; (part.end - part.start) as usize];
         objects.read_at(inode, part.start, &mut bytes)?;
         survivors.push((part.start, bytes));
     }
+
+    // Truncating and extending again zeroes everything behind the old data.
     objects.set_len(inode, old.data_end)?;
     objects.set_len(inode, old.size)?;
     let survivors = survivors.iter().map(|(offset, bytes)| (*offset, bytes.as_slice()));

@@ -67,7 +67,7 @@ impl MemoryDisk {
             self.disk.resize(inode, 0)?;
             return Ok(inode);
         }
-        let at = self.place(path)?;
+        let at = self.location(path)?;
         self.disk.create(at.directory, at.name, FILE, PathBuf::new())
     }
 
@@ -128,20 +128,22 @@ impl MemoryDisk {
         for within in self.list(path).unwrap_or_default() {
             self.remove(&within)?;
         }
-        let at = self.place(path)?;
+        let at = self.location(path)?;
         self.disk.remove(at.directory, at.name)
     }
 
     /// Gives a file or directory another path.
     pub fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
-        let from = self.place(from)?;
-        let to = self.place(to)?;
+        let from = self.location(from)?;
+        let to = self.location(to)?;
         self.disk.rename(from, to)
     }
 
     /// Takes back everything that is not durable. Of each file, one write may survive in part.
     pub fn lose_power(&mut self, torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
         let loss = self.disk.lose(torn)?;
+        // Rebuild the disk from what survived, as a real one is loaded again when the power
+        // returns.
         let left = self.contents()?;
         self.fill(left)?;
         Ok(loss)
@@ -164,14 +166,14 @@ impl MemoryDisk {
     pub fn load(&mut self, directory: &Path, from: &Path) -> io::Result<()> {
         let mut contents = self.contents()?;
         contents.retain(|path, _| !path.starts_with(directory));
-        let mut open = vec![(from.to_path_buf(), directory.to_path_buf())];
-        while let Some((from, path)) = open.pop() {
+        let mut pending = vec![(from.to_path_buf(), directory.to_path_buf())];
+        while let Some((from, path)) = pending.pop() {
             for entry in std::fs::read_dir(&from)? {
                 let entry = entry?;
                 let from = entry.path();
                 let path = path.join(entry.file_name());
                 if entry.file_type()?.is_dir() {
-                    open.push((from, path));
+                    pending.push((from, path));
                 } else {
                     contents.insert(path, Some(std::fs::read(from)?));
                 }
@@ -215,7 +217,7 @@ impl MemoryDisk {
     }
 
     /// Returns the directory and the name that a path leads to.
-    fn place<'a>(&self, path: &'a Path) -> io::Result<Location<'a>> {
+    fn location<'a>(&self, path: &'a Path) -> io::Result<Location<'a>> {
         let name = path.file_name().ok_or(Errno::INVAL)?;
         let directory = self.open(path.parent().unwrap_or_else(|| Path::new("")))?;
         Ok(Location { directory, name })

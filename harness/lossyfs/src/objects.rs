@@ -59,9 +59,9 @@ impl ObjectStore for MemoryObjects {
     fn read_at(&mut self, inode: Inode, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
         let content = self.0.get(&inode).and_then(|content| content.get(offset as usize..));
         let content = content.unwrap_or_default();
-        let there = bytes.len().min(content.len());
-        bytes[..there].copy_from_slice(&content[..there]);
-        bytes[there..].fill(0);
+        let available = bytes.len().min(content.len());
+        bytes[..available].copy_from_slice(&content[..available]);
+        bytes[available..].fill(0);
         Ok(())
     }
 
@@ -90,7 +90,7 @@ impl ObjectStore for MemoryObjects {
 #[derive(Debug)]
 pub(crate) struct Objects {
     directory: PathBuf,
-    /// Files that were used last, latest first.
+    /// A cache of open files, the most recently used first.
     open: VecDeque<(Inode, Arc<File>)>,
     /// The ranges that have blocks by `fallocate`. They look like holes until they are written.
     reserved: BTreeMap<Inode, Vec<Range<u64>>>,
@@ -137,20 +137,24 @@ impl Objects {
         let found = file.metadata()?;
         // It may have been preallocated before the disk was mounted.
         let is_dense = found.blocks() * 512 >= found.len();
+
+        // Skip from one extent of data or reserved blocks to the next, until a gap appears.
         let mut at = range.start;
         while at < range.end {
             let data_end =
                 if is_dense { found.len() } else { seek(&file, SeekFrom::Hole(at)).unwrap_or(0) };
             let reserved =
                 self.reserved.get(&inode).into_iter().flatten().filter(|it| it.contains(&at));
-            match reserved.map(|it| it.end).fold(data_end, u64::max) {
-                end if end > at => at = end,
-                _ => return Ok(false),
+            let allocated_end = reserved.map(|it| it.end).fold(data_end, u64::max);
+            if allocated_end <= at {
+                return Ok(false);
             }
+            at = allocated_end;
         }
         Ok(true)
     }
 
+    /// Removes a range from the reserved ones, which may split one of them in two.
     fn unreserve(&mut self, inode: Inode, freed: &Range<u64>) {
         let Some(reserved) = self.reserved.get_mut(&inode) else { return };
         let rest =

@@ -17,8 +17,9 @@ use fuser::{
 use rustix::process::{getegid, geteuid};
 
 /// The inode of the file `0`.
-const FIRST: u64 = 2;
-const REMEMBERED: Duration = Duration::from_secs(60);
+const FIRST_FILE: u64 = 2;
+/// How long the kernel may cache names and attributes.
+const CACHE_TTL: Duration = Duration::from_secs(60);
 
 /// Serves a device from [`mount`](crate::mount) until it is unmounted. Before a write returns,
 /// `written` gets the number of the file, a number for the open file description, and the bytes.
@@ -38,14 +39,14 @@ struct Sink<F> {
 
 impl<F: Fn(u64, u64, &[u8]) + Send + Sync + 'static> Filesystem for Sink<F> {
     fn lookup(&self, _: &Request, _: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        match name.to_str().and_then(|name| name.parse::<u64>().ok()?.checked_add(FIRST)) {
-            Some(inode) => reply.entry(&REMEMBERED, &attributes(INodeNo(inode)), Generation(0)),
+        match name.to_str().and_then(|name| name.parse::<u64>().ok()?.checked_add(FIRST_FILE)) {
+            Some(inode) => reply.entry(&CACHE_TTL, &attributes(INodeNo(inode)), Generation(0)),
             None => reply.error(Errno::ENOENT),
         }
     }
 
     fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
-        reply.attr(&REMEMBERED, &attributes(inode));
+        reply.attr(&CACHE_TTL, &attributes(inode));
     }
 
     fn setattr(
@@ -67,10 +68,11 @@ impl<F: Fn(u64, u64, &[u8]) + Send + Sync + 'static> Filesystem for Sink<F> {
         _: bool,
         reply: ReplyAttr,
     ) {
-        reply.attr(&REMEMBERED, &attributes(inode));
+        reply.attr(&CACHE_TTL, &attributes(inode));
     }
 
-    /// It looks empty, because test runners walk through `runs/` and stop at an error.
+    /// Lists nothing. It must not fail, because test runners walk through `runs/` and stop at an
+    /// error.
     fn readdir(&self, _: &Request, _: INodeNo, _: FileHandle, _: u64, reply: ReplyDirectory) {
         reply.ok();
     }
@@ -106,14 +108,17 @@ impl<F: Fn(u64, u64, &[u8]) + Send + Sync + 'static> Filesystem for Sink<F> {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        (self.written)(inode.0 - FIRST, handle.0, data);
+        (self.written)(inode.0 - FIRST_FILE, handle.0, data);
         reply.written(data.len() as u32);
     }
 }
 
 fn attributes(ino: INodeNo) -> FileAttr {
-    let (kind, perm) =
-        if ino.0 < FIRST { (FileType::Directory, 0o555) } else { (FileType::RegularFile, 0o666) };
+    let (kind, perm) = if ino.0 < FIRST_FILE {
+        (FileType::Directory, 0o555)
+    } else {
+        (FileType::RegularFile, 0o666)
+    };
     FileAttr {
         ino,
         size: 0,

@@ -20,7 +20,7 @@ pub enum TornWrite {
     Pages,
 }
 
-/// A random number below a bound.
+/// Draws a random number below a bound.
 pub type Draw<'a> = &'a mut (dyn FnMut(u64) -> u64 + Send);
 
 /// The size of a file on the device, and as programs see it.
@@ -106,8 +106,9 @@ fn surviving(
     let kept = draw(sectors.len() as u64) as usize;
     let mut place = 0;
     sectors.retain(|_| {
+        let must_survive = place == kept;
         place += 1;
-        place - 1 == kept || draw(2) == 0
+        must_survive || draw(2) == 0
     });
     sectors
 }

@@ -1,5 +1,5 @@
-//! A disk without power is an ordinary directory. It is taken apart when the power comes, and put
-//! together when it goes.
+//! Converts between a disk and the ordinary directory that represents it while it has no power.
+//! Loading moves the files out of the directory, and storing moves them back.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -17,7 +17,7 @@ use crate::journal::{DirectoryEntries, Inode, ROOT};
 use crate::objects::{ObjectStore, Objects};
 
 /// Permissions with which contents can be read and written, whatever the file allows.
-const OURS: u32 = 0o600;
+const OWNER_READ_WRITE: u32 = 0o600;
 /// The longest value or list of extended attributes on Linux.
 const XATTR_MAX: usize = 1 << 16;
 
@@ -26,29 +26,30 @@ impl Disk {
     pub(crate) fn load(directory: &Path, rule: DirectoryEntries) -> io::Result<Self> {
         let root = kind(&directory.metadata()?)?;
         let mut disk = Self::new(rule, root, Objects::create(objects(directory))?);
-        disk.take_xattrs(ROOT, directory)?;
-        let mut open = vec![(ROOT, directory.to_path_buf())];
+        disk.import_xattrs(ROOT, directory)?;
+        let mut pending = vec![(ROOT, directory.to_path_buf())];
         let mut directories = Vec::new();
         // Inodes of files with several names.
         let mut known = BTreeMap::new();
-        while let Some((parent, path)) = open.pop() {
+        while let Some((parent, path)) = pending.pop() {
             for entry in std::fs::read_dir(&path)? {
                 let entry = entry?;
                 let path = entry.path();
                 let found = entry.metadata()?;
                 let inode = match known.get(&found.ino()) {
                     Some(inode) => *inode,
-                    None => disk.take(&path, &found)?,
+                    None => disk.import(&path, &found)?,
                 };
                 disk.link(inode, parent, &entry.file_name())?;
                 if found.is_dir() {
-                    open.push((inode, path.clone()));
+                    pending.push((inode, path.clone()));
                     directories.push(path);
                     continue;
                 }
                 if found.nlink() > 1 {
                     known.insert(found.ino(), inode);
                 }
+                // `import` has moved a regular file away. Links and special files are still there.
                 if path.symlink_metadata().is_ok() {
                     std::fs::remove_file(&path)?;
                 }
@@ -71,7 +72,7 @@ impl Disk {
             if let Some(first) = placed.get(&inode) {
                 return std::fs::hard_link(first, path);
             }
-            self.give(inode, &path)?;
+            self.export(inode, &path)?;
             if self.journal.names(inode).is_some() {
                 directories.push((inode, path));
             } else {
@@ -80,19 +81,22 @@ impl Disk {
             Ok(())
         })?;
         // Permissions come last, because they may forbid to put anything into the directory.
-        directories.iter().rev().try_for_each(|(inode, path)| self.permit(*inode, path))?;
+        directories
+            .iter()
+            .rev()
+            .try_for_each(|(inode, path)| self.export_attributes(*inode, path))?;
         std::fs::remove_dir_all(self.objects.directory())
     }
 
-    /// Takes a file, directory or link over. Its content is moved.
-    fn take(&mut self, path: &Path, found: &Metadata) -> io::Result<Inode> {
+    /// Adds a real file, directory or link to the disk. The content of a file is moved.
+    fn import(&mut self, path: &Path, found: &Metadata) -> io::Result<Inode> {
         let kind = kind(found)?;
         let target = if found.is_symlink() { std::fs::read_link(path)? } else { PathBuf::new() };
         let inode = self.node(kind, target);
-        if found.is_file() && found.mode() & OURS != OURS {
-            std::fs::set_permissions(path, Permissions::from_mode(OURS))?;
+        if found.is_file() && found.mode() & OWNER_READ_WRITE != OWNER_READ_WRITE {
+            std::fs::set_permissions(path, Permissions::from_mode(OWNER_READ_WRITE))?;
         }
-        self.take_xattrs(inode, path)?;
+        self.import_xattrs(inode, path)?;
         if found.is_file() {
             std::fs::rename(path, self.objects.path(inode))?;
             let attributes = &mut self.get(inode)?.attributes;
@@ -103,7 +107,7 @@ impl Disk {
     }
 
     /// Moves the extended attributes of a file to the disk, except for those of the host.
-    fn take_xattrs(&mut self, inode: Inode, path: &Path) -> io::Result<()> {
+    fn import_xattrs(&mut self, inode: Inode, path: &Path) -> io::Result<()> {
         let mut names = vec![0; XATTR_MAX];
         let mut value = vec![0; XATTR_MAX];
         // The real file system may have none.
@@ -122,10 +126,11 @@ impl Disk {
     }
 
     /// Puts a file, directory or link at a path.
-    fn give(&self, inode: Inode, path: &Path) -> io::Result<()> {
+    fn export(&self, inode: Inode, path: &Path) -> io::Result<()> {
         let Some(node) = self.nodes.get(&inode) else { return Ok(()) };
-        let special =
-            |kind| mknodat(CWD, path, kind, Mode::from(OURS), node.attributes.rdev.into());
+        let special = |kind| {
+            mknodat(CWD, path, kind, Mode::from(OWNER_READ_WRITE), node.attributes.rdev.into())
+        };
         match node.attributes.kind {
             FileType::Directory => return std::fs::create_dir(path),
             FileType::Symlink => symlink(&node.target, path)?,
@@ -142,11 +147,11 @@ impl Disk {
                 std::fs::rename(content, path)?;
             }
         }
-        self.permit(inode, path)
+        self.export_attributes(inode, path)
     }
 
     /// Sets owner, extended attributes and permissions.
-    fn permit(&self, inode: Inode, path: &Path) -> io::Result<()> {
+    fn export_attributes(&self, inode: Inode, path: &Path) -> io::Result<()> {
         let Some(node) = self.nodes.get(&inode) else { return Ok(()) };
         let attributes = &node.attributes;
         let found = path.symlink_metadata()?;
@@ -172,13 +177,13 @@ impl<S: ObjectStore> Disk<S> {
         &self,
         mut visit: impl FnMut(Inode, &Path) -> io::Result<()>,
     ) -> io::Result<()> {
-        let mut open = vec![(ROOT, PathBuf::new())];
-        while let Some((directory, path)) = open.pop() {
+        let mut pending = vec![(ROOT, PathBuf::new())];
+        while let Some((directory, path)) = pending.pop() {
             for (name, inode) in self.journal.names(directory).into_iter().flatten() {
                 let path = path.join(name);
                 visit(*inode, &path)?;
                 if self.journal.names(*inode).is_some() {
-                    open.push((*inode, path));
+                    pending.push((*inode, path));
                 }
             }
         }

@@ -42,6 +42,8 @@ impl<S: ObjectStore> Disk<S> {
             let bytes = self.read_cached(inode, page * PAGE, PAGE as u32)?;
             cached.insert((inode, page), CachedPage::new(bytes));
         }
+
+        // The device loses the writes, but programs still see the current size.
         let has_lost = self.lose_content(inode)?;
         self.objects.set_len(inode, size)?;
         self.get(inode)?.attributes.size = size;
@@ -73,12 +75,14 @@ impl<S: ObjectStore> Disk<S> {
         Ok(bytes)
     }
 
-    /// Prepares a write to a range.
+    /// Marks the cached pages of a range as dirty before a write, and saves those that are
+    /// inherited.
     pub(crate) fn dirty_cached(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
         self.unwritten.range_mut(keys(inode, range)).for_each(|(_, page)| page.is_dirty = true);
         self.save_inherited(keys(inode, range))
     }
 
+    /// Marks the cached pages of a file as clean after a sync, without saving them.
     pub(crate) fn clean_cached(&mut self, inode: Inode) {
         let pages = self.unwritten.range_mut((inode, 0)..=(inode, u64::MAX));
         pages.for_each(|(_, page)| page.is_dirty = false);
@@ -105,15 +109,15 @@ impl<S: ObjectStore> Disk<S> {
     /// Applies a change to these pages too: `bytes` at the start of a range, and zeros after them.
     pub(crate) fn update_cached(&mut self, inode: Inode, range: &Range<u64>, bytes: &[u8]) {
         for ((_, page), cached) in self.unwritten.range_mut(keys(inode, range)) {
-            for (at, byte) in
-                (page * PAGE..).zip(&mut cached.bytes).filter(|(at, _)| range.contains(at))
-            {
+            let with_offsets = (page * PAGE..).zip(&mut cached.bytes);
+            for (at, byte) in with_offsets.filter(|(at, _)| range.contains(at)) {
                 *byte = bytes.get((at - range.start) as usize).copied().unwrap_or(0);
             }
         }
     }
 }
 
+/// Returns the keys of the cached pages that a range of a file touches.
 fn keys(inode: Inode, bytes: &Range<u64>) -> Range<(Inode, u64)> {
     (inode, pages(bytes).start)..(inode, pages(bytes).end)
 }

@@ -88,7 +88,7 @@ pub trait Links: Debug + Send + Sync {
     /// Returns how many packets each link has passed on.
     fn passed(&self) -> BTreeMap<LinkName, u64>;
 
-    /// Makes sure that a packet travels every link, so that a silent one is not whole.
+    /// Makes sure that a packet travels every link, so that a link that passes none must be broken.
     fn probe(&self);
 
     /// Returns how many packets with data a fault affected, if the links can distinguish them from

@@ -12,7 +12,7 @@ use super::engine::{Gone, Item, Link, Passage, Rule, Tally};
 #[derive(Debug)]
 pub struct Mesh<T> {
     ends: Vec<String>,
-    /// By sender and receiver.
+    /// The link from `from` to `to` is at the index `from * ends.len() + to`.
     links: Vec<Link<T>>,
     /// Whether any link has an active fault or a late item.
     is_disturbed: bool,
@@ -21,6 +21,7 @@ pub struct Mesh<T> {
 /// How an item arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arrival {
+    /// How many copies arrive at once, including the original.
     pub times: u32,
     pub is_damaged: bool,
 }

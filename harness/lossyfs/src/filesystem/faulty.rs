@@ -13,9 +13,9 @@ use crate::disk::{Aim, Disk};
 use crate::faults::{Access, AccessKind, Decision, Faults};
 use crate::journal::Inode;
 
-/// How often a held sync looks whether the power is off.
+/// How often a held sync checks whether the power is off.
 const PAUSE: Duration = Duration::from_millis(1);
-/// `OFlags::DSYNC` has the bits of `O_SYNC`.
+/// The flag `O_DSYNC` alone. rustix's `OFlags::DSYNC` has all the bits of `O_SYNC`.
 const O_DSYNC: OFlags = OFlags::from_bits_retain(0o10000);
 
 /// A write without its data.
@@ -88,11 +88,8 @@ impl LossyFilesystem {
     }
 
     pub(super) fn write_file(&self, write: Write, data: &[u8], reply: ReplyWrite) {
-        match self.decide_write(
-            write.inode,
-            write.thread,
-            write.offset..write.offset + data.len() as u64,
-        ) {
+        let range = write.offset..write.offset + data.len() as u64;
+        match self.decide_write(write.inode, write.thread, range) {
             Decision::Proceed => self.store(write, data, Ok(()), reply),
             decision => {
                 let data = data.to_vec();
@@ -103,6 +100,7 @@ impl LossyFilesystem {
         }
     }
 
+    /// Executes a write, with the error that a fault injects, and responds to the kernel.
     fn store(&self, write: Write, data: &[u8], injected: Result<(), Errno>, reply: ReplyWrite) {
         let Write { inode, handle, thread, offset, how, flags } = write;
         let length = data.len() as u32;
@@ -130,7 +128,8 @@ impl LossyFilesystem {
                 if let Some(open) = lock(&self.handles).open.get_mut(&handle.0) {
                     open.syncing_writers.insert(thread);
                 }
-                self.sync_unless_held(inode, handle, !flags.contains(OFlags::SYNC), response);
+                let data_only = !flags.contains(OFlags::SYNC);
+                self.sync_unless_held(inode, handle, data_only, response);
             }
             result => response(result),
         }
@@ -144,6 +143,7 @@ impl LossyFilesystem {
         data_only: bool,
         response: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {
+        // Faults have already decided about an `O_SYNC` write, so its closing sync just proceeds.
         let ends_write = lock(&self.handles)
             .open
             .get_mut(&handle.0)
@@ -162,7 +162,8 @@ impl LossyFilesystem {
         });
     }
 
-    /// A sync that a power loss has waited for does not complete.
+    /// Syncs a file. If a power loss is waiting for a sync of unsynced writes, holds the request
+    /// until the power is off, and then fails it.
     fn sync_unless_held(
         &self,
         inode: Inode,
@@ -197,10 +198,15 @@ impl LossyFilesystem {
             Ok(())
         })?;
         let open = &mut lock(&self.handles).open;
-        open.get_mut(&handle.0).and_then(|handle| handle.unreported.take()).map_or(Ok(()), Err)
+        let unreported = open.get_mut(&handle.0).and_then(|handle| handle.unreported.take());
+        match unreported {
+            Some(error) => Err(error),
+            None => Ok(()),
+        }
     }
 
-    /// As on Linux, each open file description of the file reports the error once.
+    /// Loses the unsynced writes of a file after a sync through the handle `by` failed. As on
+    /// Linux, each open file description of the file reports the error once.
     fn lose_writes(&self, inode: Inode, by: FileHandle, error: Errno) {
         let has_lost = self.with(|disk| disk.fail_writeback(inode)).unwrap_or(true);
         for (number, handle) in &mut lock(&self.handles).open {

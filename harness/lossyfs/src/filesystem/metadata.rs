@@ -21,6 +21,8 @@ const PLAIN_ACL: usize = 4 + 3 * 8;
 const GET_FLAGS: [u8; 2] = [b'f', 1];
 const SET_FLAGS: [u8; 2] = [b'f', 2];
 const GET_EXTENDED_FLAGS: [u8; 2] = [b'X', 31];
+/// The lower half of `FS_IOC_FSSETXATTR`.
+const SET_EXTENDED_FLAGS: [u8; 2] = [b'X', 32];
 /// `FS_NOCOW_FL`, which databases try because of btrfs.
 const NO_COPY_ON_WRITE: u32 = 0x0080_0000;
 
@@ -37,6 +39,7 @@ impl Disk {
     /// Clears the set-user-ID and set-group-ID bits, as after a change by an unprivileged user.
     pub(super) fn drop_privileges(&mut self, inode: Inode) -> io::Result<()> {
         let permissions = &mut self.get(inode)?.attributes.perm;
+        // As in Linux, the set-group-ID bit stays on a file that the group cannot execute.
         let group = if *permissions & GROUP_EXECUTES == 0 { 0 } else { SET_GROUP };
         *permissions &= !(SET_USER | group);
         Ok(())
@@ -91,7 +94,7 @@ impl LossyFilesystem {
         })
     }
 
-    /// Responds to an `ioctl` with so many bytes. No file has flags.
+    /// Responds to an `ioctl` whose output may have `bytes` bytes. No file has flags.
     pub(super) fn control(&self, command: u32, input: &[u8], bytes: u32) -> Result<Vec<u8>, Errno> {
         let flags = input.first_chunk().map(|flags| u32::from_ne_bytes(*flags));
         match (command as u16).to_be_bytes() {
@@ -100,7 +103,7 @@ impl LossyFilesystem {
             SET_FLAGS if flags == Some(NO_COPY_ON_WRITE) => Err(Errno::EOPNOTSUPP),
             SET_FLAGS => Err(self.refuse("ioctl FS_IOC_SETFLAGS", Errno::EOPNOTSUPP)),
             // The commands of ext4, and those that it shares with other file systems.
-            [b'f' | b'v', _] | [b'X', 32] => {
+            [b'f' | b'v', _] | SET_EXTENDED_FLAGS => {
                 Err(self.refuse(&format!("ioctl {command:#x}"), Errno::ENOTTY))
             }
             _ => Err(Errno::ENOTTY),

@@ -26,6 +26,7 @@ pub(crate) struct LossyFilesystem {
 /// The open files and directories.
 #[derive(Default)]
 struct Handles {
+    /// The number of the handle that was opened last.
     last: u64,
     open: BTreeMap<u64, Handle>,
 }
@@ -53,7 +54,8 @@ impl LossyFilesystem {
         Self { disk, handles: Arc::default() }
     }
 
-    /// Does something with the disk, if it has power.
+    /// Runs `act` on the locked disk, after any writeback that is due. Fails with `EIO` if the disk
+    /// has no power.
     fn with<T>(&self, act: impl FnOnce(&mut Disk) -> io::Result<T>) -> Result<T, Errno> {
         let mut disk = lock(&self.disk);
         if disk.is_off {
@@ -138,7 +140,8 @@ impl LossyFilesystem {
                 return Ok(());
             }
             disk.objects.reserve(inode, offset..end)?;
-            disk.allocate(inode, if mode.contains(FallocateFlags::KEEP_SIZE) { 0 } else { end })
+            let size_min = if mode.contains(FallocateFlags::KEEP_SIZE) { 0 } else { end };
+            disk.allocate(inode, size_min)
         })
     }
 

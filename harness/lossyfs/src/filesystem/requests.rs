@@ -20,7 +20,7 @@ use crate::faults::AccessKind;
 
 /// How long the kernel may remember names and attributes. Nothing else changes them while the disk
 /// is mounted.
-const REMEMBERED: Duration = Duration::from_secs(24 * 60 * 60);
+const CACHE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
 /// The largest write that the kernel sends at once.
 const WRITE_MAX: u32 = 1 << 20;
 /// Pages stay valid when a file is opened, and so memory maps do: nothing else changes the file.
@@ -31,14 +31,14 @@ fn kind(kind: FileType, mode: u32, owner: Owner) -> Kind {
 }
 
 /// Responds with what the kernel wants to know of a file.
-fn entry(found: Result<FileAttr, Errno>, reply: ReplyEntry) {
+fn reply_entry(found: Result<FileAttr, Errno>, reply: ReplyEntry) {
     match found {
-        Ok(attributes) => reply.entry(&REMEMBERED, &attributes, Generation(0)),
+        Ok(attributes) => reply.entry(&CACHE_TTL, &attributes, Generation(0)),
         Err(error) => reply.error(error),
     }
 }
 
-fn done(result: Result<(), Errno>, reply: ReplyEmpty) {
+fn reply_empty(result: Result<(), Errno>, reply: ReplyEmpty) {
     match result {
         Ok(()) => reply.ok(),
         Err(error) => reply.error(error),
@@ -46,7 +46,7 @@ fn done(result: Result<(), Errno>, reply: ReplyEmpty) {
 }
 
 /// Responds with bytes, or with their number if the program has no room for any.
-fn sized(bytes: Result<Vec<u8>, Errno>, room: u32, reply: ReplyXattr) {
+fn reply_xattr(bytes: Result<Vec<u8>, Errno>, room: u32, reply: ReplyXattr) {
     match bytes {
         Ok(bytes) if room == 0 => reply.size(bytes.len() as u32),
         Ok(bytes) if bytes.len() > room as usize => reply.error(Errno::ERANGE),
@@ -58,7 +58,7 @@ fn sized(bytes: Result<Vec<u8>, Errno>, room: u32, reply: ReplyXattr) {
 impl LossyFilesystem {
     fn created(&self, made: Result<FileAttr, Errno>, reply: ReplyCreate) {
         match made.map(|made| (made, self.new_handle(made.ino))) {
-            Ok((made, open)) => reply.created(&REMEMBERED, &made, Generation(0), open, KEEP_CACHE),
+            Ok((made, open)) => reply.created(&CACHE_TTL, &made, Generation(0), open, KEEP_CACHE),
             Err(error) => reply.error(error),
         }
     }
@@ -77,7 +77,7 @@ impl Filesystem for LossyFilesystem {
     }
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(self.look_up(|disk| disk.find(parent.0, name)), reply);
+        reply_entry(self.look_up(|disk| disk.find(parent.0, name)), reply);
     }
 
     fn forget(&self, _: &Request, inode: INodeNo, references: u64) {
@@ -86,7 +86,7 @@ impl Filesystem for LossyFilesystem {
 
     fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         match self.with(|disk| disk.attributes(inode.0)) {
-            Ok(attributes) => reply.attr(&REMEMBERED, &attributes),
+            Ok(attributes) => reply.attr(&CACHE_TTL, &attributes),
             Err(error) => reply.error(error),
         }
     }
@@ -134,7 +134,7 @@ impl Filesystem for LossyFilesystem {
             disk.attributes(inode.0)
         });
         match changed {
-            Ok(attributes) => reply.attr(&REMEMBERED, &attributes),
+            Ok(attributes) => reply.attr(&CACHE_TTL, &attributes),
             Err(error) => reply.error(error),
         }
     }
@@ -165,7 +165,7 @@ impl Filesystem for LossyFilesystem {
             _ => FileType::RegularFile,
         };
         let kind = Kind { device, ..kind(of, mode, owner) };
-        entry(self.make(parent, name, kind, Path::new("")), reply);
+        reply_entry(self.make(parent, name, kind, Path::new("")), reply);
     }
 
     fn mkdir(
@@ -179,7 +179,7 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyEntry,
     ) {
         let kind = kind(FileType::Directory, mode, owner);
-        entry(self.make(parent, name, kind, Path::new("")), reply);
+        reply_entry(self.make(parent, name, kind, Path::new("")), reply);
     }
 
     fn symlink(
@@ -191,7 +191,7 @@ impl Filesystem for LossyFilesystem {
         owner: Owner,
         reply: ReplyEntry,
     ) {
-        entry(self.make(parent, name, kind(FileType::Symlink, 0o777, owner), target), reply);
+        reply_entry(self.make(parent, name, kind(FileType::Symlink, 0o777, owner), target), reply);
     }
 
     fn create(
@@ -227,15 +227,18 @@ impl Filesystem for LossyFilesystem {
     }
 
     fn link(&self, _: &Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(self.look_up(|disk| disk.link(inode.0, parent.0, name).map(|()| inode.0)), reply);
+        reply_entry(
+            self.look_up(|disk| disk.link(inode.0, parent.0, name).map(|()| inode.0)),
+            reply,
+        );
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(self.with(|disk| disk.remove(parent.0, name)), reply);
+        reply_empty(self.with(|disk| disk.remove(parent.0, name)), reply);
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(self.with(|disk| disk.remove(parent.0, name)), reply);
+        reply_empty(self.with(|disk| disk.remove(parent.0, name)), reply);
     }
 
     fn rename(
@@ -251,10 +254,11 @@ impl Filesystem for LossyFilesystem {
     ) {
         let from = Location { directory: parent.0, name };
         let to = Location { directory: to.0, name: new };
-        done(self.rename_with(from, to, flags), reply);
+        reply_empty(self.rename_with(from, to, flags), reply);
     }
 
     fn open(&self, _: &Request, inode: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
+        // This only checks that the disk has power.
         match self.with(|_| Ok(())) {
             Ok(()) => reply.opened(self.new_handle(inode), KEEP_CACHE),
             Err(error) => reply.error(error),
@@ -272,7 +276,7 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyEmpty,
     ) {
         self.close_handle(handle);
-        done(self.with(|disk| disk.close(inode.0)), reply);
+        reply_empty(self.with(|disk| disk.close(inode.0)), reply);
     }
 
     fn read(
@@ -317,7 +321,8 @@ impl Filesystem for LossyFilesystem {
         );
     }
 
-    /// Only the last close matters, which is `release`. The kernel asks once and never again.
+    /// Declines flushes, because only the last close matters, which is `release`. After `ENOSYS`
+    /// the kernel does not ask again.
     fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
         reply.error(Errno::ENOSYS);
     }
@@ -330,7 +335,9 @@ impl Filesystem for LossyFilesystem {
         data_only: bool,
         reply: ReplyEmpty,
     ) {
-        self.sync_file(inode.0, handle, request.pid(), data_only, |result| done(result, reply));
+        self.sync_file(inode.0, handle, request.pid(), data_only, |result| {
+            reply_empty(result, reply)
+        });
     }
 
     fn fsyncdir(
@@ -347,7 +354,7 @@ impl Filesystem for LossyFilesystem {
                 disk.synced_directory(inode.0);
                 Ok(())
             };
-            done(injected.and_then(|()| this.with(sync)), reply);
+            reply_empty(injected.and_then(|()| this.with(sync)), reply);
         });
     }
 
@@ -365,7 +372,10 @@ impl Filesystem for LossyFilesystem {
             FallocateFlags::from_bits_retain(mode as u32).contains(FallocateFlags::PUNCH_HOLE);
         let needed = if frees { 0..0 } else { offset..offset + length };
         self.after(self.decide_write(inode.0, request.pid(), needed), move |this, injected| {
-            done(injected.and_then(|()| this.allocate(inode.0, offset, length, mode)), reply);
+            reply_empty(
+                injected.and_then(|()| this.allocate(inode.0, offset, length, mode)),
+                reply,
+            );
         });
     }
 
@@ -374,11 +384,11 @@ impl Filesystem for LossyFilesystem {
         _: &Request,
         file: INodeNo,
         _: FileHandle,
-        at: i64,
-        to: i32,
+        offset: i64,
+        whence: i32,
         reply: ReplyLseek,
     ) {
-        match self.seek(file.0, at, to) {
+        match self.seek(file.0, offset, whence) {
             Ok(offset) => reply.offset(offset as i64),
             Err(error) => reply.error(error),
         }
@@ -395,19 +405,19 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyEmpty,
     ) {
         let flags = XattrFlags::from_bits_retain(flags as u32);
-        done(self.change_xattr(inode.0, name, Some(value), flags), reply);
+        reply_empty(self.change_xattr(inode.0, name, Some(value), flags), reply);
     }
 
     fn removexattr(&self, _: &Request, inode: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        done(self.change_xattr(inode.0, name, None, XattrFlags::REPLACE), reply);
+        reply_empty(self.change_xattr(inode.0, name, None, XattrFlags::REPLACE), reply);
     }
 
     fn getxattr(&self, _: &Request, inode: INodeNo, name: &OsStr, room: u32, reply: ReplyXattr) {
-        sized(self.xattr(inode.0, name), room, reply);
+        reply_xattr(self.xattr(inode.0, name), room, reply);
     }
 
     fn listxattr(&self, _: &Request, inode: INodeNo, room: u32, reply: ReplyXattr) {
-        sized(self.xattr_names(inode.0), room, reply);
+        reply_xattr(self.xattr_names(inode.0), room, reply);
     }
 
     fn ioctl(
@@ -444,7 +454,9 @@ impl Filesystem for LossyFilesystem {
             Err(error) => return reply.error(error),
         };
         for (place, (inode, kind, name)) in listing.iter().enumerate().skip(offset as usize) {
-            if reply.add(INodeNo(*inode), place as u64 + 1, *kind, name) {
+            let next_offset = place as u64 + 1;
+            let is_full = reply.add(INodeNo(*inode), next_offset, *kind, name);
+            if is_full {
                 break;
             }
         }

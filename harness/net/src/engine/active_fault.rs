@@ -123,9 +123,10 @@ impl Fault {
     /// Whether the fault is a cut that is down now.
     fn stops(&self, now: Duration) -> bool {
         match &self.rule {
-            Rule::Cut { flapping, .. } => flapping.is_none_or(|flapping| {
-                !flapping.down_for(now.saturating_sub(self.began)).is_zero()
-            }),
+            Rule::Cut { flapping: None, .. } => true,
+            Rule::Cut { flapping: Some(flapping), .. } => {
+                flapping.down_for(now.saturating_sub(self.began)) > Duration::ZERO
+            }
             Rule::Impair(_) => false,
         }
     }
@@ -210,6 +211,7 @@ impl Fault {
         counters.duplicated += u64::from(change.copy.is_some());
         passage.times += u32::from(change.copy == Some(Duration::ZERO));
         let copy = change.copy.filter(|behind| !behind.is_zero());
+        // Only the first fault that corrupts an item flips a bit.
         if let (Some(bit), None) = (change.flipped_bit, passage.flipped_bit) {
             counters.corrupted += 1;
             passage.flipped_bit = Some(bit);
@@ -273,14 +275,16 @@ fn impair(
         return Decision::Lose;
     }
     let mut change = Change { late, copy, flipped_bit, busy_until: None };
+
+    // The queue is not stored. Its length follows from how long the link stays busy.
     if let Some(rate) = rate {
-        let speed = rate.bytes_per_second.max(1);
+        let bytes_per_second = rate.bytes_per_second.max(1);
         let starts = busy_until.max(now);
-        let queued = (starts - now).as_nanos() * u128::from(speed) / 1_000_000_000;
-        if queued + item.bytes as u128 > u128::from(rate.queue_bytes) {
+        let queued_bytes = (starts - now).as_nanos() * u128::from(bytes_per_second) / 1_000_000_000;
+        if queued_bytes + item.bytes as u128 > u128::from(rate.queue_bytes) {
             return Decision::Lose;
         }
-        let nanoseconds = item.bytes as u64 * 1_000_000_000 / speed;
+        let nanoseconds = item.bytes as u64 * 1_000_000_000 / bytes_per_second;
         let leaves = starts + Duration::from_nanos(nanoseconds);
         change.busy_until = Some(leaves);
         change.late += leaves - now;

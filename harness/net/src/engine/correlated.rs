@@ -81,18 +81,21 @@ fn unit(random: &mut Random) -> f64 {
 #[derive(Clone, Debug)]
 pub(super) struct Chain {
     random: Random,
-    within: bool,
+    in_burst: bool,
 }
 
 impl Chain {
     pub(super) fn new(seed: u64, component: &str) -> Self {
-        Self { random: stream(seed, component), within: false }
+        Self { random: stream(seed, component), in_burst: false }
     }
 
     /// Advances the chain by one item and returns whether that item is lost.
     pub(super) fn loses(&mut self, bursts: &Bursts) -> bool {
-        let turns = self.random.chance(if self.within { bursts.end } else { bursts.begin });
-        self.within ^= turns;
-        self.random.chance(if self.within { bursts.within } else { bursts.between })
+        let switch_chance = if self.in_burst { bursts.end } else { bursts.begin };
+        if self.random.chance(switch_chance) {
+            self.in_burst = !self.in_burst;
+        }
+        let loss_chance = if self.in_burst { bursts.within } else { bursts.between };
+        self.random.chance(loss_chance)
     }
 }

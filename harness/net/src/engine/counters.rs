@@ -67,6 +67,7 @@ pub struct Tally {
 }
 
 impl Tally {
+    /// Counts a delayed item, and records its delay.
     pub fn delayed(&mut self, late: Duration) {
         self.counters.delayed += 1;
         self.delays.record(late);
@@ -87,8 +88,8 @@ impl Tally {
     }
 }
 
-/// A histogram of durations with logarithmic buckets. A bucket's width is at most an eighth of its
-/// values. Only non-empty buckets are stored, fewer than 500.
+/// A histogram of durations, with a count for each logarithmic bucket. A bucket's width is at most
+/// an eighth of its values. Only non-empty buckets are stored, fewer than 500.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Histogram(BTreeMap<u32, u64>);
 

@@ -244,7 +244,7 @@ impl<T> Link<T> {
         passage.duplicated = passage.times > 1 || !copies.is_empty();
         let decided_until = self.begun;
         for behind in copies {
-            self.copy(&passage, item, now + late + behind, keep());
+            self.schedule_copy(&passage, item, now + late + behind, keep());
         }
 
         if late.is_zero() && held_by.is_empty() {
@@ -296,7 +296,7 @@ impl<T> Link<T> {
     }
 
     /// Schedules a copy of an item. It counts as a new arrival.
-    fn copy(&mut self, original: &Passage, item: Item, due: Duration, content: T) {
+    fn schedule_copy(&mut self, original: &Passage, item: Item, due: Duration, content: T) {
         self.arrivals += 1;
         let arrival = self.arrivals;
         let passage = Passage { times: 1, arrival, late_by: Vec::new(), ..original.clone() };
@@ -329,7 +329,8 @@ impl<T> Link<T> {
     /// Applies the current cuts to an item that has waited. Returns the item if it may pass now.
     fn decide_again(&mut self, mut waiting: Waiting<T>, now: Duration) -> Option<Waiting<T>> {
         let item = Item { ecn: waiting.passage.ecn, ..waiting.item };
-        let mut until = None;
+        // A flapping link that is down delays the item until it comes up again.
+        let mut delayed_until = None;
         let mut lost = false;
         for fault in self.faults.iter_mut().filter(|fault| fault.is_cut()) {
             let is_new = fault.number >= waiting.decided_until;
@@ -348,7 +349,7 @@ impl<T> Link<T> {
                 }
                 Some(Decision::Change(change)) => {
                     let (late, _) = fault.apply(&change, &mut waiting.passage);
-                    until = until.max(Some(now + late));
+                    delayed_until = delayed_until.max(Some(now + late));
                 }
                 None => {}
             }
@@ -362,9 +363,9 @@ impl<T> Link<T> {
             self.held.push_back(waiting);
             return None;
         }
-        match until.filter(|until| *until > now) {
-            Some(until) => {
-                self.late.insert((until, waiting.passage.arrival), waiting);
+        match delayed_until.filter(|due| *due > now) {
+            Some(due) => {
+                self.late.insert((due, waiting.passage.arrival), waiting);
                 None
             }
             None => Some(waiting),

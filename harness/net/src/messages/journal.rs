@@ -31,6 +31,7 @@ pub struct Journal {
 #[derive(Debug, Default)]
 struct State {
     file: Option<BufWriter<File>>,
+    /// The number of lines so far, including those beyond the limit, which are not written.
     lines: u64,
     /// The observed leaders of each term. If a term has several, the checker decides the verdict.
     leaders: BTreeSet<(u64, String)>,
@@ -68,11 +69,13 @@ impl Journal {
     ) {
         let mut state = self.lock();
         let Message { kind, term, .. } = message;
+        // Unlike `entry`, this clones the name only for a new link.
         if !state.arrived.contains_key(link) {
             state.arrived.insert(link.clone(), BTreeMap::new());
         }
         let arrived = state.arrived.get_mut(link).expect("it was just inserted");
         *arrived.entry(*kind).or_default() += 1;
+
         if kind.is_of_leader()
             && let Some(term) = *term
         {
@@ -105,6 +108,7 @@ impl Journal {
     pub(super) fn finish(&self) {
         let State { file, lines, .. } = &mut *self.lock();
         let Some(file) = file else { return };
+        // Write errors are ignored, as for every line of this file.
         if let Some(more @ 1..) = lines.checked_sub(LINES_MAX) {
             let _ = writeln!(file, "{}", json!({ "not_shown": more }));
         }

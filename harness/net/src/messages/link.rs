@@ -45,6 +45,7 @@ impl MessageCounters {
 struct Watch {
     id: u64,
     which: Occurrence,
+    /// The number of selected messages so far.
     seen: u64,
 }
 
@@ -107,7 +108,7 @@ impl MessageLink {
         }
     }
 
-    /// Returns the watches that a message of this type triggers.
+    /// Counts a message for the watches that select its kind, and returns those that it triggers.
     pub(super) fn watched(&mut self, kind: MessageKind) -> Vec<u64> {
         let concerns = |which: &Occurrence| which.kinds.is_empty() || which.kinds.contains(&kind);
         let mut watched = Vec::new();

@@ -76,12 +76,13 @@ impl MessageLinks {
         self.decide(name, message, frame).is_ok()
     }
 
-    /// Does the same, and reports why a message does not pass now.
+    /// Like [`Self::offer`], but reports why a message does not pass now.
     pub fn decide(&self, name: &LinkName, message: &Message, frame: &[u8]) -> Result<(), Gone> {
         self.decide_sent(None, name, message, frame)
     }
 
-    /// Does the same for a message that was sent before, and has reached its receiver now.
+    /// Like [`Self::decide`], for a message that was `sent` earlier and has reached its receiver
+    /// now.
     pub fn decide_sent(
         &self,
         sent: Option<Duration>,
@@ -95,7 +96,7 @@ impl MessageLinks {
         let (passes, fate) = state.link.arrive(message, frame, now);
         self.journal.note(now, sent, name, message, fate);
         if !state.link.is_idle() {
-            self.disturb();
+            self.mark_disturbed();
         }
         passes
     }
@@ -133,6 +134,7 @@ impl MessageLinks {
             }
             is_disturbed |= !link.is_idle();
         }
+        // Another task may have set the flag meanwhile, so it must not be overwritten.
         self.is_disturbed.fetch_or(is_disturbed, Ordering::Relaxed);
         due
     }
@@ -159,7 +161,7 @@ impl MessageLinks {
         for name in links {
             self.links[name].lock().link.begin(fault, rule, self.journal.now());
         }
-        self.disturb();
+        self.mark_disturbed();
     }
 
     /// Ends a fault, releases the messages that it held, and returns its counters by link.
@@ -168,7 +170,7 @@ impl MessageLinks {
         let end = |link: &SharedLink| link.lock().link.end(fault, now);
         let links = self.links.iter();
         let ended = links.filter_map(|(name, link)| Some((name.clone(), end(link)?))).collect();
-        self.disturb();
+        self.mark_disturbed();
         ended
     }
 
@@ -200,7 +202,8 @@ impl MessageLinks {
         self.links.values().filter_map(|link| link.lock().link.next_due()).min()
     }
 
-    fn disturb(&self) {
+    /// Records that a message may become due, and wakes the task in [`Self::deliver`].
+    fn mark_disturbed(&self) {
         self.is_disturbed.store(true, Ordering::Relaxed);
         self.changed.notify_one();
     }

@@ -42,6 +42,7 @@ pub struct PacketRelays {
     wires: BTreeMap<LinkName, Arc<Wire>>,
     /// The pairs of sockets, by dialer and listener.
     pairs: BTreeMap<LinkName, Arc<Pair>>,
+    /// The tasks that send delayed datagrams, one for each link.
     timers: Vec<JoinHandle<()>>,
     relays: Mutex<BTreeMap<(LinkName, Way), JoinHandle<()>>>,
     /// A planted bug for the harness's own tests: everything passes, whatever faults are active.
@@ -125,8 +126,8 @@ impl PacketRelays {
         let wire = self.wires[&link].clone();
         let flow = Flow { pair, way, wire, ignores_faults: self.ignores_faults };
         let task = tokio::spawn(flow.pass_on());
-        if let Some(before) = self.relays.lock().expect(NO_PANIC).insert((name.clone(), way), task)
-        {
+        let replaced = self.relays.lock().expect(NO_PANIC).insert((name.clone(), way), task);
+        if let Some(before) = replaced {
             before.abort();
         }
     }
@@ -168,6 +169,7 @@ impl Links for PacketRelays {
         let mut accepted = true;
         for (_, port) in self.receiving(links) {
             port.accept()?;
+            // A port may refuse only while another fault still asks for that.
             accepted &= port.is_refusing() || !port.is_refused()?;
         }
         Ok(accepted)
@@ -188,10 +190,10 @@ impl Links for PacketRelays {
         self.wires.iter().map(|(name, wire)| (name.clone(), wire.passed())).collect()
     }
 
-    /// Our own nodes send keep-alives.
+    /// Does nothing, because our own nodes send keep-alives.
     fn probe(&self) {}
 
-    /// QUIC encrypts both.
+    /// Returns `None`, because QUIC encrypts data and acknowledgements alike.
     fn data_packets(&self, _tally: &Tally) -> Option<u64> {
         None
     }

@@ -23,7 +23,7 @@ const BATCHES: usize = 16;
 const BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// How often to try another port. One that was free a moment ago may be taken.
 const BIND_TRIES: u32 = 20;
-/// How long to wait for the kernel's refusal. It comes with the call that sends, or never.
+/// How long to wait for the kernel's refusal. It arrives during the send, or never.
 const REFUSAL_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// A socket on the loopback interface.
@@ -40,6 +40,7 @@ pub(super) struct Port {
 pub(super) struct Inbox {
     buffers: Vec<u8>,
     metas: [RecvMeta; BATCHES],
+    /// The number of batches that were received last.
     count: usize,
 }
 

@@ -239,7 +239,7 @@ impl Flow {
             let keep =
                 || Datagram { bytes: bytes.to_vec(), pair: self.pair.clone(), way: self.way };
 
-            // To drop a datagram is not to send it. One that only waits is kept by the link.
+            // A datagram that does not pass now is either dropped, or kept by the link for later.
             if let Ok(passage) = link.offer(item, now, keep) {
                 outbox.push(link, bytes, passage);
             }
@@ -253,11 +253,13 @@ struct Outbox<'a> {
     to: SocketAddr,
     now: Duration,
     bytes: &'a mut Vec<u8>,
+    /// The length of each datagram of the batch. The last one may be shorter.
     stride: usize,
     ecn: u8,
     count: usize,
     /// The passages of the datagrams that the faults have decided on.
     passages: Vec<Passage>,
+    /// The number of datagrams in the batch that no fault has inspected.
     uninspected: u64,
 }
 
@@ -296,6 +298,7 @@ impl<'a> Outbox<'a> {
 
     /// Adds a datagram to the current batch. If it does not fit, the batch is sent first.
     fn append(&mut self, link: &mut Link<Datagram>, datagram: &[u8], ecn: u8) {
+        // The kernel splits a batch into equal segments, so only the last one may be shorter.
         let last_is_full = self.bytes.len() == self.count * self.stride;
         let fits = self.ecn == ecn
             && last_is_full

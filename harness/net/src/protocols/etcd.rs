@@ -29,6 +29,24 @@ const READ_INDEX_REPLY: u64 = 16;
 const PRE_VOTE: u64 = 17;
 const PRE_VOTE_REPLY: u64 = 18;
 
+/// The numbers of the fields of `raftpb.Message`.
+const FIELD_TYPE: u64 = 1;
+const FIELD_TO: u64 = 2;
+const FIELD_FROM: u64 = 3;
+const FIELD_TERM: u64 = 4;
+const FIELD_LOG_TERM: u64 = 5;
+const FIELD_INDEX: u64 = 6;
+const FIELD_ENTRIES: u64 = 7;
+const FIELD_COMMIT: u64 = 8;
+const FIELD_REJECT: u64 = 10;
+
+/// The first byte of a frame in the stream of appends. A keep-alive has no content.
+const FRAME_KEEP_ALIVE: u8 = 0;
+/// Entries that follow the last ones, in the same term.
+const FRAME_ENTRIES: u8 = 1;
+/// A complete message.
+const FRAME_MESSAGE: u8 = 2;
+
 /// What a request asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asked {
@@ -55,10 +73,11 @@ pub(super) struct Etcd {
     asked: VecDeque<Asked>,
     /// The stream that is the body of the current response.
     stream: Option<Stream>,
-    /// What came of a request whose message is not complete, and its body.
+    /// The bytes to forward of a request whose message is not complete yet.
     request: Vec<u8>,
+    /// The body of that request so far.
     posted: Vec<u8>,
-    /// What was read of the stream, and ends in the middle of a message.
+    /// The unread bytes of the stream, which end in the middle of a message.
     rest: Vec<u8>,
     /// How long that has to be before it is worth reading again.
     wanted: usize,
@@ -104,7 +123,7 @@ impl Decoder for Etcd {
     }
 
     fn rest(&mut self, from: End) -> Vec<u8> {
-        let begun = self.begun(from);
+        let begun = self.take_incomplete(from);
         let unread = match from {
             End::Dialer => self.requests.rest(),
             End::Listener => self.responses.rest(),
@@ -156,7 +175,7 @@ impl Etcd {
 
     /// Passes on what waits for more, because what follows cannot be decoded.
     fn give_up(&mut self, end: End, pieces: &mut Vec<Piece>) {
-        let bytes = self.begun(end);
+        let bytes = self.take_incomplete(end);
         match end {
             End::Dialer => self.asked.clear(),
             End::Listener => self.stream = None,
@@ -165,7 +184,7 @@ impl Etcd {
     }
 
     /// Takes what came of a message that is not complete.
-    fn begun(&mut self, end: End) -> Vec<u8> {
+    fn take_incomplete(&mut self, end: End) -> Vec<u8> {
         match end {
             End::Dialer => std::mem::take(&mut self.request),
             End::Listener => self.responses.data_bytes(&std::mem::take(&mut self.rest)),
@@ -244,10 +263,8 @@ impl Etcd {
     fn append(&mut self, bytes: &mut Bytes<'_>) -> Result<Option<Streamed>, Unreadable> {
         match bytes.take(1) {
             None => Ok(None),
-            // That the connection is alive.
-            Some([0]) => Ok(Some((RaftMessage::default(), None))),
-            // Entries that follow the last ones, in the same term.
-            Some([1]) => {
+            Some(&[FRAME_KEEP_ALIVE]) => Ok(Some((RaftMessage::default(), None))),
+            Some(&[FRAME_ENTRIES]) => {
                 let Some(count) = bytes.number() else { return Ok(None) };
                 let mut entries = Vec::new();
                 for left in (1..=count).rev() {
@@ -260,13 +277,14 @@ impl Etcd {
                     entries.push(entry);
                 }
                 let Some(commit) = bytes.number() else { return Ok(None) };
+                // A fault may drop or reorder this frame, so it is forwarded as a complete message.
                 let whole = self.last.continued(&entries, commit);
                 let message = RaftMessage::read(&whole)?;
                 self.last.index = self.last.index.wrapping_add(count);
                 let length = (whole.len() as u64).to_be_bytes();
-                Ok(Some((message, Some([&[2][..], &length, &whole].concat()))))
+                Ok(Some((message, Some([&[FRAME_MESSAGE][..], &length, &whole].concat()))))
             }
-            Some([2]) => {
+            Some(&[FRAME_MESSAGE]) => {
                 let Some(message) = bytes.message()? else { return Ok(None) };
                 let index = message.entries.last().map_or(message.index, |entry| entry.index);
                 self.last = RaftMessage { index, entries: Vec::new(), ..message };
@@ -289,8 +307,8 @@ fn asked(method: &str, path: &str) -> Asked {
     }
 }
 
-/// A message of a stream. If its own bytes only continue the one before, it has others that say the
-/// same by themselves.
+/// A message of a stream. If its frame only continues the previous one, it comes with a
+/// self-contained frame to forward instead.
 type Streamed = (RaftMessage, Option<Vec<u8>>);
 
 /// The unread bytes of a stream.
@@ -348,14 +366,14 @@ impl RaftMessage {
         let mut message = Self::default();
         for (number, value) in fields(bytes)? {
             match (number, value) {
-                (1, value) => message.kind = value.number(),
-                (2, value) => message.to = value.number(),
-                (3, value) => message.from = value.number(),
-                (4, value) => message.term = value.number(),
-                (6, value) => message.index = value.number(),
-                (7, Value::Bytes(bytes)) => message.entries.push(entry(bytes)?),
-                (8, value) => message.commit = value.number(),
-                (10, value) => message.rejects = value.number() > 0,
+                (FIELD_TYPE, value) => message.kind = value.number(),
+                (FIELD_TO, value) => message.to = value.number(),
+                (FIELD_FROM, value) => message.from = value.number(),
+                (FIELD_TERM, value) => message.term = value.number(),
+                (FIELD_INDEX, value) => message.index = value.number(),
+                (FIELD_ENTRIES, Value::Bytes(bytes)) => message.entries.push(entry(bytes)?),
+                (FIELD_COMMIT, value) => message.commit = value.number(),
+                (FIELD_REJECT, value) => message.rejects = value.number() > 0,
                 _ => {}
             }
         }
@@ -365,12 +383,17 @@ impl RaftMessage {
     /// Encodes a message with the entries that follow this one in the same term.
     fn continued(&self, entries: &[&[u8]], commit: u64) -> Vec<u8> {
         let mut message = Vec::new();
-        let term = self.term; // Its own, and that of the entry before.
-        let numbers =
-            [(1, APPEND), (2, self.to), (3, self.from), (4, term), (5, term), (6, self.index)];
-        numbers.iter().for_each(|(field, number)| put_number(&mut message, *field, *number));
-        entries.iter().for_each(|entry| put_bytes(&mut message, 7, entry));
-        put_number(&mut message, 8, commit);
+        put_number(&mut message, FIELD_TYPE, APPEND);
+        put_number(&mut message, FIELD_TO, self.to);
+        put_number(&mut message, FIELD_FROM, self.from);
+        put_number(&mut message, FIELD_TERM, self.term);
+        // The entry before these has the same term.
+        put_number(&mut message, FIELD_LOG_TERM, self.term);
+        put_number(&mut message, FIELD_INDEX, self.index);
+        for entry in entries {
+            put_bytes(&mut message, FIELD_ENTRIES, entry);
+        }
+        put_number(&mut message, FIELD_COMMIT, commit);
         message
     }
 

@@ -50,7 +50,7 @@ pub(super) struct Hashicorp {
     requests: Pairs,
     responses: Pairs,
     asked: VecDeque<Asked>,
-    /// How much of a snapshot is still to come.
+    /// How many bytes of a snapshot are still to come.
     snapshot: u64,
 }
 
@@ -91,7 +91,7 @@ impl Hashicorp {
     }
 
     fn requests(&mut self, pieces: &mut Vec<Piece>) -> Result<(), Unreadable> {
-        while self.begins(pieces)? && !self.requests.bytes().is_empty() {
+        while self.read_prefix(pieces)? && !self.requests.bytes().is_empty() {
             if self.snapshot > 0 {
                 let part = self.requests.take(self.snapshot.try_into().unwrap_or(usize::MAX));
                 self.snapshot -= part.len() as u64;
@@ -111,24 +111,27 @@ impl Hashicorp {
         Ok(())
     }
 
-    /// Consul and Nomad have one port for everything, and begin with a byte that says what follows.
-    /// Returns false until that is known.
-    fn begins(&mut self, pieces: &mut Vec<Piece>) -> Result<bool, Unreadable> {
+    /// Passes on the byte with which Consul and Nomad select Raft on their shared port, if there is
+    /// one. Returns false until enough bytes have arrived to tell.
+    fn read_prefix(&mut self, pieces: &mut Vec<Piece>) -> Result<bool, Unreadable> {
+        if self.has_begun {
+            return Ok(true);
+        }
+        let first = self.requests.bytes();
+        if first.len() < 3 {
+            return Ok(false);
+        }
+
+        // A request begins with its type and one of MessagePack's markers for a map.
         let is_request = |bytes: &[u8]| {
             bytes[0] <= REQUEST_PRE_VOTE && matches!(bytes[1], 0x80..=0x8f | 0xde | 0xdf)
         };
-        if !self.has_begun {
-            let first = self.requests.bytes();
-            if first.len() < 3 {
-                return Ok(false);
-            }
-            let before = usize::from(!is_request(first));
-            if !is_request(&first[before..]) {
-                return Err(Unreadable);
-            }
-            pieces.push(Piece::Bytes(self.requests.take(before)));
-            self.has_begun = true;
+        let prefix_bytes = if is_request(first) { 0 } else { 1 };
+        if !is_request(&first[prefix_bytes..]) {
+            return Err(Unreadable);
         }
+        pieces.push(Piece::Bytes(self.requests.take(prefix_bytes)));
+        self.has_begun = true;
         Ok(true)
     }
 

@@ -28,7 +28,7 @@ enum Body {
     Chunk {
         is_first: bool,
     },
-    /// So much of a chunk.
+    /// This many bytes of the current chunk.
     InChunk(u64),
     /// Everything, because something could not be understood.
     Rest,
@@ -115,6 +115,8 @@ impl Messages {
         }
     }
 
+    /// Takes up to `left` bytes of a body. `rest` builds the next state from the bytes still to
+    /// come.
     fn data(&mut self, left: u64, rest: fn(u64) -> Body) -> Option<Part> {
         if self.buffer.is_empty() {
             return None;
@@ -153,9 +155,10 @@ impl Messages {
         }
     }
 
+    /// Reads the head of a request or a response, and determines how its body is framed.
     fn head(&mut self) -> Result<Option<Part>, Unreadable> {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-        let (length, part) = if self.is_server {
+        let (status, part) = if self.is_server {
             let mut response = httparse::Response::new(&mut headers);
             let parsed = response.parse(&self.buffer).map_err(|_| Unreadable)?;
             (parsed, response.code.map(Part::Response))
@@ -165,9 +168,10 @@ impl Messages {
             let what = request.method.zip(request.path);
             (parsed, what.map(|(method, path)| Part::Request(method.into(), path.into())))
         };
-        let httparse::Status::Complete(length) = length else {
+        let httparse::Status::Complete(length) = status else {
             return if self.buffer.len() > HEAD_BYTES_MAX { Err(Unreadable) } else { Ok(None) };
         };
+
         let header = |name: &str| {
             let found = headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
             std::str::from_utf8(found.value).ok()

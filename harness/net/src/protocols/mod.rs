@@ -51,7 +51,7 @@ trait Decoder: Send {
     /// Takes the next bytes that one end sent, and returns what they complete.
     fn read(&mut self, from: End, bytes: &[u8]) -> Vec<Piece>;
 
-    /// Returns what one end sent and no piece has, such as the beginning of a message.
+    /// Takes the bytes of one end that are in no piece yet, such as the beginning of a message.
     fn rest(&mut self, from: End) -> Vec<u8>;
 }
 
@@ -116,11 +116,11 @@ enum Order {
     /// In a stream of etcd: after all that its sender had sent when the stream was opened, and
     /// after all that precedes it in the stream.
     Immediate,
-    /// The same, but only among messages of this order. Since 3.6, etcd sends replies to vote
+    /// Like `Immediate`, but only among deferred messages. Since 3.6, etcd sends replies to vote
     /// requests and appends after the other messages of a batch, which may have a higher term.
     Deferred,
-    /// Nothing, but it has a reply. A deposed leader of hashicorp/raft may still send requests of
-    /// its term, on connections that it also uses for later terms.
+    /// No guarantee, but it has a reply. A deposed leader of hashicorp/raft may still send requests
+    /// of its term, on connections that it also uses for later terms.
     Request,
     /// After its request was sent, and after the replies before it. `term` is the one that its
     /// sender was in, or 0 if it names none.

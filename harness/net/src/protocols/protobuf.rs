@@ -2,6 +2,16 @@
 
 use super::Unreadable;
 
+/// A tag has the number of its field above these bits, and the wire type within them.
+const WIRE_TYPE_BITS: u32 = 3;
+const WIRE_TYPE_MASK: u64 = 0b111;
+
+/// The wire types.
+const VARINT: u64 = 0;
+const FIXED_64: u64 = 1;
+const LENGTH_DELIMITED: u64 = 2;
+const FIXED_32: u64 = 5;
+
 /// The value of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Value<'a> {
@@ -24,30 +34,30 @@ pub(super) fn fields(mut bytes: &[u8]) -> Result<Vec<(u64, Value<'_>)>, Unreadab
     let mut fields = Vec::new();
     while !bytes.is_empty() {
         let tag = varint(&mut bytes)?;
-        let value = match tag & 7 {
-            0 => Value::Number(varint(&mut bytes)?),
-            1 => Value::Bytes(take(&mut bytes, 8)?),
-            2 => {
+        let value = match tag & WIRE_TYPE_MASK {
+            VARINT => Value::Number(varint(&mut bytes)?),
+            FIXED_64 => Value::Bytes(take(&mut bytes, 8)?),
+            LENGTH_DELIMITED => {
                 let length = varint(&mut bytes)?;
                 Value::Bytes(take(&mut bytes, length)?)
             }
-            5 => Value::Bytes(take(&mut bytes, 4)?),
+            FIXED_32 => Value::Bytes(take(&mut bytes, 4)?),
             _ => return Err(Unreadable),
         };
-        fields.push((tag >> 3, value));
+        fields.push((tag >> WIRE_TYPE_BITS, value));
     }
     Ok(fields)
 }
 
 /// Adds a field with a number to a message.
 pub(super) fn put_number(message: &mut Vec<u8>, field: u64, number: u64) {
-    put_varint(message, field << 3);
+    put_varint(message, field << WIRE_TYPE_BITS);
     put_varint(message, number);
 }
 
 /// Adds a field with bytes to a message.
 pub(super) fn put_bytes(message: &mut Vec<u8>, field: u64, bytes: &[u8]) {
-    put_varint(message, field << 3 | 2);
+    put_varint(message, (field << WIRE_TYPE_BITS) | LENGTH_DELIMITED);
     put_varint(message, bytes.len() as u64);
     message.extend(bytes);
 }
@@ -60,6 +70,8 @@ fn put_varint(message: &mut Vec<u8>, mut number: u64) {
     message.push(number as u8);
 }
 
+/// Reads a varint: up to 10 groups of 7 bits, the lowest first. The top bit of a byte says that
+/// another follows.
 fn varint(bytes: &mut &[u8]) -> Result<u64, Unreadable> {
     let mut number = 0;
     for group in 0..10 {

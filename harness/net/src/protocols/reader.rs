@@ -20,6 +20,7 @@ const WAITING_MAX: usize = 1 << 14;
 pub(crate) struct ProtocolReader {
     /// None ends the reading.
     segments: SyncSender<Option<Segment>>,
+    /// Whether a segment could not be queued for the thread.
     has_lost: Arc<AtomicBool>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -90,11 +91,14 @@ impl Connections {
         let from = segment.from;
         let to = segment.to;
         let Reading { protocol, nodes, .. } = &self.transcript.reading;
-        let Some(names) = nodes.get(from.ip()).zip(nodes.get(to.ip())) else { return };
+        let Some(sender) = nodes.get(from.ip()) else { return };
+        let Some(receiver) = nodes.get(to.ip()) else { return };
+        // A SYN without an ACK comes from the dialer of a new connection.
         if segment.opens && !segment.acknowledges {
-            let link = (names.0.clone(), names.1.clone());
+            let link = (sender.clone(), receiver.clone());
             self.open.insert((from, to), Connection::new(Conversation::new(*protocol, link)));
         }
+
         let is_dialer = self.open.contains_key(&(from, to));
         let ends = if is_dialer { (from, to) } else { (to, from) };
         let Some(connection) = self.open.get_mut(&ends) else { return };
@@ -116,7 +120,7 @@ impl Connection {
         Self { conversation, ends: <[Sent; 2]>::default(), is_readable: true }
     }
 
-    /// Returns what a segment completes.
+    /// Adds a segment to its end's stream, and returns the pieces that it completes.
     fn take(&mut self, end: End, segment: Segment, transcript: &mut Transcript) -> Vec<Piece> {
         if !self.is_readable {
             return Vec::new();

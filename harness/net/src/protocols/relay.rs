@@ -50,6 +50,7 @@ pub(crate) struct ProtocolRelay {
     relay: Arc<Relay>,
     /// The tasks that accept and relay the connections to each node.
     listeners: Mutex<BTreeMap<String, AbortOnDropHandle<()>>>,
+    /// The task that hands late messages back to their lanes.
     _late: AbortOnDropHandle<()>,
 }
 
@@ -81,10 +82,11 @@ impl ProtocolRelay {
             lanes: Mutex::default(),
             next_lane: AtomicU64::new(0),
         });
-        let late = relay.clone();
-        let late = async move { late.messages.deliver(|_, frame| late.release(&frame)).await };
-        let late = AbortOnDropHandle::new(tokio::spawn(late));
-        let started = Self { relay, listeners: Mutex::default(), _late: late };
+        let shared = relay.clone();
+        let deliver =
+            async move { shared.messages.deliver(|_, frame| shared.release(&frame)).await };
+        let delivery = AbortOnDropHandle::new(tokio::spawn(deliver));
+        let started = Self { relay, listeners: Mutex::default(), _late: delivery };
         started.relay.proxies.keys().try_for_each(|node| started.listen(node))?;
         Ok(started)
     }
@@ -183,7 +185,7 @@ impl Relay {
     }
 }
 
-/// Has the other end see that the connection broke.
+/// Makes closing the stream send a reset, so that the other end sees a broken connection.
 fn reset(stream: &TcpStream) {
     let _ = stream.set_zero_linger();
 }
@@ -232,7 +234,8 @@ impl<'a> Lane<'a> {
         }
     }
 
-    /// Passes on what an end had only begun to say, as if it was killed, and then how it ended.
+    /// Forwards any incomplete message, as a killed sender leaves one, and then the end of the
+    /// stream or its error.
     async fn finish(mut self, ended: io::Result<usize>) -> io::Result<()> {
         let rest = lock(self.conversation).rest(self.end);
         self.to.write_all(&rest).await?;
@@ -256,12 +259,15 @@ impl<'a> Lane<'a> {
             Piece::Bytes(bytes) => (None, bytes),
             Piece::End(bytes) => {
                 lock(&self.relay.lanes).remove(&self.number);
+                // Under a new number, late messages of the ended stream are lost.
                 (self.number, self.late) = self.relay.open_lane();
                 (None, bytes)
             }
             Piece::Unreadable => return Ok(()),
         };
         let Some((message, in_turn)) = message else { return self.to.write_all(&bytes).await };
+
+        // The frame begins with the lane's number, by which `release` returns it if it is late.
         let frame = [&self.number.to_be_bytes(), bytes.as_slice()].concat();
         let link = lock(self.conversation).link(self.end).clone();
         match self.relay.messages.decide(&link, &message, &frame) {

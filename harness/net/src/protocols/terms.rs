@@ -68,6 +68,7 @@ impl Terms {
     ) -> Option<Regression> {
         let (from, to) = link;
         let sent = &mut bounds.ends[end as usize];
+        // `bound` is the highest term that the sender is known to have reached before this message.
         let (term, bound) = match message.order {
             Order::None => (message.term, Reached::default()),
             Order::Immediate => (message.term, sent.any),
@@ -78,6 +79,7 @@ impl Terms {
             }
             Order::Reply { term } => (term, sent.any.max(bounds.replies.pop_front()?)),
         };
+        // Term 0 means that the message names none.
         if term == 0 {
             return None;
         }

@@ -54,13 +54,14 @@ impl Transcript {
         Self { reading, wire_trace, terms, late_leaders, is_complete: true }
     }
 
-    /// Takes down that some messages could not be read.
+    /// Records that some messages could not be read.
     pub(super) fn missed(&mut self) {
         self.is_complete = false;
     }
 
     /// Writes the transcript. The run is checked without it if it cannot be written.
     pub(super) fn write(mut self) {
+        // These regressions are proved only if no earlier vote request was missed.
         if self.is_complete {
             for ((node, regression), time) in self.late_leaders {
                 self.wire_trace.regressed(&node, time, regression);
@@ -71,16 +72,17 @@ impl Transcript {
         let _ = self.wire_trace.write(&self.reading.directory, self.is_complete && knows_changes);
     }
 
-    /// Takes down a message from one end of a connection.
+    /// Records a message from one end of a connection.
     fn take(&mut self, link: &LinkName, message: &Message, bounds: &mut Bounds, end: End) {
+        let (sender, _) = link;
         let time = self.reading.recorder.now();
         if let Some(regression) = self.terms.take(link, message, bounds, end)
-            && !self.wire_trace.is_withdrawal(&link.0, regression)
+            && !self.wire_trace.is_withdrawal(sender, regression)
         {
-            self.wire_trace.regressed(&link.0, time, regression);
+            self.wire_trace.regressed(sender, time, regression);
         }
-        if let Some(regression) = self.terms.take_election(&link.0, message) {
-            self.late_leaders.entry((link.0.clone(), regression)).or_insert(time);
+        if let Some(regression) = self.terms.take_election(sender, message) {
+            self.late_leaders.entry((sender.clone(), regression)).or_insert(time);
         }
         self.wire_trace.take(link, time, message);
     }
@@ -115,7 +117,7 @@ impl Conversation {
         self.decoder.rest(end)
     }
 
-    /// Takes the next bytes that one end sent, and takes down what they say.
+    /// Decodes the next bytes that one end sent, and records their messages in the transcript.
     pub(super) fn read(
         &mut self,
         end: End,

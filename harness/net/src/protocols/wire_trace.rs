@@ -102,11 +102,11 @@ impl WireTrace {
                 if is_new {
                     note(Event::BecameLeader { last_index: 0, last_term: 0 });
                 }
-                node.appends(term, time, entries);
+                node.record_entries(term, time, entries);
                 // A deposed leader of hashicorp/raft may send its old term with the commit index
                 // that it has from a later leader.
                 if self.protocol != Protocol::HashicorpRaft || node.latest_leader == term {
-                    node.commits(term, time, *commit);
+                    node.record_commit(term, time, *commit);
                 }
             }
             Content::Nothing => {}
@@ -180,7 +180,7 @@ impl WireTrace {
 
 impl Node {
     /// Records the entries that a leader sent.
-    fn appends(&mut self, term: u64, time: Duration, entries: &[Entry]) {
+    fn record_entries(&mut self, term: u64, time: Duration, entries: &[Entry]) {
         for entry in entries.iter().filter(|entry| !entry.is_bootstrap) {
             let known = self.entries.insert((entry.term, entry.index), entry.content);
             if known != Some(entry.content) {
@@ -192,7 +192,7 @@ impl Node {
 
     /// Records the last entry of its own term that a leader has sent and called committed. What
     /// an earlier leader may have committed proves nothing about this one.
-    fn commits(&mut self, term: u64, time: Duration, commit: u64) {
+    fn record_commit(&mut self, term: u64, time: Duration, commit: u64) {
         let claimed = self.claimed.entry(term).or_default();
         *claimed = commit.max(*claimed);
         let committed = self.committed.entry(term).or_default();
@@ -230,6 +230,7 @@ impl Node {
             lines.push((from.term, follows(from.since, from.term)));
             lines.push((from.term, follows(time, to)));
         }
+        // The sort is stable, so the two lines of a regression stay together.
         lines.sort_by_key(|(term, _)| *term);
         let first = lines.partition_point(|(term, _)| changed_in.is_none_or(|it| *term < it));
         if let Some((term, Line { time, .. })) = lines.get(first) {

@@ -62,7 +62,7 @@ impl PublishedPort {
         Ok(Self { address, proxy, _tasks: tasks })
     }
 
-    /// Follows the state of the node now, and not only in a moment.
+    /// Applies the current state of the node at once, without waiting for the next poll.
     pub fn update(&self) {
         self.proxy.update();
     }
@@ -79,12 +79,14 @@ struct Proxy {
     target: SocketAddr,
     gates: Option<Arc<Gates>>,
     is_down: Box<dyn Fn() -> bool + Send + Sync>,
-    /// What the node has done with any connection so far.
+    /// Whether the node has accepted any connection so far.
     was_accepted: AtomicBool,
+    /// Whether the node has refused any connection so far.
     was_refused: AtomicBool,
 }
 
 impl Proxy {
+    /// Keeps the sockets in step with the state of the node and its links.
     async fn follow(self: Arc<Self>) {
         loop {
             self.update();

@@ -65,7 +65,7 @@ impl StreamRelays {
             ((from.clone(), to.clone()), wire)
         });
         let wires = wires.collect();
-        let range = 0;
+        let range = 0; // `listen` chooses it.
         let ports = ports.to_vec();
         let relays = Vec::new();
         let power = numbers.keys().map(|end| (end.clone(), watch::Sender::default())).collect();
@@ -98,6 +98,7 @@ impl StreamRelays {
 
     /// Finds a range of addresses in which all ports are free.
     fn listen(&mut self) -> io::Result<Vec<(LinkName, TcpListener)>> {
+        // Parallel runs begin their search at different ranges.
         let first = std::process::id() % RANGES;
         let mut refused = io::Error::from(io::ErrorKind::AddrInUse);
         for attempt in 0..RANGES {
@@ -111,7 +112,8 @@ impl StreamRelays {
     }
 
     fn listen_in_range(&self) -> io::Result<Vec<(LinkName, TcpListener)>> {
-        // Whoever has a node's own address has the range.
+        // The range is taken if a node's own address is. These listeners only test that, and close
+        // at once.
         for node in self.numbers.keys().filter(|name| *name != CLIENTS) {
             for port in &self.ports {
                 TcpListener::bind((self.address(node, node), *port))?;
@@ -205,7 +207,7 @@ impl Links for StreamRelays {
         }
     }
 
-    /// Acknowledgements and keep-alives end at the relay.
+    /// Counts every affected item, because acknowledgements and keep-alives end at the relay.
     fn data_packets(&self, tally: &Tally) -> Option<u64> {
         let counters = tally.counters;
         Some(counters.held + counters.delayed + counters.dropped)

@@ -55,6 +55,8 @@ impl Argument {
     pub(super) fn violation(self, history: &History, model: Model) -> Violation {
         let culprit = history.view(self.culprit as usize);
         let listed: Vec<_> = self.listed().iter().map(|at| history.view(*at as usize)).collect();
+
+        // A culprit with unknown outcome has no completion, so the last listed one dates it.
         let ends = listed.iter().filter_map(View::completed_time);
         let time = culprit.completed_time().or_else(|| ends.max());
         let time = time.unwrap_or_else(|| culprit.invoked_time());

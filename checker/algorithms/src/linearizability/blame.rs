@@ -21,7 +21,7 @@ use super::argument::{Argument, Contradiction, IMPOSSIBLE, SHOWN_MAX};
 const WORK_MAX: usize = 2_000_000;
 /// Fewer tests would rarely reach the operation at fault.
 const TESTS_MIN: usize = 8;
-/// So many operations before the end of a core are near it.
+/// How many operations before the end of a core are searched for other suspects.
 const NEAR_MAX: usize = 100;
 
 /// Whether an object is linearizable. Returns nothing if that takes too long to decide.
@@ -32,6 +32,7 @@ pub(super) struct Blame<'a> {
     history: &'a History,
     object: &'a Object<'a>,
     test: Test<'a>,
+    /// Each call of `is_linearizable` uses up one test. After the last, its result is unknown.
     tests_left: Cell<usize>,
 }
 
@@ -46,7 +47,7 @@ impl<'a> Blame<'a> {
     /// operations outside the core that may be.
     pub(super) fn assign(&self, Contradiction { core, argument }: &mut Contradiction) {
         let near = self.changes_near(core);
-        let others = [self.results_of(core, argument.culprit), near.clone()].concat();
+        let others = [self.others_with_results(core, argument.culprit), near.clone()].concat();
         if let Some(better) = self.better_argument(core, argument, &others) {
             *argument = better;
         }
@@ -69,9 +70,11 @@ impl<'a> Blame<'a> {
 
     /// Builds an argument against one of `others`, if that is at fault and the accused is not.
     fn better_argument(&self, core: &[u32], old: &Argument, others: &[u32]) -> Option<Argument> {
+        // Each `?` keeps the old argument if a test cannot decide.
         if others.is_empty() || self.is_only_fault(old.culprit)? {
             return None;
         }
+
         if let Some(culprit) = passing(others, |place| self.is_only_fault(place)).next() {
             let is_stale = self.may_lag(core, old, culprit) && self.is_first_fault(old.culprit)?;
             if is_stale {
@@ -80,6 +83,8 @@ impl<'a> Blame<'a> {
             let reason = "Without this result the object is linearizable.";
             return Some(self.accuse(culprit, reason, old));
         }
+
+        // No suspect is the only fault. Only the generic argument gives way to a first fault.
         if old.kind != IMPOSSIBLE || self.is_first_fault(old.culprit)? {
             return None;
         }
@@ -88,7 +93,7 @@ impl<'a> Blame<'a> {
     }
 
     /// Returns the other operations of a core that have a result, the last to complete first.
-    fn results_of(&self, core: &[u32], accused: u32) -> Vec<u32> {
+    fn others_with_results(&self, core: &[u32], accused: u32) -> Vec<u32> {
         let mut others = core.to_vec();
         others.retain(|place| *place != accused && has_result(self.view(*place)));
         others.sort_unstable_by_key(|place| Reverse(self.view(*place).completed()));
@@ -127,12 +132,14 @@ impl<'a> Blame<'a> {
         are_reads && (changes.is_empty() || changes.iter().any(is_open))
     }
 
+    /// Whether the object is linearizable once the outcome of this operation is unknown.
     fn is_only_fault(&self, place: u32) -> Option<bool> {
         let value = self.view(place).value();
         let unknown = OtherEnd { value, outcome: Outcome::Info, completed: NEVER };
         self.is_linearizable(NEVER - 1, &BTreeMap::from([(place, unknown)]))
     }
 
+    /// Whether the object is linearizable until just before this response, but not with it.
     fn is_first_fault(&self, place: u32) -> Option<bool> {
         let end = self.view(place).completed()? as u32;
         let until = |event| self.is_linearizable(event, &BTreeMap::new());
@@ -143,12 +150,12 @@ impl<'a> Blame<'a> {
     fn is_linearizable(&self, until: u32, others: &BTreeMap<u32, OtherEnd>) -> Option<bool> {
         self.tests_left.set(self.tests_left.get().checked_sub(1)?);
         // An operation that fails later has no effect before either.
-        let counts = |operation: &Operation| match operation.outcome {
+        let is_included = |operation: &Operation| match operation.outcome {
             Outcome::Fail => operation.completed <= until,
             _ => operation.invoked <= until,
         };
-        let counted = self.object.iter().filter(|(_, operation)| counts(operation));
-        let places: Vec<_> = counted.map(|(place, _)| place).collect();
+        let included = self.object.iter().filter(|(_, operation)| is_included(operation));
+        let places: Vec<_> = included.map(|(place, _)| place).collect();
         let excerpt = self.history.excerpt(&places, until, others);
         let objects = Objects::of(&excerpt);
         if objects.is_empty() { Some(true) } else { (self.test)(&excerpt, &objects.get(0)) }

@@ -15,9 +15,9 @@ use super::register::{RegisterChecker, name_stale_read};
 use super::search::ObjectChecker;
 use super::{collections, parts};
 
-/// The most steps of a search that only improves an explanation: so many, and more for each
-/// operation.
+/// The step limit of a search that only improves an explanation.
 const BLAME_STEPS: u64 = 200_000;
+/// How much that limit grows with each operation of the object.
 const BLAME_STEPS_PER_OPERATION: u64 = 32;
 
 /// Checks objects of one history and model.

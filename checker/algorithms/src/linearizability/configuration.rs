@@ -67,6 +67,8 @@ pub(super) fn undominated<G: Ord, const W: usize>(
             if kept[first..].iter().any(|other| dominates(&other.at, &candidate.at)) {
                 continue;
             }
+
+            // The candidate stays, and replaces the configurations of its group that it dominates.
             let mut place = first;
             while place < kept.len() {
                 if dominates(&candidate.at, &kept[place].at) {

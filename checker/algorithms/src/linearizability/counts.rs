@@ -1,5 +1,7 @@
-//! Interns how many operations of each class of *info* operations have been linearized. Most
-//! configurations share a few such counts.
+//! Counts the *info* operations of each class that a configuration has linearized.
+//!
+//! For example, `[2, 0, 1]` stands for two operations of class 0 and one of class 2. Most
+//! configurations share a few such lists, so the lists are interned and referred to by number.
 
 use std::collections::HashMap;
 
@@ -44,7 +46,7 @@ impl Counts {
         let mut list = self.lists[id as usize].to_vec();
         list.resize(list.len().max(class + 1), 0);
         list[class] = list[class].saturating_add(1);
-        let next = self.number(list.into());
+        let next = self.intern(list.into());
         self.next.insert((id, class as u32), next);
         next
     }
@@ -56,12 +58,13 @@ impl Counts {
         }
         let mut list = self.lists[id as usize].to_vec();
         list[class] = 0;
+        // Trailing zeros are cut off, so that equal counts have the same list.
         let used = list.iter().rposition(|count| *count > 0).map_or(0, |last| last + 1);
         list.truncate(used);
-        self.number(list.into())
+        self.intern(list.into())
     }
 
-    fn number(&mut self, list: Box<[u16]>) -> CountsId {
+    fn intern(&mut self, list: Box<[u16]>) -> CountsId {
         let number = self.lists.len() as CountsId;
         let known = *self.by_list.entry(list.clone()).or_insert(number);
         if known == number {

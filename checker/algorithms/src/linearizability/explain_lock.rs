@@ -130,15 +130,15 @@ impl Explainer<'_> {
 
     /// Explains that an operation succeeded too often for the number of its counterparts between.
     fn too_many(&self, f: &str, counterpart: &str) -> Vec<String> {
-        let all = || self.others.iter().chain([&self.culprit]).filter(|view| view.f() == f);
-        let begin = all().map(View::invoked_time).min().unwrap_or(0);
-        let end = all().filter_map(View::completed_time).max().unwrap_or(0);
+        let successes = || self.others.iter().chain([&self.culprit]).filter(|view| view.f() == f);
+        let begin = successes().map(View::invoked_time).min().unwrap_or(0);
+        let end = successes().filter_map(View::completed_time).max().unwrap_or(0);
         let between = self.others.iter().filter(|view| view.f() == counterpart).count();
         let mut steps = vec![format!(
             "From {} to {} {} succeeded, but at most {} can have taken effect between them.",
             seconds(begin),
             seconds(end),
-            counted(all().count(), f),
+            counted(successes().count(), f),
             counted(between, counterpart),
         )];
         if self.others.len() > SHOWN_MAX {

@@ -10,6 +10,7 @@ impl LinearizationId {
     pub(super) const START: Self = Self(0);
 }
 
+/// A linearization, as its last operation (`call`) and the linearization `before` that.
 #[derive(Clone, Copy, Debug)]
 struct Node {
     before: LinearizationId,
@@ -22,6 +23,7 @@ struct Node {
 #[derive(Debug)]
 pub(super) struct Linearizations {
     nodes: Vec<Node>,
+    /// Whether anything is recorded. If not, every linearization is [`LinearizationId::START`].
     is_kept: bool,
 }
 
@@ -85,6 +87,7 @@ impl Linearizations {
             steps.push(node);
             last = node.before;
         }
+
         // From the end, a hidden operation waits for the next visible one that overwrites it.
         let mut order = Vec::with_capacity(steps.len());
         let mut waiting = Vec::new();

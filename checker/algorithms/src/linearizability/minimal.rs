@@ -38,6 +38,7 @@ pub(super) fn minimal(
     culprit: u32,
 ) -> Minimal {
     let completed = |place: &u32| history.operations()[*place as usize].completed;
+    // The culprit comes first, then the other operations from the most recent to the oldest.
     let mut ordered = core.clone();
     ordered.sort_unstable_by_key(|place| (*place != culprit, Reverse(completed(place)), *place));
     ordered.dedup();
@@ -47,6 +48,8 @@ pub(super) fn minimal(
         let is_small = ordered.len() <= CORE_MAX;
         if is_small { proves(ordered) } else { None }
     });
+
+    // Without a small core that the verifier accepts, the original one stays.
     let Some(mut least) = small else { return Minimal { core, culprit } };
     loop {
         let before = least.witnesses.len();
@@ -55,6 +58,7 @@ pub(super) fn minimal(
             break;
         }
     }
+
     let Core { witnesses: mut core, part: end } = least;
     core.sort_unstable();
     let at_end = core.iter().copied().find(|place| completed(place) == end);
@@ -83,20 +87,21 @@ pub(super) fn is_proof_for_register(
 /// Candidates for cores of one object, and how many more may be tried.
 struct Parts<'a> {
     cores: RefCell<Cores<'a>>,
-    left: Cell<usize>,
+    attempts_left: Cell<usize>,
 }
 
 impl<'a> Parts<'a> {
     fn of(history: &'a History, model: Model, object: &Object<'_>) -> Self {
         let places: Vec<u32> = object.iter().map(|(place, _)| place).collect();
-        let left = Cell::new(WORK_MAX / places.len().max(1));
+        let attempts_left = Cell::new(WORK_MAX / places.len().max(1));
         let cores = Cores::of(history, model, object.key, places, STEPS_PER_PART);
-        Self { cores: cores.into(), left }
+        Self { cores: cores.into(), attempts_left }
     }
 
-    /// Returns the core with the event at which it ends, if it proves a violation.
+    /// Returns the core with the event at which it ends, if it proves a violation. Uses up one
+    /// attempt, and returns nothing once none is left.
     fn proves(&self, witnesses: Vec<u32>) -> Option<Core<u32>> {
-        self.left.set(self.left.get().checked_sub(1)?);
+        self.attempts_left.set(self.attempts_left.get().checked_sub(1)?);
         let end = self.cores.borrow_mut().end(&witnesses)?;
         Some(Core { witnesses, part: end })
     }

@@ -20,6 +20,8 @@ pub(super) fn check_parts<R: Send>(
     let Some(parts) = split(history, model, object) else { return evaluate(object) };
     let decide = |places: &Vec<u32>| evaluate(&object.part(places));
     let decisions: Vec<_> = parts.par_iter().map(decide).collect();
+
+    // A violation in any part decides, even if an earlier part is unknown.
     let mut orders = Vec::with_capacity(parts.len());
     let mut unknown = None;
     for decision in decisions {
@@ -29,10 +31,11 @@ pub(super) fn check_parts<R: Send>(
             other => unknown = unknown.or(Some(other)),
         }
     }
-    unknown.unwrap_or_else(|| {
-        let orders: Option<Vec<_>> = orders.into_iter().collect();
-        Ok(Decision::Valid { order: orders.map(|orders| merged(history, &orders)) })
-    })
+    if let Some(unknown) = unknown {
+        return unknown;
+    }
+    let orders: Option<Vec<_>> = orders.into_iter().collect();
+    Ok(Decision::Valid { order: orders.map(|orders| merged(history, &orders)) })
 }
 
 /// Returns the places of the operations on each part of an object, if it has several.
@@ -40,6 +43,8 @@ pub(super) fn split(history: &History, model: Model, object: &Object<'_>) -> Opt
     if model != Model::MultiRegister {
         return None;
     }
+
+    // Join the keys that occur in the same transaction.
     let mut joined = JoinedKeys::default();
     for (place, operation) in object.iter() {
         // What an object began with was there before everything else, so it joins nothing.
@@ -54,6 +59,7 @@ pub(super) fn split(history: &History, model: Model, object: &Object<'_>) -> Opt
         }
     }
 
+    // Each set of joined keys becomes a part. Only the initial state can belong to several.
     let mut numbers = FxHashMap::default();
     let mut parts: Vec<Vec<u32>> = vec![Vec::new()];
     for (place, operation) in object.iter() {

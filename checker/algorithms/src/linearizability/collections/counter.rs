@@ -23,11 +23,11 @@ pub(in crate::linearizability) fn counter(
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    let (steps, nothing) = steps(history, object)?;
+    let (steps, zero_adds) = steps(history, object)?;
     Some(match Count::run(&steps) {
         Ok(order) => {
             // An add of zero can take effect anywhere within its interval.
-            let mut order: Vec<_> = order.into_iter().chain(nothing).collect();
+            let mut order: Vec<_> = order.into_iter().chain(zero_adds).collect();
             order.sort_by_key(|(gap, _)| *gap);
             let order = order.into_iter().map(|(_, place)| place).collect();
             Ok(with_order.then_some(order))
@@ -40,7 +40,9 @@ pub(in crate::linearizability) fn counter(
 #[derive(Clone, Copy, Debug)]
 struct Step {
     place: u32,
+    /// The event of the invocation.
     from: u32,
+    /// The event of the completion.
     by: u32,
     /// The result of a read in steps. [`NEVER_READ`] stands for results between two steps.
     read: Option<i64>,
@@ -49,7 +51,7 @@ struct Step {
 /// Lower than any count.
 const NEVER_READ: i64 = -1;
 
-/// An operation with the gap in which it takes effect.
+/// The gap in which an operation takes effect, and the place of the operation.
 type Placement = (u32, u32);
 
 /// Returns all adds and reads in order of invocation, and the adds of zero.
@@ -58,7 +60,7 @@ fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Place
     let read = history.function("read");
     let mut unit = None;
     let mut steps = Vec::with_capacity(object.len());
-    let mut nothing = Vec::new();
+    let mut zero_adds = Vec::new();
     for (place, operation) in object.iter() {
         let Operation { invoked, completed, outcome, value, .. } = *operation;
         let is_read = Some(operation.function) == read;
@@ -76,7 +78,7 @@ fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Place
         };
         if !is_read && number == 0 {
             if completed != NEVER {
-                nothing.push((invoked, place));
+                zero_adds.push((invoked, place));
             }
             continue;
         }
@@ -89,11 +91,12 @@ fn steps(history: &History, object: &Object<'_>) -> Option<(Vec<Step>, Vec<Place
         steps.push(Step { place, from: invoked, by: completed, read: is_read.then_some(number) });
     }
 
+    // Measure reads in steps: with adds of 5, a read of 15 becomes 3, and one of 7 is impossible.
     let unit = unit.unwrap_or(1);
     for step in &mut steps {
         step.read = step.read.map(|read| if read % unit == 0 { read / unit } else { NEVER_READ });
     }
-    Some((steps, nothing))
+    Some((steps, zero_adds))
 }
 
 /// A read that no order explains.
@@ -106,10 +109,14 @@ struct Conflict {
     forced_by: Vec<usize>,
 }
 
+/// The state of the sweep over the events.
 #[derive(Default)]
 struct Count {
+    /// How many adds have taken effect.
     count: i64,
+    /// Whether each step has been linearized.
     done: Vec<bool>,
+    /// The open adds that are not counted yet, as completion and index, earliest first.
     open: BinaryHeap<Reverse<(u32, u32)>>,
     /// Open reads by their result.
     waiting: HashMap<i64, Vec<u32>, FxBuildHasher>,
@@ -144,15 +151,16 @@ impl Count {
         }
     }
 
+    /// Linearizes a step just before it completes. A read counts as many open adds as it needs.
     fn finish(&mut self, steps: &[Step], number: usize) -> Result<(), Conflict> {
         let gap = steps[number].by - 1;
         let Some(read) = steps[number].read else {
-            self.up(steps, gap); // It is itself the open add that completes first.
+            self.count_next_add(steps, gap); // It is itself the open add that completes first.
             return Ok(());
         };
         let is_passed = read < self.count;
         let before = self.count;
-        while self.count < read && self.up(steps, gap) {}
+        while self.count < read && self.count_next_add(steps, gap) {}
         if self.done[number] {
             if self.count > before {
                 self.forced_by.push(number);
@@ -163,7 +171,7 @@ impl Count {
     }
 
     /// Counts one more add. Returns false if there is none.
-    fn up(&mut self, steps: &[Step], gap: u32) -> bool {
+    fn count_next_add(&mut self, steps: &[Step], gap: u32) -> bool {
         let Some(Reverse((_, add))) = self.open.pop() else {
             return false;
         };
@@ -188,28 +196,28 @@ fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Cont
     let read = steps[conflict.at];
     let adds = || steps.iter().filter(|step| step.read.is_none());
     let begun: Vec<_> = adds().filter(|step| step.from < read.by).collect();
-    let over: Vec<_> = adds().filter(|step| step.by < read.from).collect();
+    let completed: Vec<_> = adds().filter(|step| step.by < read.from).collect();
     let unit = begun.first().and_then(|add| view(history, add.place).value().as_i64()).unwrap_or(1);
     let unit = i128::from(unit);
-    let least = unit * over.len() as i128;
+    let least = unit * completed.len() as i128;
     let most = unit * begun.len() as i128;
     let mut lines = vec![format!("{}.", describe_at(history, read.place))];
+    let completed_adds = match completed.len() {
+        0 => "No add".into(),
+        count => counted(count, "add"),
+    };
+    let begun_adds = counted(begun.len(), "add");
+    let range = if least == most { least.to_string() } else { format!("from {least} to {most}") };
     lines.push(format!(
-        "{} of {unit} had completed before it began, and {} had begun before it completed. So the \
-         sum must be {}.",
-        match over.len() {
-            0 => "No add".into(),
-            count => counted(count, "add"),
-        },
-        counted(begun.len(), "add"),
-        if least == most { least.to_string() } else { format!("from {least} to {most}") },
+        "{completed_adds} of {unit} had completed before it began, and {begun_adds} had begun \
+         before it completed. So the sum must be {range}."
     ));
 
     let (kind, mut core, shown) = match read.read {
         Some(count) if count >= 0 && conflict.is_passed => {
             let mut forced = conflict.forced_by.iter().rev().map(|number| steps[*number]);
             let earlier = forced.find(|earlier| earlier.by < read.from);
-            let (core, earlier) = passed(count, &over, earlier);
+            let (core, earlier) = stale_read_core(count, &completed, earlier);
             if let Some(earlier) = earlier {
                 lines.push(format!(
                     "An earlier read had returned more: {}.",
@@ -234,14 +242,18 @@ fn contradiction(history: &History, steps: &[Step], conflict: &Conflict) -> Cont
 
 /// Finds the operations that had raised the count above a read before it began. These are enough
 /// adds, or an earlier read with the adds after it. The earlier read is also returned.
-fn passed(count: i64, over: &[&Step], earlier: Option<Step>) -> (Vec<u32>, Option<u32>) {
+fn stale_read_core(
+    count: i64,
+    completed: &[&Step],
+    earlier: Option<Step>,
+) -> (Vec<u32>, Option<u32>) {
     let enough = count as usize + 1;
-    if over.len() >= enough {
-        return (over[..enough].iter().map(|step| step.place).collect(), None);
+    if completed.len() >= enough {
+        return (completed[..enough].iter().map(|step| step.place).collect(), None);
     }
     let earlier = earlier.expect("only adds and reads that are over make the count go up");
     let missing = enough.saturating_sub(earlier.read.unwrap_or(0) as usize);
-    let between = over.iter().filter(|step| step.from > earlier.by).take(missing);
+    let between = completed.iter().filter(|step| step.from > earlier.by).take(missing);
     let core = between.map(|step| step.place).chain([earlier.place]).collect();
     (core, Some(earlier.place))
 }

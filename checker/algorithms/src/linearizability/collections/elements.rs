@@ -121,9 +121,10 @@ impl<'a> Collection<'a> {
             empties: Vec::new(),
             unknown: Vec::new(),
         };
-        let numbers = collection.take_adds()?;
-        let taken = collection.take_others(&numbers)?;
-        Some(taken.and_then(|()| collection.settle()).map(|()| collection))
+        let numbers = collection.collect_adds()?;
+        let assigned = collection.assign_results(&numbers)?;
+        let settled = assigned.and_then(|()| collection.settle());
+        Some(settled.map(|()| collection))
     }
 
     /// Returns the number of events in the history.
@@ -136,7 +137,7 @@ impl<'a> Collection<'a> {
     }
 
     /// Creates an element for each add that may have happened.
-    fn take_adds(&mut self) -> Option<Numbers> {
+    fn collect_adds(&mut self) -> Option<Numbers> {
         let mut numbers = Numbers::new(self.object.len());
         for (place, operation) in self.object.iter() {
             let kind = self.kind(operation);
@@ -169,7 +170,7 @@ impl<'a> Collection<'a> {
     }
 
     /// Assigns the removes and peeks to their elements.
-    fn take_others(&mut self, numbers: &Numbers) -> Option<Result<(), Contradiction>> {
+    fn assign_results(&mut self, numbers: &Numbers) -> Option<Result<(), Contradiction>> {
         let mut conflict = None;
         for (place, operation) in self.object.iter() {
             let kind = self.kind(operation);
@@ -182,8 +183,8 @@ impl<'a> Collection<'a> {
                         return None;
                     }
                     let number = numbers.of(operation.value);
-                    let taken = self.take_seen(kind, place, operation, number);
-                    conflict = conflict.or_else(|| taken.err().map(|first| (first, place)));
+                    let assigned = self.assign_result(kind, place, operation, number);
+                    conflict = conflict.or_else(|| assigned.err().map(|first| (first, place)));
                 }
                 _ => {}
             }
@@ -198,7 +199,7 @@ impl<'a> Collection<'a> {
 
     /// Assigns the result of a remove or peek. Fails with the first remove if there were two, or
     /// with [`NONE`] if no such element was added.
-    fn take_seen(
+    fn assign_result(
         &mut self,
         kind: Kind,
         place: u32,
@@ -251,17 +252,22 @@ impl<'a> Collection<'a> {
         Ok(())
     }
 
+    /// Drops the elements whose add has an unknown outcome and that no operation returned. Peeks
+    /// refer to elements by index, so they are renumbered.
     fn forget_unnoticed(&mut self) {
+        let is_noticed = |element: &Element| element.added_by != NEVER;
+        let mut new_numbers = vec![NONE; self.elements.len()];
         let mut kept = 0;
-        let noticed = |element: &Element| element.added_by != NEVER;
-        let keep = |element: &Element| {
-            let number = if noticed(element) { kept } else { NONE };
-            kept += u32::from(noticed(element));
-            number
-        };
-        let moved: Vec<u32> = self.elements.iter().map(keep).collect();
-        self.elements.retain(noticed);
-        self.peeks.iter_mut().for_each(|peek| peek.element = moved[peek.element as usize]);
+        for (number, element) in self.elements.iter().enumerate() {
+            if is_noticed(element) {
+                new_numbers[number] = kept;
+                kept += 1;
+            }
+        }
+        self.elements.retain(is_noticed);
+        for peek in &mut self.peeks {
+            peek.element = new_numbers[peek.element as usize];
+        }
     }
 
     /// Returns the peeks of an element.
@@ -313,7 +319,8 @@ impl Collection<'_> {
         Contradiction { core: self.closed(&[value], &others), argument }
     }
 
-    fn about(
+    /// Builds an argument of two sentences: the `first` operation, and `then` with the culprit.
+    fn two_step_contradiction(
         &self,
         value: ValueId,
         kind: &'static str,
@@ -332,7 +339,7 @@ impl Collection<'_> {
     fn removed_twice(&self, first: u32, second: u32) -> Contradiction {
         let value = view(self.history, first).id();
         let then = "It was added once, but removed a second time by";
-        self.about(value, "removed twice", first, then, second)
+        self.two_step_contradiction(value, "removed twice", first, then, second)
     }
 
     fn seen_early(&self, element: Element) -> Contradiction {
@@ -341,18 +348,24 @@ impl Collection<'_> {
         });
         let observer = observers.next().map_or(element.add, |(place, _)| place);
         let then = "That had completed before the element was added by";
-        let mut culprit =
-            self.about(element.value, "read from the future", observer, then, element.add);
-        culprit.argument.culprit = observer;
-        culprit.argument.shown = vec![element.add];
-        culprit
+        let mut contradiction = self.two_step_contradiction(
+            element.value,
+            "read from the future",
+            observer,
+            then,
+            element.add,
+        );
+        // The add comes second in the text, but the observer is at fault.
+        contradiction.argument.culprit = observer;
+        contradiction.argument.shown = vec![element.add];
+        contradiction
     }
 
     fn seen_late(&self, element: Element) -> Contradiction {
         let peeks = self.peeks.iter().filter(|peek| peek.from == element.peeked_from);
         let peek = peeks.map(|peek| peek.place).next().unwrap_or(element.add);
         let then = "The element had been removed, but was still returned to";
-        self.about(element.value, "stale read", element.remove, then, peek)
+        self.two_step_contradiction(element.value, "stale read", element.remove, then, peek)
     }
 }
 
@@ -374,7 +387,9 @@ impl Numbers {
             None => self.large.entry(value).or_insert(NONE),
         };
         let is_new = *slot == NONE;
-        *slot = if is_new { number } else { *slot };
+        if is_new {
+            *slot = number;
+        }
         is_new
     }
 

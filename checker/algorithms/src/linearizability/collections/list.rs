@@ -18,7 +18,7 @@ pub(in crate::linearizability) fn list(
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    evaluate(Whole::of(history, object, "append", true)?, with_order)
+    evaluate(Growing::of(history, object, "append", true)?, with_order)
 }
 
 /// Checks a set without removes that is read as a whole. Returns nothing if an element was added
@@ -28,15 +28,16 @@ pub(super) fn growing_set(
     object: &Object<'_>,
     with_order: bool,
 ) -> Option<Decided> {
-    evaluate(Whole::of(history, object, "add", false)?, with_order)
+    evaluate(Growing::of(history, object, "add", false)?, with_order)
 }
 
-fn evaluate(mut whole: Whole<'_>, with_order: bool) -> Option<Decided> {
-    let leveled = if whole.is_list { whole.level_list() } else { whole.level_set()? };
-    let decided = leveled.and_then(|()| whole.order());
+fn evaluate(mut collection: Growing<'_>, with_order: bool) -> Option<Decided> {
+    let leveled =
+        if collection.is_list { collection.level_list() } else { collection.level_set()? };
+    let decided = leveled.and_then(|()| collection.order());
     Some(match decided {
         Ok(order) => Ok(with_order.then_some(order)),
-        Err(conflict) => Err(whole.contradiction(conflict)),
+        Err(conflict) => Err(collection.contradiction(conflict)),
     })
 }
 
@@ -80,10 +81,12 @@ struct Conflict {
     why: String,
 }
 
-struct Whole<'a> {
+/// The operations of a collection that only grows.
+struct Growing<'a> {
     history: &'a History,
     object: Object<'a>,
     adds: Vec<Add>,
+    /// The index in `adds` of each element.
     numbers: Numbers,
     /// The reads, sorted by size.
     reads: Vec<Read<'a>>,
@@ -91,12 +94,12 @@ struct Whole<'a> {
     is_list: bool,
 }
 
-impl<'a> Whole<'a> {
+impl<'a> Growing<'a> {
     fn of(history: &'a History, object: &Object<'a>, add: &str, is_list: bool) -> Option<Self> {
         let add = history.function(add);
         let read = history.function("read");
         let numbers = Numbers::new(object.len());
-        let mut whole = Self {
+        let mut collection = Self {
             history,
             object: *object,
             adds: Vec::new(),
@@ -120,17 +123,17 @@ impl<'a> Whole<'a> {
                 if !elements.iter().all(|element| element.is_scalar()) {
                     return None;
                 }
-                whole.reads.push(Read { place, from, by, elements });
+                collection.reads.push(Read { place, from, by, elements });
                 continue;
             }
-            let number = whole.adds.len() as u32;
-            if !value.is_scalar() || !whole.numbers.set_new(value, number) {
+            let number = collection.adds.len() as u32;
+            if !value.is_scalar() || !collection.numbers.set_new(value, number) {
                 return None;
             }
-            whole.adds.push(Add { place, from, by, level: NEVER });
+            collection.adds.push(Add { place, from, by, level: NEVER });
         }
-        whole.reads.sort_by_key(|read| read.elements.len());
-        Some(whole)
+        collection.reads.sort_by_key(|read| read.elements.len());
+        Some(collection)
     }
 
     /// Sets the level of each element of a list, which is its position in the longest read. Fails
@@ -162,6 +165,7 @@ impl<'a> Whole<'a> {
     /// Sets the level of each element of a set. Fails if a read is not a superset of the one
     /// before. Returns nothing if a read contains an element twice.
     fn level_set(&mut self) -> Option<Result<(), Conflict>> {
+        // For each element, the index of the last read that contained it.
         let mut last_read = vec![NONE; self.adds.len()];
         let mut before: &[ValueId] = &[];
         for number in 0..self.reads.len() {
@@ -180,14 +184,15 @@ impl<'a> Whole<'a> {
                 known += usize::from(*level != NEVER);
                 *level = size.min(*level);
             }
+
+            // Exactly the elements of the previous read had a level, so this read lacks one.
             if known < before.len() {
+                let previous = self.reads[number - 1];
                 let missing = before.iter().find(|element| !read.elements.contains(element));
-                let before = self.reads[number - 1];
-                let missing = missing.copied();
-                let more = read.elements.iter().find(|element| !before.elements.contains(element));
-                let missing = missing.unwrap_or_default();
-                let more = more.copied().unwrap_or_default();
-                return Some(Err(self.not_a_chain(read, before, more, missing)));
+                let missing = missing.copied().unwrap_or_default();
+                let extra = read.elements.iter().find(|element| !before.contains(element));
+                let extra = extra.copied().unwrap_or_default();
+                return Some(Err(self.not_a_chain(read, previous, extra, missing)));
             }
             before = read.elements;
         }
@@ -196,6 +201,7 @@ impl<'a> Whole<'a> {
 
     /// Returns the order of all operations, if it respects real time.
     fn order(&self) -> Result<Vec<u32>, Conflict> {
+        // An add with unknown outcome that no read contains need not have happened.
         let adds = self.adds.iter().filter(|add| add.level != NEVER || add.by != NEVER);
         let adds = adds.map(|&Add { place, from, by, level }| Placement {
             level,
@@ -214,6 +220,8 @@ impl<'a> Whole<'a> {
         let mut placements: Vec<Placement> = adds.chain(reads).collect();
         placements.sort_unstable();
 
+        // No operation may have completed before an earlier one in the order began. It is enough to
+        // compare with the one that began last.
         let mut latest: Option<Placement> = None;
         for placement in &placements {
             if let Some(other) = latest
@@ -230,8 +238,8 @@ impl<'a> Whole<'a> {
 }
 
 /// Explanations.
-impl<'a> Whole<'a> {
-    fn words(&self, element: ValueId) -> String {
+impl<'a> Growing<'a> {
+    fn describe(&self, element: ValueId) -> String {
         describe_element(self.history, element)
     }
 
@@ -240,7 +248,7 @@ impl<'a> Whole<'a> {
             operation.outcome == Outcome::Fail && operation.value == element
         };
         let aborted: Vec<_> = self.object.iter().filter(added).map(|(place, _)| place).collect();
-        let words = self.words(element);
+        let words = self.describe(element);
         let (kind, why) = match aborted.first() {
             None => ("element never added", format!("No operation added {words}.")),
             Some(add) => {
@@ -252,14 +260,14 @@ impl<'a> Whole<'a> {
     }
 
     fn twice(&self, read: Read<'_>, element: ValueId) -> Conflict {
-        let why = format!("{} was added once, but read twice.", self.words(element));
+        let why = format!("{} was added once, but read twice.", self.describe(element));
         let kind = "duplicate element";
         Conflict { kind, culprit: read.place, others: vec![], reads: vec![read.place], why }
     }
 
     fn not_a_chain(&self, a: Read<'_>, b: Read<'_>, in_a: ValueId, in_b: ValueId) -> Conflict {
-        let in_a = self.words(in_a);
-        let in_b = self.words(in_b);
+        let in_a = self.describe(in_a);
+        let in_b = self.describe(in_b);
         let why = if self.is_list {
             format!(
                 "One read has {in_a} where the other has {in_b}, so neither is a prefix of the other."

@@ -118,8 +118,10 @@ enum Why {
 /// Returns all deadlines, earliest first.
 fn deadlines(collection: &Collection<'_>) -> Vec<Deadline> {
     let Collection { elements, empties, .. } = collection;
-    let overtaken = least_from_here(elements.iter().map(|element| element.first_end));
-    let emptied = least_from_here(empties.iter().map(|observation| observation.by));
+    // A value must be gone when the first operation completes that returned a value added after it,
+    // or that began after its add and found the queue empty.
+    let overtaken = suffix_minima(elements.iter().map(|element| element.first_end));
+    let emptied = suffix_minima(empties.iter().map(|observation| observation.by));
     let deadline = |number: usize| {
         let added_by = elements[number].added_by;
         let later = elements.partition_point(|other| other.added_from < added_by);
@@ -139,7 +141,7 @@ fn deadlines(collection: &Collection<'_>) -> Vec<Deadline> {
 }
 
 /// Returns the minimum of each suffix, with its index.
-fn least_from_here(
+fn suffix_minima(
     numbers: impl DoubleEndedIterator<Item = u32> + ExactSizeIterator,
 ) -> Vec<(u32, usize)> {
     let mut least = Vec::with_capacity(numbers.len());
@@ -184,10 +186,11 @@ fn too_few(collection: &Collection<'_>, deadlines: &[Deadline]) -> Contradiction
             }
         });
     }
+
     let possible = deadlines.len() - 1;
+    let lost = if deadlines.len() == 1 { "it" } else { "any of them" };
     steps.push(format!(
-        "No dequeue returned {}, and only {possible} with unknown outcome began early enough.",
-        if deadlines.len() == 1 { "it" } else { "any of them" }
+        "No dequeue returned {lost}, and only {possible} with unknown outcome began early enough."
     ));
     let last = deadlines.last().map_or(0, |deadline| deadline.element);
     let culprit = elements[last as usize].add;
@@ -198,20 +201,16 @@ fn too_few(collection: &Collection<'_>, deadlines: &[Deadline]) -> Contradiction
 impl Conflict {
     fn contradiction(self, collection: &Collection<'_>, elements: &[Element]) -> Contradiction {
         match self {
-            Self::Cycle(circle) => out_of_order(collection, elements, &circle),
+            Self::Cycle(cycle) => out_of_order(collection, elements, &cycle),
             Self::NotEmpty(observation) => collection.not_empty(elements, observation),
         }
     }
 }
 
 /// Explains a cycle in the order of values.
-fn out_of_order(
-    collection: &Collection<'_>,
-    elements: &[Element],
-    circle: &[u32],
-) -> Contradiction {
+fn out_of_order(collection: &Collection<'_>, elements: &[Element], cycle: &[u32]) -> Contradiction {
     let history = collection.history;
-    let members: Vec<_> = circle.iter().map(|number| &elements[*number as usize]).collect();
+    let members: Vec<_> = cycle.iter().map(|number| &elements[*number as usize]).collect();
     let mut steps = Vec::new();
     let mut shown = Vec::new();
     for (place, a) in members.iter().enumerate() {
@@ -238,6 +237,8 @@ fn out_of_order(
 
     let is_lost = members.iter().any(|element| element.is_left());
     let kind = if is_lost { "lost value" } else { "out of order" };
+
+    // The culprit is the first observer of the value that reached the front last.
     let last = members.iter().max_by_key(|element| element.first_end.min(NEVER - 1));
     let last_seen = members.iter().filter(|element| element.first_end != NEVER);
     let last_seen = last_seen.max_by_key(|element| element.first_end);
@@ -300,11 +301,12 @@ impl Collection<'_> {
         self.observer(element, |from, _| from == last)
     }
 
-    fn observer(&self, element: &Element, is_it: impl Fn(u32, u32) -> bool) -> u32 {
-        if element.remove != NONE && is_it(element.removed_from, element.removed_by) {
+    /// Returns the remove or peek whose invocation and completion match, or else the add.
+    fn observer(&self, element: &Element, has_interval: impl Fn(u32, u32) -> bool) -> u32 {
+        if element.remove != NONE && has_interval(element.removed_from, element.removed_by) {
             return element.remove;
         }
         let mut peeks = self.peeks.iter();
-        peeks.find(|peek| is_it(peek.from, peek.by)).map_or(element.add, |peek| peek.place)
+        peeks.find(|peek| has_interval(peek.from, peek.by)).map_or(element.add, |peek| peek.place)
     }
 }

@@ -18,9 +18,9 @@ use super::elements::Element;
 pub(super) fn order(elements: &[Element], events: usize) -> Result<Vec<u32>, Vec<u32>> {
     let mut sweep = Sweep::new(elements, events);
     while sweep.order.len() < elements.len() {
-        let passed = sweep.order.len();
+        let ordered_before = sweep.order.len();
         sweep.advance();
-        if sweep.order.len() == passed {
+        if sweep.order.len() == ordered_before {
             return Err(sweep.cycle());
         }
     }
@@ -56,8 +56,10 @@ struct Sweep<'a> {
     /// How many elements have passed each of the two conditions.
     begun: usize,
     front: usize,
+    /// How many of the two conditions each element has passed.
     passed: Vec<u8>,
-    gone: Vec<bool>,
+    is_removed: Vec<bool>,
+    /// Elements that no other remaining one must precede.
     ready: Vec<u32>,
     order: Vec<u32>,
 }
@@ -67,7 +69,7 @@ const BOTH: u8 = 2;
 
 impl<'a> Sweep<'a> {
     fn new(elements: &'a [Element], events: usize) -> Self {
-        let by = |end: fn(&Element) -> u32| scattered(elements, events, end);
+        let by = |end: fn(&Element) -> u32| sort_by_event(elements, events, end);
         Self {
             elements,
             by_added: by(|element| element.added_by),
@@ -79,7 +81,7 @@ impl<'a> Sweep<'a> {
             begun: 0,
             front: 0,
             passed: vec![0; elements.len()],
-            gone: vec![false; elements.len()],
+            is_removed: vec![false; elements.len()],
             ready: Vec::new(),
             order: Vec::with_capacity(elements.len()),
         }
@@ -88,12 +90,15 @@ impl<'a> Sweep<'a> {
     /// Removes all elements that are ready.
     fn advance(&mut self) {
         let elements = self.elements;
+
+        // First condition: no remaining add completed before the element's add began.
         let added = self.least_added().map_or(NEVER, |least| elements[least as usize].added_by);
         while elements.get(self.begun).is_some_and(|element| element.added_from <= added) {
             self.pass(self.begun as u32);
             self.begun += 1;
         }
 
+        // Second condition: no remaining value was at the front before the element's last time.
         let (head, second) = self.least_front();
         let end = |number: Option<u32>| number.map_or(NEVER, |n| elements[n as usize].first_end);
         let least = end(head);
@@ -116,7 +121,7 @@ impl<'a> Sweep<'a> {
         }
 
         while let Some(number) = self.ready.pop() {
-            if !std::mem::replace(&mut self.gone[number as usize], true) {
+            if !std::mem::replace(&mut self.is_removed[number as usize], true) {
                 self.order.push(number);
             }
         }
@@ -132,14 +137,14 @@ impl<'a> Sweep<'a> {
 
     /// Returns the remaining value whose add completed first.
     fn least_added(&mut self) -> Option<u32> {
-        skip(&self.by_added, &self.gone, &mut self.next_added)
+        next_remaining(&self.by_added, &self.is_removed, &mut self.next_added)
     }
 
     /// Returns the two remaining values that were at the front first.
     fn least_front(&mut self) -> (Option<u32>, Option<u32>) {
-        let head = skip(&self.by_first_end, &self.gone, &mut self.head);
+        let head = next_remaining(&self.by_first_end, &self.is_removed, &mut self.head);
         self.second = self.second.max(self.head + 1);
-        (head, skip(&self.by_first_end, &self.gone, &mut self.second))
+        (head, next_remaining(&self.by_first_end, &self.is_removed, &mut self.second))
     }
 
     /// Finds a cycle when no value is ready. Each value is blocked by one of three others, so
@@ -168,22 +173,22 @@ impl<'a> Sweep<'a> {
     }
 
     /// Returns two values of a cycle that form a cycle by themselves, if there are any.
-    fn shortened(&self, circle: Vec<u32>) -> Vec<u32> {
+    fn shortened(&self, cycle: Vec<u32>) -> Vec<u32> {
         let before = |a: u32, b: u32| {
             let a = &self.elements[a as usize];
             let b = &self.elements[b as usize];
             must_precede(a, b)
         };
-        let pairs = circle.iter().flat_map(|a| circle.iter().map(move |b| (*a, *b)));
+        let pairs = cycle.iter().flat_map(|a| cycle.iter().map(move |b| (*a, *b)));
         let mut pairs = pairs.filter(|(a, b)| a < b);
         let pair = pairs.find(|(a, b)| before(*a, *b) && before(*b, *a));
-        pair.map_or_else(|| circle.clone(), |(a, b)| vec![a, b])
+        pair.map_or_else(|| cycle.clone(), |(a, b)| vec![a, b])
     }
 }
 
 /// Returns the first element from `next` on that has not been removed.
-fn skip(list: &[u32], gone: &[bool], next: &mut usize) -> Option<u32> {
-    while list.get(*next).is_some_and(|number| gone[*number as usize]) {
+fn next_remaining(list: &[u32], is_removed: &[bool], next: &mut usize) -> Option<u32> {
+    while list.get(*next).is_some_and(|number| is_removed[*number as usize]) {
         *next += 1;
     }
     list.get(*next).copied()
@@ -191,7 +196,7 @@ fn skip(list: &[u32], gone: &[bool], next: &mut usize) -> Option<u32> {
 
 /// Sorts the elements by one of their events. No two elements share an event, so a table replaces
 /// sorting. Elements without the event come last.
-fn scattered(elements: &[Element], events: usize, event: fn(&Element) -> u32) -> Vec<u32> {
+fn sort_by_event(elements: &[Element], events: usize, event: fn(&Element) -> u32) -> Vec<u32> {
     let mut at = vec![NEVER; events];
     let mut last = Vec::new();
     for (number, element) in elements.iter().enumerate() {

@@ -52,10 +52,14 @@ fn decide(
         Ok(order) => return Some(Ok(order)),
         Err(conflict) => conflict,
     };
+
+    // The conflict is certain unless a pop with unknown outcome may have removed a value.
     let is_left = |number: &u32| collection.elements[*number as usize].is_left();
     if collection.unknown.is_empty() || !all.iter().any(is_left) {
         return Some(Err(conflict.contradiction(collection)));
     }
+
+    // A conflict among the values that known pops returned is certain too.
     let certain: Vec<u32> = all.into_iter().filter(|number| !is_left(number)).collect();
     match find_order(collection, &certain, false) {
         Ok(_) => unknown_pops::decide(collection, with_order),
@@ -102,24 +106,25 @@ impl Conflict {
 /// Reduces values that cannot be peeled to a small set. Values that stay long cover many others, so
 /// they are tried first.
 fn minimize(collection: &Collection<'_>, mut values: Vec<u32>) -> Vec<u32> {
+    // Once the work is used up, no candidate counts as stuck, so the values stay as they are.
     let mut work = 0;
     let mut is_stuck = |values: &[u32]| {
         work += values.len();
         work <= PEELED_FOR_CORE_MAX && peel(collection, values, false).is_err()
     };
-    let stay = |number: &u32| {
+    let longest_stay_first = |number: &u32| {
         let element = &collection.elements[*number as usize];
         std::cmp::Reverse(element.last_begin() - element.added_by)
     };
-    values.sort_by_cached_key(stay);
+    values.sort_by_cached_key(longest_stay_first);
 
     // Keep the shortest prefix that is stuck, among those whose length is a power of two.
-    let mut few = 2;
-    while few < values.len() {
-        if is_stuck(&values[..few]) {
-            values.truncate(few);
+    let mut prefix_len = 2;
+    while prefix_len < values.len() {
+        if is_stuck(&values[..prefix_len]) {
+            values.truncate(prefix_len);
         }
-        few *= 2;
+        prefix_len *= 2;
     }
 
     // Remove ever smaller pieces, as long as the rest is stuck.
@@ -172,6 +177,7 @@ fn wrong_nesting(collection: &Collection<'_>, values: &[u32]) -> Contradiction {
         "Whichever of them lies at the bottom, another was above it while it was pushed, seen or popped.".into()
     }));
 
+    // The culprit is the pop that completed last, or a peek if none of the values was popped.
     let last = members.iter().filter(|element| element.first_end != NEVER);
     let last = last.max_by_key(|element| if element.is_left() { 0 } else { element.removed_by });
     let culprit = last.map_or(0, |element| {

@@ -60,13 +60,17 @@ pub(in crate::linearizability) fn set(
     if !set.reads.is_empty() && set.only_grows() {
         return list::growing_set(history, object, with_order);
     }
+
+    // Each element is checked alone. That cannot prove reads of the whole set right, but any
+    // element may still show a violation.
     let mut placements = Vec::new();
     let mut is_unproved = !set.reads.is_empty();
     let suits_sweep = |action: &Action| {
         action.is_change || action.by == NEVER || matches!(action.step, Step::Is(_))
     };
     for (element, actions) in set.elements.iter().zip(set.by_element()?) {
-        let checked = if actions.iter().filter(|action| action.step == Step::Add).count() <= 1 {
+        let adds = actions.iter().filter(|action| action.step == Step::Add).count();
+        let checked = if adds <= 1 {
             single_add::evaluate(history, object, *element, &actions)
         } else if actions.iter().all(suits_sweep) {
             sweep::sweep(history, &actions)
@@ -137,6 +141,7 @@ impl<'a> Set<'a> {
                 _ => (operation.value, None),
             };
             let result = if is_ok { result } else { None };
+            // An add or remove that returned false changed nothing, so it only observed the state.
             let step = match (kind, result) {
                 (ADD, Some(false)) => Step::Is(true),
                 (ADD, _) => Step::Add,
@@ -146,13 +151,15 @@ impl<'a> Set<'a> {
             };
             let is_change = result == Some(true) && step != Step::Is(true);
             let action = Action { is_change, ..action(place, operation, step) };
-            let element = set.number(element)?;
+            let element = set.intern(element)?;
             set.actions.push((element, action));
         }
         Some(set)
     }
 
-    fn number(&mut self, element: ValueId) -> Option<u32> {
+    /// Returns the index of an element, and registers it if it is new. Returns nothing for null,
+    /// lists and maps.
+    fn intern(&mut self, element: ValueId) -> Option<u32> {
         if element == ValueId::NIL || !element.is_scalar() {
             return None;
         }

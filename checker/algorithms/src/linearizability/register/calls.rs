@@ -107,31 +107,22 @@ impl Register {
             });
         }
         register.values = reader.ids.values;
-        register.observe();
+        register.drop_unobserved();
         register
     }
 
     /// Finds the observed values, and removes *info* writes of others. They can be left out of any
     /// order unless an operation observed a mismatch.
-    fn observe(&mut self) {
-        self.observed = vec![false; self.values.len()];
-        for call in &self.calls {
-            match call.step {
-                Step::Is(value) | Step::Cas(value, _) => self.observed[value as usize] = true,
-                Step::IsNot(value) => {
-                    self.observed[value as usize] = true;
-                    self.has_refuted = true;
-                }
-                Step::Write(_) => {}
-            }
-        }
+    fn drop_unobserved(&mut self) {
+        self.find_observed();
         let observed = &self.observed;
         let has_refuted = self.has_refuted;
-        let seen = |value: Dense| if observed[value as usize] { value } else { UNOBSERVED };
+        let merge_unobserved =
+            |value: Dense| if observed[value as usize] { value } else { UNOBSERVED };
         self.calls.retain_mut(|call| {
             let is_relevant = match &mut call.step {
                 Step::Write(value) | Step::Cas(_, value) => {
-                    *value = seen(*value);
+                    *value = merge_unobserved(*value);
                     *value != UNOBSERVED
                 }
                 Step::Is(_) | Step::IsNot(_) => true,
@@ -159,7 +150,7 @@ impl Register {
             observed: Vec::new(),
             values: self.values.clone(),
         };
-        register.observe_again();
+        register.find_observed();
         register
     }
 
@@ -193,11 +184,12 @@ impl Register {
             calls[reader as usize].step = Step::Is(value);
         }
         let mut register = Self { calls, has_refuted: false, observed: Vec::new(), values };
-        register.observe_again();
+        register.find_observed();
         register
     }
 
-    fn observe_again(&mut self) {
+    /// Sets `observed` and `has_refuted` from the calls.
+    fn find_observed(&mut self) {
         self.observed = vec![false; self.values.len()];
         for call in &self.calls {
             if let Step::Is(value) | Step::Cas(value, _) | Step::IsNot(value) = call.step {

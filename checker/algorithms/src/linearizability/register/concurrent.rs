@@ -46,6 +46,7 @@ fn has_source_for_each_read(register: &Register) -> bool {
     // The earliest event from which each value can be in the register.
     let mut since = vec![NEVER; register.values()];
     since[INITIAL as usize] = 0;
+    // A cas can write only once its expected value can be there, so iterate to a fixed point.
     let mut has_changed = true;
     while has_changed {
         has_changed = false;
@@ -91,6 +92,7 @@ fn renumber(reads: &[Call], others: &[Call]) -> Vec<Call> {
     let mut events: Vec<u32> =
         reads.iter().chain(others).flat_map(|call| [call.invoked, call.completed]).collect();
     events.sort_unstable();
+    // The invocations of the reads come first. Then each old event gets two new ones.
     let later = |event: u32| (reads.len() + 2 * events.partition_point(|it| *it < event)) as u32;
 
     let mut calls = Vec::new();

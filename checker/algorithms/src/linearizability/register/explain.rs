@@ -64,7 +64,7 @@ struct Reason<'a> {
     /// The name of the violation.
     kind: &'static str,
     steps: Vec<String>,
-    /// Suggestions of the history that it does not prove.
+    /// A likely cause that the history suggests but does not prove.
     hint: Option<String>,
     /// The operations that the steps name.
     shown: Vec<View<'a>>,
@@ -95,6 +95,7 @@ impl<'a> Explainer<'a> {
         others.take(SHOWN_MAX).find_map(|other| {
             let explainer = Self { culprit: *other, ..*self };
             let value = self.observed(*other)?;
+            // The initial value, null, is unique if no operation wrote it.
             let is_unique = self.writers(value).count() == usize::from(value != ValueId::NIL);
             if !is_unique {
                 return None;
@@ -118,11 +119,11 @@ impl<'a> Explainer<'a> {
         let writers: Vec<_> = self.writers(observed).collect();
         let observed = self.history.values().json(observed);
         let value = describe_value(&observed);
-        let happened: Vec<_> =
+        let not_failed: Vec<_> =
             writers.iter().copied().filter(|writer| writer.outcome() != Outcome::Fail).collect();
         let has_begun =
             |writer: &View<'_>| writer.invoked() < self.culprit.completed().unwrap_or(usize::MAX);
-        match (writers.first(), happened.first()) {
+        match (writers.first(), not_failed.first()) {
             (None, _) if observed.is_null() => self.overwritten(None),
             (None, _) => {
                 let step = format!("No operation wrote {value}.");
@@ -136,7 +137,7 @@ impl<'a> Explainer<'a> {
                 );
                 Reason::new("aborted read", vec![step], vec![*writer])
             }
-            (_, Some(writer)) if !happened.iter().any(has_begun) => {
+            (_, Some(writer)) if !not_failed.iter().any(has_begun) => {
                 let step = format!(
                     "{value} was written only later, by {} ({}).",
                     describe_process(*writer),
@@ -243,6 +244,7 @@ impl<'a> Explainer<'a> {
         })
     }
 
+    /// Returns the operations that write a value if they take effect, including failed ones.
     fn writers(&self, value: ValueId) -> impl Iterator<Item = View<'a>> {
         let explainer = *self;
         let writes = move |operation: &View<'_>| {

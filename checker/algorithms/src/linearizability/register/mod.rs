@@ -72,10 +72,12 @@ impl<'a> RegisterChecker<'a> {
     ) -> Result<Decision<Contradiction>, Exhausted> {
         let mut decision = self.check_part(object, object, budget, with_order)?;
         let Decision::Invalid(found) = &mut decision else { return Ok(decision) };
+
+        // Prefer the first stale read as the culprit, and keep all for `count_stale_reads`.
         let stale = Register::prepare(self.history, &self.functions, object).stale_reads();
-        let known = self.history.operations()[found.argument.culprit as usize].completed;
+        let culprit_end = self.history.operations()[found.argument.culprit as usize].completed;
         if found.argument.kind == STALE_READ
-            && let Some(first) = self.first_stale_read(object, &stale, known, budget)
+            && let Some(first) = self.first_stale_read(object, &stale, culprit_end, budget)
         {
             *found = first;
         }
@@ -90,19 +92,19 @@ impl<'a> RegisterChecker<'a> {
             std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
         let objects = Objects::of(self.history);
         let mut all = ViolationGroup::new(STALE_READ);
-        let mut with_first = None;
+        let mut register_of_first = None;
         for object in (0..objects.len()).map(|number| objects.get(number)) {
             let Some(stale) = by_key.get(&object.key) else { continue };
             for read in stale {
                 let is_first = all.add_operation(self.history.view(read.operation as usize));
                 if is_first {
-                    with_first = Some((object, stale));
+                    register_of_first = Some((object, stale));
                 }
             }
         }
 
         let precedes_all = report.violations.iter().all(|violation| all.from < violation.time);
-        if let Some((object, stale)) = with_first
+        if let Some((object, stale)) = register_of_first
             && precedes_all
             && let Some(first) = self.first_stale_read(&object, stale, NEVER, budget)
         {
@@ -212,6 +214,7 @@ fn decide(
     budget: &Budget,
     with_order: bool,
 ) -> Result<Result<Vec<u32>, Conflict>, Exhausted> {
+    // If each observed value has a single possible writer, no search is needed.
     match unique::blocks(register) {
         Solution::Valid(order) => return Ok(Ok(order)),
         Solution::Invalid(core) => {
@@ -220,6 +223,7 @@ fn decide(
         }
         Solution::NotApplicable => {}
     }
+
     let found = match search::beam_search(register, budget, with_order)? {
         BeamResult::Decided(found) => found,
         BeamResult::Unknown { at } => {
@@ -256,7 +260,7 @@ impl Conflict {
         Self { core, at, possible }
     }
 
-    /// Returns the same proof with a minimal core.
+    /// Removes the operations from the core that the proof does not need.
     fn minimal(self, history: &History, object: &Object<'_>, budget: &Budget) -> Self {
         let Self { core, at, possible } = self;
         let places = core.calls.iter().map(|call| call.operation).collect();

@@ -23,20 +23,20 @@ const STEPS_PER_PROBE: u64 = 200_000;
 pub(super) fn local(register: &Register, end: u32, budget: &Budget) -> Option<Register> {
     let shrinker = Shrinker::new(register, budget);
     let witnesses = shrinker.witnesses(end, false);
-    let impossible = |witnesses| shrinker.impossible(witnesses);
-    Some(minimize(try_recent(&witnesses, impossible)?, impossible).part)
+    let probe = |witnesses| shrinker.probe(witnesses);
+    Some(minimize(try_recent(&witnesses, probe)?, probe).part)
 }
 
 /// Finds a core by removing witnesses. `at` is the operation whose completion no order explains.
 pub(super) fn shrink(register: &Register, at: usize, budget: &Budget) -> Register {
     let end = register.calls[at].completed;
     let shrinker = Shrinker::new(register, budget);
-    let impossible = |witnesses| shrinker.impossible(witnesses);
+    let probe = |witnesses| shrinker.probe(witnesses);
     for with_refuters in [false, true] {
         let witnesses = shrinker.witnesses(end, with_refuters);
-        let found = try_recent(&witnesses, impossible).or_else(|| impossible(witnesses));
+        let found = try_recent(&witnesses, probe).or_else(|| probe(witnesses));
         if let Some(core) = found {
-            return minimize(core, impossible).part;
+            return minimize(core, probe).part;
         }
     }
     register.only(|_, call| call.invoked <= end)
@@ -47,7 +47,7 @@ struct Shrinker<'a> {
     budget: Budget,
     /// The possible writers of each value. The last entry is for values that no operation observes.
     writers: Vec<Vec<u32>>,
-    probes: std::cell::Cell<usize>,
+    probes_left: std::cell::Cell<usize>,
 }
 
 impl<'a> Shrinker<'a> {
@@ -60,7 +60,7 @@ impl<'a> Shrinker<'a> {
             }
         }
         let budget = budget.with_steps(STEPS_PER_PROBE);
-        Self { register, budget, writers, probes: PROBES_MAX.into() }
+        Self { register, budget, writers, probes_left: PROBES_MAX.into() }
     }
 
     /// Returns the operations that certainly happened by an event, the last to complete first. A
@@ -77,12 +77,12 @@ impl<'a> Shrinker<'a> {
         witnesses
     }
 
-    /// Returns the part around these witnesses if it is not linearizable.
-    fn impossible(&self, witnesses: Vec<u32>) -> Option<Core<Register>> {
-        if witnesses.is_empty() || self.probes.get() == 0 {
+    /// Returns the part around these witnesses if it is not linearizable. Uses up one probe.
+    fn probe(&self, witnesses: Vec<u32>) -> Option<Core<Register>> {
+        if witnesses.is_empty() || self.probes_left.get() == 0 {
             return None;
         }
-        self.probes.set(self.probes.get() - 1);
+        self.probes_left.set(self.probes_left.get() - 1);
         let places = self.closed(&witnesses);
         let register = self.register.only(|place, _| places.binary_search(&(place as u32)).is_ok());
         let stuck = matches!(
@@ -99,6 +99,7 @@ impl<'a> Shrinker<'a> {
         let mut places: Vec<u32> = Vec::new();
         let mut is_in = vec![false; calls.len()];
         let mut pending = witnesses.to_vec();
+        // For each value, the event before which all its writers have been added already.
         let mut closed_until: Vec<u32> = vec![0; self.writers.len()];
         while let Some(place) = pending.pop() {
             let call = &calls[place as usize];

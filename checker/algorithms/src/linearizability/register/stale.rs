@@ -10,12 +10,13 @@ use super::calls::{Call, Dense, INITIAL, Register, Step, UNOBSERVED};
 struct Write {
     value: Dense,
     invoked: u32,
+    /// The event by which the write had certainly taken effect.
     settled: u32,
 }
 
 /// The indices of the writes of each observed value, in order of invocation.
 struct Writers {
-    /// Where those of each value begin in `indices`.
+    /// Where the writes of each value begin in `indices`.
     starts: Vec<u32>,
     indices: Vec<u32>,
 }
@@ -36,6 +37,8 @@ impl Register {
                 last_overwrite = Some(write);
             }
             let Some(overwrite) = last_overwrite else { continue };
+
+            // The last possible source stands for all, because it is settled no earlier than they.
             let of_value = writers.of(value);
             let begun =
                 of_value.partition_point(|it| writes[*it as usize].invoked < read.completed);

@@ -68,6 +68,8 @@ impl<S: SequentialSpecification> Calls<S> {
             let completed = operation.completed;
             calls.push(Call { kind, invoked, completed, operation: place });
         }
+
+        // Drop the info operations that no successful one can have observed.
         let mut whole = Self::new(kinds.kinds, calls);
         let mut observable: HashMap<Kind, bool, FxBuildHasher> = HashMap::default();
         let Self { specification, calls, kinds } = &mut whole;
@@ -101,22 +103,31 @@ pub(super) fn specification<S: SequentialSpecification>(
     kinds: &[S::Operation],
     calls: &[Call],
 ) -> S {
-    // For each kind, the last completion of one that certainly happened, and whether one may have
-    // happened.
-    let mut met = vec![(None, false); kinds.len()];
+    // For each kind, the last completion of an operation that certainly happened, and whether
+    // there is one with unknown outcome.
+    let mut last_ends: Vec<Option<u32>> = vec![None; kinds.len()];
+    let mut has_info = vec![false; kinds.len()];
     for call in calls {
-        let (last, is_possible) = &mut met[call.kind as usize];
+        let kind = call.kind as usize;
         if call.is_certain() {
-            *last = (*last).max(Some(call.completed))
+            last_ends[kind] = last_ends[kind].max(Some(call.completed));
         } else {
-            *is_possible = true
+            has_info[kind] = true;
         }
     }
-    let ends = kinds.iter().zip(&met).filter_map(|(kind, (last, _))| Some((kind, (*last)?)));
-    let ends: Vec<_> = ends.collect();
-    let certain: Vec<_> = ends.iter().map(|(kind, _)| *kind).collect();
-    let possible = kinds.iter().zip(&met).filter(|(_, (_, is_possible))| *is_possible);
-    let possible: Vec<_> = possible.map(|(kind, _)| kind).collect();
+
+    let mut certain = Vec::new();
+    let mut ends = Vec::new();
+    let mut possible = Vec::new();
+    for (number, kind) in kinds.iter().enumerate() {
+        if let Some(end) = last_ends[number] {
+            certain.push(kind);
+            ends.push((kind, end));
+        }
+        if has_info[number] {
+            possible.push(kind);
+        }
+    }
     S::new(&certain, &possible).with_ends(&ends)
 }
 

@@ -23,7 +23,9 @@ use super::explain::{Evidence, explain};
 use super::passes::{SearchResult, search};
 use super::shrink;
 
-/// Evaluates an expression with the specification of a model, or another one if the model has none.
+/// Evaluates `known` with a type alias for the specification of a model, or `unknown` if the model
+/// has none. For `Model::Queue`, `with_specification!(model, S => f::<S>(), None)` is
+/// `f::<Queue>()`.
 macro_rules! with_specification {
     ($model:expr, $s:ident => $known:expr, $unknown:expr) => {
         with_specification!(@ $model, $s, $known, $unknown,
@@ -130,6 +132,7 @@ fn build_contradiction<S: SequentialSpecification>(
     let states = if culprit == stuck {
         describe_states(checker, whole, possible)
     } else {
+        // The minimal core ends at another operation, so its states need a search of their own.
         let kept = core.calls.iter().filter(|call| places.contains(&call.operation)).copied();
         let core = core.only(kept.collect());
         match search(&core, &budget.with_steps(STEPS_PER_CULPRIT), false) {

@@ -26,7 +26,7 @@ pub(super) struct Evidence<'a> {
     pub(super) states: Vec<String>,
     /// The places of the operations that are not linearizable by themselves.
     pub(super) core: &'a [u32],
-    /// Those of them that were open at that moment.
+    /// The operations of the core that were open when the culprit completed.
     pub(super) open: Vec<u32>,
 }
 
@@ -39,6 +39,7 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
     let core: Vec<_> = evidence.core.iter().map(view).collect();
     let texts = if *model == Model::Kv { kv::possible_texts(&core, culprit) } else { None };
     let open: Vec<_> = open.iter().map(view).filter(|open| *open != culprit).collect();
+
     let mut explanation = vec![format!("{}.", describe(culprit))];
     explanation.extend(reason.as_ref().map(|reason| reason.sentence.clone()));
     explanation.push(possible_states(noun(*model), texts.as_ref().unwrap_or(states)));
@@ -47,8 +48,11 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
         1 => "This operation is impossible by itself.".into(),
         count => format!("These {count} operations are not linearizable, whatever the others did."),
     });
-    let kind =
-        reason.as_ref().map_or_else(|| kind(history, *model, culprit), |reason| reason.kind.into());
+
+    let kind = match &reason {
+        Some(reason) => reason.kind.into(),
+        None => kind(history, *model, culprit),
+    };
     let named = reason.into_iter().flat_map(|reason| reason.named);
     let shown = shown(&core, culprit).into_iter().chain(named);
     let shown = shown.map(|operation| place_of(history, operation)).collect();
@@ -77,8 +81,8 @@ fn shown<'a>(core: &[View<'a>], culprit: View<'a>) -> Vec<View<'a>> {
     shown
 }
 
-/// Describes the states in which an object may have been. Only the first few that differ, because
-/// many say no more than that much was open.
+/// Describes the states in which an object may have been. Lists only the first few distinct ones,
+/// because a long list shows only that many operations were open.
 pub(super) fn possible_states(noun: &str, states: &[String]) -> String {
     let mut states: Vec<&str> = states.iter().map(String::as_str).collect();
     let mut met = HashSet::new();

@@ -77,6 +77,7 @@ impl<const W: usize> Frontier<W> {
                 }
             }
         } else {
+            // The index is built lazily, so add the configurations that it lacks.
             for place in self.before.len()..self.kept.len() {
                 self.index(place);
             }
@@ -132,12 +133,16 @@ impl<const W: usize> Frontier<W> {
         let all = kept.iter().fold(Slots::EMPTY, |all, reached| all | taken(reached));
         let most = kept.iter().map(|reached| taken(reached).count()).max().unwrap_or(0);
         self.later.clear();
+
+        // Collect the successors by open changes. None that is kept has more changes than `most`.
         let steps = moves.linearizations.len();
         for reached in kept.iter().filter(|reached| taken(reached).count() < most) {
             moves.successors(reached, all, |to| {
                 self.later.insert(to.at);
             });
         }
+
+        // Collect the successors by info operations, with the corresponding bound.
         let spent = |reached: &Reached<W>, counts: &Counts| counts.total(reached.at.info_counts);
         let most = kept.iter().map(|reached| spent(reached, &moves.counts)).max().unwrap_or(0);
         for reached in &*kept {
@@ -147,6 +152,7 @@ impl<const W: usize> Frontier<W> {
                 });
             }
         }
+
         moves.linearizations.truncate(steps); // Nobody takes the steps that were only looked at.
         if !self.later.is_empty() {
             kept.retain(|reached| !self.later.contains(&reached.at));
@@ -161,6 +167,8 @@ fn dominates<const W: usize>(
     changes: Slots<W>,
     counts: &Counts,
 ) -> bool {
+    // `a` must have satisfied every observer that `b` has, still have every change that `b` has,
+    // and be obliged to no change that `b` is not.
     let obliged = |c: &Configuration<W>| changes & !c.used & !c.free;
     (b.used & !changes).is_subset(a.used)
         && (a.used & changes).is_subset(b.used)

@@ -16,7 +16,7 @@ const STEPS_MAX: usize = 1 << 12;
 /// What a state means to the open operations.
 #[derive(Clone, Copy)]
 struct View<const W: usize> {
-    /// Operations that took their slot later have not been asked.
+    /// The value of `clock` when the view was computed. It says nothing about later operations.
     since: u32,
     /// The observers that it satisfies.
     satisfies: Slots<W>,
@@ -43,8 +43,9 @@ pub(super) struct Moves<'a, const W: usize> {
     slot_of: Vec<u16>,
     pub(super) counts: Counts,
     pub(super) linearizations: Linearizations,
+    /// The cached view of each state, by number.
     views: Vec<View<W>>,
-    /// The last steps, each at a place that follows from its state and kind.
+    /// A direct-mapped cache of recent steps, indexed by a hash of state and kind.
     steps: Vec<Step>,
     /// Counts the operations that took a slot.
     clock: u32,
@@ -101,7 +102,7 @@ impl<'a, const W: usize> Moves<'a, W> {
         self.slot_of[place as usize] = slot as u16;
         self.last_slot = slot;
         if self.object.is_observer(call.kind) {
-            frontier.iter_mut().for_each(|reached| self.look(reached));
+            frontier.iter_mut().for_each(|reached| self.linearize_observers(reached));
         }
     }
 
@@ -136,6 +137,7 @@ impl<'a, const W: usize> Moves<'a, W> {
         }
     }
 
+    /// Updates the view of a state for the operations that began since it was computed.
     fn renew_view(&mut self, state: StateId) -> View<W> {
         let satisfies = Slots::EMPTY;
         let serves = Slots::EMPTY;
@@ -144,6 +146,8 @@ impl<'a, const W: usize> Moves<'a, W> {
             self.views.resize(state as usize + 1, unseen);
         }
         let mut view = self.views[state as usize];
+
+        // If only one operation began since, only its slot needs an update.
         let is_recent = view.since + 1 == self.clock;
         let asked = if is_recent { Slots::one(self.last_slot) } else { self.window.open };
         for slot in asked.iter() {
@@ -168,7 +172,7 @@ impl<'a, const W: usize> Moves<'a, W> {
     }
 
     /// Linearizes all observers that the state satisfies.
-    fn look(&mut self, reached: &mut Reached<W>) {
+    fn linearize_observers(&mut self, reached: &mut Reached<W>) {
         let view = self.view(reached.at.state);
         let satisfied = view.satisfies & self.window.open & !reached.at.used;
         if self.linearizations.is_kept() {
@@ -227,7 +231,7 @@ impl<'a, const W: usize> Moves<'a, W> {
         let mut to = *from;
         to.at.used |= Slots::one(slot);
         to.linearization = self.linearizations.push(to.linearization, self.window.slot(slot).call);
-        self.arrive(to, state, group.hides)
+        self.set_state(to, state, group.hides)
     }
 
     /// Finds all useful steps of info operations from a configuration in which `target` is not
@@ -241,7 +245,7 @@ impl<'a, const W: usize> Moves<'a, W> {
         let obliged = !from.at.used & !from.at.free;
         for number in 0..self.window.classes.len() {
             let class = self.window.classes[number];
-            if !self.is_left(from, number) {
+            if !self.has_unused_info(from, number) {
                 continue;
             }
             let Some(state) = self.step(from.at.state, class.kind) else { continue };
@@ -262,7 +266,7 @@ impl<'a, const W: usize> Moves<'a, W> {
             let taken = self.counts.get(from.at.info_counts, number);
             let call = self.info[class.first + usize::from(taken)];
             to.linearization = self.linearizations.push(to.linearization, call);
-            found(self.arrive(to, state, hides));
+            found(self.set_state(to, state, hides));
         }
     }
 
@@ -274,10 +278,10 @@ impl<'a, const W: usize> Moves<'a, W> {
 
     /// Sets the state after an operation. Frees the changes that it hides, and linearizes all
     /// observers that the state satisfies.
-    fn arrive(&mut self, mut to: Reached<W>, state: StateId, hides: Slots<W>) -> Reached<W> {
+    fn set_state(&mut self, mut to: Reached<W>, state: StateId, hides: Slots<W>) -> Reached<W> {
         to.at.state = state;
         to.at.free = (to.at.free | hides) & !to.at.used;
-        self.look(&mut to);
+        self.linearize_observers(&mut to);
         to
     }
 
@@ -305,20 +309,20 @@ impl<'a, const W: usize> Moves<'a, W> {
     pub(super) fn info_successors(&mut self, from: &Reached<W>, mut found: impl FnMut(Reached<W>)) {
         for number in 0..self.window.classes.len() {
             let class = self.window.classes[number];
-            if !self.is_left(from, number) {
+            if !self.has_unused_info(from, number) {
                 continue;
             }
             let Some(state) = self.step(from.at.state, class.kind) else { continue };
             let hides = self.window.hidden_by(self.object, class.kind);
             let mut to = *from;
             to.at.info_counts = self.counts.plus(to.at.info_counts, number);
-            found(self.arrive(to, state, hides));
+            found(self.set_state(to, state, hides));
         }
     }
 
     /// Whether a class has an info operation that is not linearized. Those that cannot be counted
     /// are left out, because they would take effect again and again.
-    fn is_left(&self, from: &Reached<W>, class: usize) -> bool {
+    fn has_unused_info(&self, from: &Reached<W>, class: usize) -> bool {
         let taken = usize::from(self.counts.get(from.at.info_counts, class));
         taken < self.window.classes[class].begun.min(usize::from(u16::MAX))
     }

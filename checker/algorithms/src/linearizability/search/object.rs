@@ -65,7 +65,8 @@ impl<'a, S: SequentialSpecification> States<'a, S> {
         &self.kinds[kind as usize]
     }
 
-    fn number(&mut self, state: S::State) -> StateId {
+    /// Returns the number of a state, and stores the state if it is new.
+    fn intern(&mut self, state: S::State) -> StateId {
         let hash = FxBuildHasher.hash_one(&state);
         let last = self.by_hash.get(&hash).copied().unwrap_or(NONE);
         let mut known = last;
@@ -86,12 +87,12 @@ impl<'a, S: SequentialSpecification> States<'a, S> {
 
 impl<S: SequentialSpecification> Object for States<'_, S> {
     fn initial(&mut self) -> StateId {
-        self.number(self.specification.initial())
+        self.intern(self.specification.initial())
     }
 
     fn step(&mut self, from: StateId, kind: Kind) -> Option<StateId> {
         let to = self.specification.step(self.get(from), self.kind(kind))?;
-        Some(self.number(to))
+        Some(self.intern(to))
     }
 
     fn allows(&self, state: StateId, observer: Kind) -> bool {
@@ -115,7 +116,7 @@ impl<S: SequentialSpecification> Object for States<'_, S> {
     }
 
     fn forget(&mut self, state: StateId, event: u32) -> StateId {
-        self.number(self.specification.forget(self.get(state), event))
+        self.intern(self.specification.forget(self.get(state), event))
     }
 
     fn keep_only(&mut self, states: &mut dyn Iterator<Item = &mut StateId>) {
@@ -124,7 +125,7 @@ impl<S: SequentialSpecification> Object for States<'_, S> {
         self.before.clear();
         self.held = 0;
         for id in states {
-            *id = self.number(old[*id as usize].clone());
+            *id = self.intern(old[*id as usize].clone());
         }
     }
 

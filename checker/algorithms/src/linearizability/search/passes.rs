@@ -1,4 +1,5 @@
-//! Runs the passes of the search.
+//! Runs the passes of the search, the cheapest first, until one decides: a greedy beam search, a
+//! beam search, an over-approximation, and the exact search.
 
 use checker_base::models::specification::SequentialSpecification;
 
@@ -36,29 +37,33 @@ pub(super) fn search<S: SequentialSpecification>(
     budget: &Budget,
     with_order: bool,
 ) -> Result<SearchResult<S>, Exhausted> {
-    let mut counted = vec![0; whole.kinds.len()];
+    let mut info_by_kind = vec![0; whole.kinds.len()];
     for call in whole.calls.iter().filter(|call| !call.is_certain()) {
-        counted[call.kind as usize] += 1;
+        info_by_kind[call.kind as usize] += 1;
     }
-    let most = counted.into_iter().max().unwrap_or(0);
-    if most > 0
+    let largest_class = info_by_kind.into_iter().max().unwrap_or(0);
+    if largest_class > 0
         && let Some(order) = greedy_search(whole, budget, with_order)?
     {
         return Ok(SearchResult::Linearizable(order));
     }
+
     match run(whole, BEAM, budget, with_order) {
         // It takes no more info operations of a kind than it can count, so others may be missing.
-        Ok(Some(SearchResult::NotLinearizable { .. })) if most > CLASS_MAX => {}
+        Ok(Some(SearchResult::NotLinearizable { .. })) if largest_class > CLASS_MAX => {}
         Ok(Some(found)) => return Ok(found),
         Ok(None) | Err(Exhausted::Steps) => {}
         Err(exhausted) => return Err(exhausted),
     }
-    if most > 0
+
+    // Without info operations there is nothing to over-approximate.
+    if largest_class > 0
         && let Some(found) = run(whole, Pass::Over, budget, false)?
     {
         return Ok(found);
     }
-    if most > CLASS_MAX {
+
+    if largest_class > CLASS_MAX {
         return Err(Exhausted::Concurrency { limit: CLASS_MAX as u32, decided: 0 });
     }
     let sure = run(whole, Pass::Exact, budget, with_order)?;

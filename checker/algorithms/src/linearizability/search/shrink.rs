@@ -35,9 +35,9 @@ pub(super) fn shrink<S: SequentialSpecification>(
     let completed = |place: &u32| whole.calls[*place as usize].completed;
     witnesses.retain(|place| completed(place) <= end);
     witnesses.sort_unstable_by_key(|place| std::cmp::Reverse(completed(place)));
-    let impossible = |witnesses| shrinker.impossible(witnesses);
-    match try_recent(&witnesses, impossible).or_else(|| impossible(witnesses)) {
-        Some(core) => minimize(core, impossible).part,
+    let probe = |witnesses| shrinker.probe(witnesses);
+    match try_recent(&witnesses, probe).or_else(|| probe(witnesses)) {
+        Some(core) => minimize(core, probe).part,
         None => whole.only(cut(whole.calls.iter(), end)),
     }
 }
@@ -57,7 +57,7 @@ struct Shrinker<'a, S: SequentialSpecification> {
     /// For each value, the operations that can only be left out together.
     groups: HashMap<ValueId, Vec<u32>>,
     budget: Budget,
-    probes: Cell<usize>,
+    probes_left: Cell<usize>,
 }
 
 fn groups<S: SequentialSpecification>(whole: &Calls<S>) -> HashMap<ValueId, Vec<u32>> {
@@ -72,15 +72,15 @@ fn groups<S: SequentialSpecification>(whole: &Calls<S>) -> HashMap<ValueId, Vec<
 
 impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
     fn new(whole: &'a Calls<S>, budget: Budget) -> Self {
-        Self { whole, groups: groups(whole), budget, probes: PROBES_MAX.into() }
+        Self { whole, groups: groups(whole), budget, probes_left: PROBES_MAX.into() }
     }
 
-    /// Returns the part around these witnesses if it is not linearizable.
-    fn impossible(&self, witnesses: Vec<u32>) -> Option<Core<Calls<S>>> {
-        if witnesses.is_empty() || self.probes.get() == 0 {
+    /// Returns the part around these witnesses if it is not linearizable. Uses up one probe.
+    fn probe(&self, witnesses: Vec<u32>) -> Option<Core<Calls<S>>> {
+        if witnesses.is_empty() || self.probes_left.get() == 0 {
             return None;
         }
-        self.probes.set(self.probes.get() - 1);
+        self.probes_left.set(self.probes_left.get() - 1);
         let calls = self.whole.only(self.closed(&witnesses));
         let stuck =
             matches!(search(&calls, &self.budget, false), Ok(SearchResult::NotLinearizable { .. }));
@@ -95,6 +95,7 @@ impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
         let mut is_in = vec![false; calls.len()];
         let mut pending = witnesses.to_vec();
         loop {
+            // Add the pending operations, each with its whole group.
             while let Some(place) = pending.pop() {
                 let is_new = !std::mem::replace(&mut is_in[place as usize], true);
                 if let Some(value) = S::group(self.whole.step(place))
@@ -103,17 +104,19 @@ impl<'a, S: SequentialSpecification> Shrinker<'a, S> {
                     pending.extend(&self.groups[&value]);
                 }
             }
+
+            // Find the changes that the part can observe but lacks. Without any, it is closed.
             let part = calls.iter().zip(&is_in).filter(|(_, is_in)| **is_in);
             let part: Vec<_> = part.map(|(call, _)| *call).collect();
-            let is_relevant = specification::<S>(&self.whole.kinds, &part);
-            let seen: Vec<_> =
-                self.whole.kinds.iter().map(|kind| is_relevant.is_observable(kind)).collect();
+            let of_part = specification::<S>(&self.whole.kinds, &part);
+            let is_observable: Vec<_> =
+                self.whole.kinds.iter().map(|kind| of_part.is_observable(kind)).collect();
             let missing = |place: &u32| {
                 let call = &calls[*place as usize];
                 let kind = call.kind as usize;
                 !is_in[*place as usize]
                     && call.invoked < end
-                    && seen[kind]
+                    && is_observable[kind]
                     && !S::is_observer(&self.whole.kinds[kind])
             };
             pending = (0..calls.len() as u32).filter(missing).collect();
@@ -134,5 +137,5 @@ pub(super) fn some_part_is_impossible<S: SequentialSpecification>(
     let certain = |place: &u32| whole.calls[*place as usize].is_certain();
     let witnesses: Vec<_> = (0..whole.calls.len() as u32).filter(certain).collect();
     let pairs = witnesses.iter().flat_map(|a| witnesses.iter().map(|b| vec![*a, *b]));
-    pairs.into_iter().any(|pair| shrinker.impossible(pair).is_some())
+    pairs.into_iter().any(|pair| shrinker.probe(pair).is_some())
 }

@@ -73,7 +73,7 @@ pub(super) enum End {
     /// There is none. This is the operation whose completion no order explains, with the possible
     /// states just before.
     Dead { at: u32, possible: Vec<StateId> },
-    /// Nothing.
+    /// The pass approximated, and proves neither.
     Unsure,
 }
 
@@ -144,7 +144,7 @@ impl<'a, const W: usize> Search<'a, W> {
     /// Goes through all events, until no configuration survives.
     pub(super) fn run(mut self) -> Result<End, Exhausted> {
         while let Some(event) = self.problem.events.get(self.next_event).copied() {
-            self.remember();
+            self.maybe_checkpoint();
             self.next_event += 1;
             if !event.completes {
                 self.moves.begin(event.call, &mut self.frontier);
@@ -176,7 +176,7 @@ impl<'a, const W: usize> Search<'a, W> {
     }
 
     /// Keeps a checkpoint from time to time.
-    fn remember(&mut self) {
+    fn maybe_checkpoint(&mut self) {
         let Pass::Beam { narrow, .. } = self.problem.pass else { return };
         let at = self.next_event;
         if at >= self.wide_until {
@@ -189,6 +189,7 @@ impl<'a, const W: usize> Search<'a, W> {
             let is_exact = self.is_exact;
             self.checkpoints.push_back(Checkpoint { next_event: at, window, frontier, is_exact });
             if self.checkpoints.len() > CHECKPOINTS_MAX {
+                // Thin out the older half: keep every other checkpoint there.
                 let mut place = 0;
                 self.checkpoints.retain(|_| {
                     place += 1;
@@ -209,6 +210,8 @@ impl<'a, const W: usize> Search<'a, W> {
         }
         // The wider the beam, the earlier it may have been too narrow.
         let back = (self.beam / narrow).ilog2() as usize;
+        // Drop one checkpoint for a beam of four times the narrow one, four for 16 times, and so
+        // on.
         let left = self.checkpoints.len().saturating_sub(1 << (back - 2)).max(1);
         self.checkpoints.truncate(left);
         let Some(last) = self.checkpoints.back() else { return false };
@@ -233,6 +236,7 @@ impl<'a, const W: usize> Search<'a, W> {
                 next.insert(&reached.without(bit), &moves.counts);
                 continue;
             }
+            // A free change may complete as hidden, but may also still take effect visibly.
             if reached.at.free.intersects(bit) {
                 let mut hidden = reached.without(bit);
                 hidden.linearization =
@@ -271,10 +275,10 @@ impl<'a, const W: usize> Search<'a, W> {
         let is_blocked =
             !self.problem.pass.is_greedy() && queue.iter().any(|reached| moves.is_blocked(reached));
         // The number of configurations in `seen` from which info operations have been tried.
-        let mut spent = 0;
+        let mut expanded = 0;
         for depth in 0.. {
             self.explore_open(event)?;
-            if spent == self.seen.len() {
+            if expanded == self.seen.len() {
                 return Ok(());
             }
             let is_enough = match self.problem.pass {
@@ -296,10 +300,10 @@ impl<'a, const W: usize> Search<'a, W> {
                 return Ok(());
             }
             let Self { moves, seen, further, .. } = self;
-            for reached in &seen.all()[spent..] {
+            for reached in &seen.all()[expanded..] {
                 moves.info_steps(reached, event.call, |to| further.push(to));
             }
-            spent = seen.len();
+            expanded = seen.len();
         }
         Ok(())
     }

@@ -114,6 +114,7 @@ impl<const W: usize> Window<W> {
 
     fn begin_change(&mut self, object: &dyn Object, kind: Kind, bit: Slots<W>) {
         if let Some(place) = self.groups.iter().position(|group| group.kind == kind) {
+            // The change joins its group, and whatever hides that group hides it too.
             let twins = self.groups[place].members;
             for group in self.groups.iter_mut().filter(|group| group.hides.intersects(twins)) {
                 group.hides |= bit;
@@ -121,6 +122,8 @@ impl<const W: usize> Window<W> {
             self.groups[place].members |= bit;
             return;
         }
+
+        // For a new kind, ask the object what it hides and what hides it.
         self.groups.push(Group { kind, members: bit, hides: Slots::EMPTY });
         let hides = self.hidden_by(object, kind);
         for group in &mut self.groups {
@@ -158,6 +161,7 @@ impl<const W: usize> Window<W> {
             return;
         }
         let until = object.observable_until(kind);
+        // An operation that begins after the last possible observer cannot matter.
         if until < call.invoked {
             return;
         }

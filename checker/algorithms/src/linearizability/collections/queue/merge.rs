@@ -26,19 +26,24 @@ pub(super) fn order(
         .map(|(gap, observation)| (*gap, observation.place))
         .collect();
     empties.sort_unstable();
-    let piece = |number: &u32| {
+
+    // A value belongs to part `n` if it follows `n` of these operations. The sort is stable, so
+    // each part keeps the order of its values.
+    let part_of = |number: &u32| {
         let end = elements[*number as usize].last_begin();
         empties.partition_point(|(gap, _)| *gap < end)
     };
     let mut values = values.to_vec();
     if !empties.is_empty() {
-        values.sort_by_cached_key(piece);
+        values.sort_by_cached_key(part_of);
     }
+
     let mut order = Vec::new();
     let mut rest = &values[..];
     for (before, (_, place)) in empties.iter().enumerate() {
-        let (piece, after) = rest.split_at(rest.partition_point(|number| piece(number) <= before));
-        append(collection, elements, piece, &mut order);
+        let part_len = rest.partition_point(|number| part_of(number) <= before);
+        let (part, after) = rest.split_at(part_len);
+        append(collection, elements, part, &mut order);
         order.push(*place);
         rest = after;
     }
@@ -77,6 +82,9 @@ fn append(collection: &Collection<'_>, elements: &[Element], values: &[u32], ord
             fronts.push(Step { place: element.remove, from, by, rank });
         }
     }
+
+    // The head of a list may go if it began before every remaining operation of the other list
+    // completed. A peek or remove must also wait for the add of its value.
     let add_ends = least_ends(&adds);
     let front_ends = least_ends(&fronts);
     let mut added = 0;

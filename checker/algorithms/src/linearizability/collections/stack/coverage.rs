@@ -54,11 +54,14 @@ impl Coverage {
         let last = (to - 1) / LEAF;
         if first == last {
             self.add_within(from, to, change);
-            self.lift(first);
+            self.update_ancestors(first);
             return;
         }
         self.add_within(from, (first + 1) * LEAF, change);
         self.add_within(last * LEAF, to, change);
+
+        // The leaves in between change as a whole. Climb from both ends, and record the change in
+        // the highest nodes that lie entirely within the range.
         let mut left = self.leaves + first + 1;
         let mut right = self.leaves + last;
         while left < right {
@@ -75,15 +78,15 @@ impl Coverage {
             left /= 2;
             right /= 2;
         }
-        self.lift(first);
-        self.lift(last);
+        self.update_ancestors(first);
+        self.update_ancestors(last);
     }
 
     /// Removes a stretch.
     pub(super) fn retire(&mut self, stretch: usize) {
         self.stretches[stretch] += RETIRED;
         self.update_leaf(stretch / LEAF);
-        self.lift(stretch / LEAF);
+        self.update_ancestors(stretch / LEAF);
     }
 
     fn add_within(&mut self, from: usize, to: usize, change: i32) {
@@ -102,7 +105,7 @@ impl Coverage {
     }
 
     /// Updates the nodes above a leaf.
-    fn lift(&mut self, leaf: usize) {
+    fn update_ancestors(&mut self, leaf: usize) {
         let mut node = (self.leaves + leaf) / 2;
         while node > 0 {
             self.least[node] =
@@ -112,10 +115,15 @@ impl Coverage {
     }
 }
 
-/// For each stretch, the exclusive or of the names of all intervals that cover it. If there is only
-/// one, that is its name. A Fenwick tree of leaves, with the changes within them.
+/// Finds the interval that covers a stretch alone.
+///
+/// Each interval has a nonzero number, its *name*, which is XORed into both its ends. So the XOR of
+/// all changes up to a stretch is that of the intervals that cover it. If there is only one, that
+/// is its name.
 pub(super) struct Coverers {
+    /// For each stretch, the XOR of the names of the intervals that begin or end there.
     changes: Vec<u32>,
+    /// A Fenwick tree over the changes of whole leaves, indexed from 1.
     leaves: Vec<u32>,
 }
 
@@ -185,7 +193,7 @@ mod tests {
                 plain[stretch] += RETIRED / 1_000;
                 coverage.stretches[stretch] -= RETIRED - RETIRED / 1_000;
                 coverage.update_leaf(stretch / LEAF);
-                coverage.lift(stretch / LEAF);
+                coverage.update_ancestors(stretch / LEAF);
             }
             let (least, at) = coverage.least();
             assert_eq!((Some(&least), least), (plain.iter().min(), plain[at]));

@@ -29,6 +29,8 @@ pub(super) fn order(
     for (gap, observation) in observations {
         line.push_back(*gap, observation.place);
     }
+
+    // Insert the peeled values, bottom first. Each has a push, its peeks and a pop.
     for (number, start) in &peeled.sequence {
         let element = &collection.elements[*number as usize];
         let end = start + 2 + collection.peeks_of(*number).len() as u32;
@@ -36,6 +38,8 @@ pub(super) fn order(
         arrange(&mut operations);
         line.insert(element.last_begin().min(collection.events() as u32), &operations);
     }
+
+    // Add each value without a critical interval within a single gap.
     for number in values {
         let element = &collection.elements[*number as usize];
         if element.added_by < element.last_begin() {
@@ -44,7 +48,9 @@ pub(super) fn order(
         let peeks = collection.peeks_of(*number).iter().map(|peek| peek.place);
         let all: Vec<u32> =
             [element.add].into_iter().chain(peeks).chain([element.remove]).collect();
-        all.iter().rev().for_each(|place| line.push_front(element.last_begin(), *place));
+        for place in all.iter().rev() {
+            line.push_front(element.last_begin(), *place);
+        }
     }
     line.into_order()
 }
@@ -65,6 +71,7 @@ fn arrange(operations: &mut [Placed]) {
 /// Operations by position, which is a gap and a number within the gap.
 #[derive(Default)]
 struct Line {
+    /// The gap, the number within it, and the place of each operation.
     operations: Vec<(u32, i32, u32)>,
     /// For each used gap, its first number and the one after its last.
     gaps: BTreeMap<u32, (i32, i32)>,
@@ -89,8 +96,8 @@ impl Line {
         let before = self.gaps.range(..end).next_back().map(|(gap, _)| *gap);
         let after = self.gaps.range(end..).next().map(|(gap, _)| *gap);
         let is_after = |operation: &&Placed| after.is_some_and(|after| operation.gap >= after);
-        let later = operations.iter().filter(is_after).count();
-        let (earlier, later) = operations.split_at(operations.len() - later);
+        let later_count = operations.iter().filter(is_after).count();
+        let (earlier, later) = operations.split_at(operations.len() - later_count);
         for operation in earlier {
             let gap = before.map_or(operation.gap, |before| operation.gap.max(before));
             self.push_back(gap, operation.place);

@@ -56,11 +56,12 @@ pub(super) fn peel(
 
 /// Returns the end of a value's critical interval, which is the end of the history if no operation
 /// removed it.
-fn last(element: &Element, end: u32) -> u32 {
+fn critical_end(element: &Element, end: u32) -> u32 {
     element.last_begin().min(end)
 }
 
-/// The intervals of all operations, grouped by member.
+/// The intervals of all operations, grouped by member. A *member* is a value that has a critical
+/// interval, and so takes part in the peeling.
 struct Intervals {
     /// The first gap, the gap after the last, and the place of each operation.
     all: Vec<(u32, u32, u32)>,
@@ -86,7 +87,7 @@ impl Intervals {
                     (from, peek.by.min(element.removed_by), peek.place)
                 }));
             }
-            all.push((last(element, end), element.removed_by.min(end + 1), element.remove));
+            all.push((critical_end(element, end), element.removed_by.min(end + 1), element.remove));
         }
         intervals.starts.push(intervals.all.len() as u32);
         intervals
@@ -95,6 +96,7 @@ impl Intervals {
 
 /// The points that divide time into stretches.
 struct Cuts {
+    /// A bit for each event, set where a cut is.
     words: Vec<u64>,
     /// The number of cuts before each word.
     before: Vec<u32>,
@@ -104,18 +106,19 @@ impl Cuts {
     fn at(events: impl Iterator<Item = u32>, end: u32) -> Self {
         let mut words = vec![0_u64; end as usize / 64 + 1];
         events.for_each(|event| words[event as usize / 64] |= 1 << (event % 64));
-        let count = |sum: &mut u32, word: &u64| {
-            let before = *sum;
-            *sum += word.count_ones();
-            Some(before)
-        };
-        let before = words.iter().scan(0, count).collect();
+        let mut before = Vec::with_capacity(words.len());
+        let mut cuts = 0;
+        for word in &words {
+            before.push(cuts);
+            cuts += word.count_ones();
+        }
         Self { words, before }
     }
 
     /// Returns the stretch that contains a gap.
     fn stretch(&self, gap: u32) -> usize {
         let word = gap as usize / 64;
+        // The shift drops the cuts after the gap. The number of the others is that of the stretch.
         let upto = self.words[word] << (63 - gap % 64);
         (self.before[word] + upto.count_ones()) as usize
     }
@@ -127,18 +130,15 @@ impl Cuts {
 
     /// Returns the first gap of each stretch.
     fn first_gaps(&self) -> Vec<u32> {
-        let bits = |(number, word): (usize, &u64)| {
-            let mut word = *word;
-            std::iter::from_fn(move || {
-                if word == 0 {
-                    return None;
-                }
-                let bit = word.trailing_zeros();
-                word &= word - 1;
-                Some(number as u32 * 64 + bit)
-            })
-        };
-        std::iter::once(0).chain(self.words.iter().enumerate().flat_map(bits)).collect()
+        let mut gaps = vec![0];
+        for (number, word) in self.words.iter().enumerate() {
+            let mut bits = *word;
+            while bits != 0 {
+                gaps.push(number as u32 * 64 + bits.trailing_zeros());
+                bits &= bits - 1; // Clears the lowest set bit.
+            }
+        }
+        gaps
     }
 }
 
@@ -151,17 +151,19 @@ struct Peeling<'a> {
     /// Covering members by name, which is their index plus one.
     names: Coverers,
     open: Unplaced,
-    /// The intervals sorted by invocation, the position of each in that order, and the member of
-    /// each.
+    /// The indices of the intervals, sorted by invocation.
     sorted: Vec<u32>,
+    /// The position of each interval in `sorted`.
     slot: Vec<u32>,
+    /// The member to which each interval belongs.
     owner: Vec<u32>,
     /// The stretch in which each operation takes effect.
-    stands: Vec<u32>,
+    stretch_of: Vec<u32>,
     /// The number of operations of each member that have not been placed.
     unplaced: Vec<u32>,
     /// The stretches that wait for the removal of each member, as linked lists.
     waiting: Vec<u32>,
+    /// For each stretch, the next one in its list, or [`NONE`]. `waiting` has the heads.
     waiting_before: Vec<u32>,
     /// Members whose operations have all been placed.
     free: Vec<u32>,
@@ -176,16 +178,19 @@ impl<'a> Peeling<'a> {
         end: u32,
     ) -> Self {
         let elements = members.iter().map(|number| &collection.elements[*number as usize]);
-        let ends = elements.clone().flat_map(|element| [element.added_by, last(element, end)]);
+        let ends =
+            elements.clone().flat_map(|element| [element.added_by, critical_end(element, end)]);
         let cuts = Cuts::at(ends, end);
         let stretches = cuts.stretches(end);
         let critical = |element: &Element| {
-            (cuts.stretch(element.added_by) as u32, cuts.stretch(last(element, end)) as u32)
+            (cuts.stretch(element.added_by) as u32, cuts.stretch(critical_end(element, end)) as u32)
         };
         let critical: Vec<_> = elements.map(critical).collect();
+
         let (sorted, begun) = by_beginning(intervals, &cuts, stretches);
         let end_of = |number: &u32| cuts.stretch(intervals.all[*number as usize].1 - 1) as u32 + 1;
         let open = Unplaced::new(sorted.iter().map(end_of).collect(), begun);
+
         let mut slot = vec![0; sorted.len()];
         let mut owner = Vec::with_capacity(sorted.len());
         sorted.iter().zip(0..).for_each(|(number, place)| slot[*number as usize] = place);
@@ -195,12 +200,12 @@ impl<'a> Peeling<'a> {
         let unplaced = intervals.starts.windows(2).map(|bounds| bounds[1] - bounds[0]).collect();
         Self {
             intervals,
-            coverage: Coverage::new(covered(&critical, stretches)),
-            names: named(&critical, stretches),
+            coverage: Coverage::new(initial_coverage(&critical, stretches)),
+            names: initial_coverers(&critical, stretches),
             cuts,
             critical,
             open,
-            stands: vec![0; sorted.len()],
+            stretch_of: vec![0; sorted.len()],
             sorted,
             slot,
             owner,
@@ -218,6 +223,8 @@ impl<'a> Peeling<'a> {
         match covered {
             0 => self.place_all(stretch),
             1 => {
+                // Only the covering member can use the stretch now. The others wait for its
+                // removal.
                 let member = self.names.at(stretch) as usize - 1;
                 self.place_own(member, stretch);
                 self.waiting_before[stretch] = self.waiting[member];
@@ -227,7 +234,7 @@ impl<'a> Peeling<'a> {
         }
         self.coverage.retire(stretch);
         while let Some(member) = self.free.pop() {
-            self.take_away(member as usize);
+            self.remove_member(member as usize);
         }
         true
     }
@@ -254,7 +261,7 @@ impl<'a> Peeling<'a> {
     fn place(&mut self, place: usize, stretch: usize) {
         self.open.take(place);
         let number = self.sorted[place] as usize;
-        self.stands[number] = stretch as u32;
+        self.stretch_of[number] = stretch as u32;
         let member = self.owner[number];
         let unplaced = &mut self.unplaced[member as usize];
         *unplaced -= 1;
@@ -263,7 +270,7 @@ impl<'a> Peeling<'a> {
         }
     }
 
-    fn take_away(&mut self, member: usize) {
+    fn remove_member(&mut self, member: usize) {
         self.peeled.push(member as u32);
         let (from, to) = self.critical[member];
         self.coverage.add(from as usize, to as usize, -1);
@@ -287,13 +294,14 @@ impl<'a> Peeling<'a> {
             .map(|member| (members[*member as usize], self.intervals.starts[*member as usize]));
         Peeled {
             sequence: sequence.collect(),
-            operations: self.stands.iter().enumerate().map(placed).collect(),
+            operations: self.stretch_of.iter().enumerate().map(placed).collect(),
         }
     }
 }
 
 /// Sorts the intervals by invocation, and counts those that begin before each stretch.
 fn by_beginning(intervals: &Intervals, cuts: &Cuts, stretches: usize) -> (Vec<u32>, Vec<u32>) {
+    // A counting sort: the prefix sums say where the intervals of each stretch start.
     let begins: Vec<u32> =
         intervals.all.iter().map(|(from, ..)| cuts.stretch(*from) as u32).collect();
     let mut begun = vec![0; stretches + 1];
@@ -311,7 +319,7 @@ fn by_beginning(intervals: &Intervals, cuts: &Cuts, stretches: usize) -> (Vec<u3
     (sorted, begun)
 }
 
-fn covered(critical: &[(u32, u32)], stretches: usize) -> Vec<i32> {
+fn initial_coverage(critical: &[(u32, u32)], stretches: usize) -> Vec<i32> {
     let mut covered = vec![0; stretches];
     for (from, to) in critical {
         covered[*from as usize] += 1;
@@ -325,7 +333,7 @@ fn covered(critical: &[(u32, u32)], stretches: usize) -> Vec<i32> {
     covered
 }
 
-fn named(critical: &[(u32, u32)], stretches: usize) -> Coverers {
+fn initial_coverers(critical: &[(u32, u32)], stretches: usize) -> Coverers {
     let mut names = Coverers::new(stretches);
     for ((from, to), name) in critical.iter().zip(1..) {
         names.toggle(*from as usize, *to as usize, name);

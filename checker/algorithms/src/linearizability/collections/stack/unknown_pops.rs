@@ -69,6 +69,9 @@ fn search(
         Ok(order) => return Some(order),
         Err(suspects) => suspects,
     };
+
+    // Give each value of the conflict an earlier pop in turn, by moving its deadline to the
+    // invocation of the pop that it has now.
     let mut ranks =
         (0..deadlines.len()).rev().filter(|at| suspects.contains(&deadlines[*at].number));
     ranks.find_map(|rank| {
@@ -141,6 +144,9 @@ impl Observers {
         };
         let mut waiting: Vec<_> = pops.chain(others).collect();
         waiting.sort_unstable_by_key(|seen| Reverse(since(seen)));
+
+        // Sweep over the gaps. An operation sees beneath a value pushed in a gap if its own element
+        // had been pushed by then, and if it began after the gap.
         let mut later = BinaryHeap::new();
         let first_after = |gap: u32| {
             while let Some(seen) = waiting.pop_if(|seen| since(seen) <= gap) {

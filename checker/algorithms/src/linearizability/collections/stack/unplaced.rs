@@ -9,7 +9,9 @@ pub(super) struct Unplaced {
     ends: Vec<u32>,
     /// The number of intervals that begin before each stretch.
     begun: Vec<u32>,
+    /// The latest end below each node. Node `n` has the children `2n` and `2n + 1`.
     latest: Vec<u32>,
+    /// The number of leaves, which is a power of two.
     leaves: usize,
 }
 
@@ -43,6 +45,7 @@ impl Unplaced {
         let leaf = interval / LEAF;
         let before = std::mem::take(&mut self.ends[interval]);
         let mut node = self.leaves + leaf;
+        // The tree changes only if this was the latest end, and only up to a node that stays equal.
         if self.latest[node] != before {
             return;
         }
@@ -61,10 +64,14 @@ impl Unplaced {
         let end = self.begun[stretch + 1] as usize;
         let stretch = stretch as u32;
         let leaf = end / LEAF;
+
+        // The intervals before `end` have begun. Scan those in the last, partial leaf first.
         let covers = |interval: &usize| self.ends[*interval] > stretch;
         if let Some(found) = (leaf * LEAF..end).rev().find(covers) {
             return Some(found);
         }
+
+        // The others lie below the left siblings on the path to the root.
         let mut node = self.leaves + leaf;
         while node > 1 {
             if node & 1 == 1 && self.latest[node - 1] > stretch {

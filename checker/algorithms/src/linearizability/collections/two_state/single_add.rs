@@ -97,7 +97,7 @@ impl<'a> ElementActions<'a> {
 
     /// Returns the remove that ended the period, if there was one. `since` is the last time at
     /// which the element was certainly in the set.
-    fn end(&self, since: u32) -> Option<&'a Action> {
+    fn ending_remove(&self, since: u32) -> Option<&'a Action> {
         let removes = self.actions.iter().filter(|action| action.step == Step::Remove);
         let known = removes.clone().find(|remove| remove.is_change);
         known
@@ -113,7 +113,7 @@ impl<'a> ElementActions<'a> {
             .min_by_key(|observer| observer.by)
             .filter(|observer| observer.by < add.by);
         let added_by = first_seen.map_or(add.by, |observer| observer.by);
-        let end = self.end(last_seen);
+        let end = self.ending_remove(last_seen);
         if let Some(end) = end
             && end.by <= last_seen
         {
@@ -121,6 +121,7 @@ impl<'a> ElementActions<'a> {
             return Err(self.conflict("stale read", late, end, "The element had been removed"));
         }
 
+        // Make the period as short as possible: end it as early and begin it as late as allowed.
         let out_from = end.map_or(NEVER, |end| end.from.max(last_seen));
         let in_from = if added_by < out_from { added_by - 1 } else { out_from };
         let mut placements = Vec::with_capacity(self.actions.len());
@@ -194,15 +195,13 @@ impl<'a> ElementActions<'a> {
         let aborted = self.object.iter().find(failed).map(|(place, _)| place);
         let words = describe_element(self.history, self.value);
         let mut steps = vec![format!("{}.", describe_at(self.history, observer.place))];
-        steps.push(aborted.map_or_else(
-            || format!("No operation added {words}."),
-            |add| {
-                format!(
-                    "Only {} added {words}, and that operation failed.",
-                    describe_at(self.history, add)
-                )
-            },
-        ));
+        steps.push(match aborted {
+            None => format!("No operation added {words}."),
+            Some(add) => {
+                let add = describe_at(self.history, add);
+                format!("Only {add} added {words}, and that operation failed.")
+            }
+        });
         let kind = if aborted.is_some() { "aborted read" } else { "element never added" };
         let shown: Vec<_> = aborted.into_iter().collect();
         let mut core = self.core(observer);

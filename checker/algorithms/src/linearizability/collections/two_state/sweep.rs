@@ -25,14 +25,16 @@ pub(super) fn sweep(history: &History, actions: &[Action]) -> Result<Vec<Placeme
 /// An operation that cannot take effect before it completes.
 #[derive(Clone, Copy)]
 struct Stuck {
-    /// The index of the operation, and that of the last change before it.
+    /// The index of the operation.
     at: usize,
+    /// The index of the last change before it.
     last: Option<usize>,
 }
 
 #[derive(Default)]
 struct Sweep {
     is_in: bool,
+    /// Whether each operation has been linearized.
     done: Vec<bool>,
     /// Open changes to out and to in, by completion.
     changes: [BinaryHeap<Reverse<(u32, u32)>>; 2],
@@ -77,17 +79,20 @@ impl Sweep {
             Step::Is(state) => (state, false),
             step => (step == Step::Add, true),
         };
+        // A change to the current state needs the opposite change first.
         if is_change && self.is_in == target {
-            self.change(actions, number, event)?;
+            self.flip_state(actions, number, event)?;
         }
         if self.is_in != target {
-            self.change(actions, number, event)?;
+            self.flip_state(actions, number, event)?;
         }
         assert!(self.done[number], "of all open changes the one that completes now is the first");
         Ok(())
     }
 
-    fn change(&mut self, actions: &[Action], number: usize, event: u32) -> Result<(), Stuck> {
+    /// Linearizes the open change to the other state that completes first, and all observers that
+    /// wait for that state. Fails if there is no such change.
+    fn flip_state(&mut self, actions: &[Action], number: usize, event: u32) -> Result<(), Stuck> {
         let state = !self.is_in;
         let Some(Reverse((_, change))) = self.changes[usize::from(state)].pop() else {
             return Err(Stuck { at: number, last: self.last });
@@ -112,7 +117,9 @@ impl Sweep {
 fn conflict(history: &History, actions: &[Action], stuck: Stuck) -> Conflict {
     let culprit = &actions[stuck.at];
     let begun = actions.partition_point(|action| action.from < culprit.by);
-    let core = minimize(&actions[quiescent_start(&actions[..begun])..begun], culprit.place);
+    let start = quiescent_start(&actions[..begun]);
+    let core = minimize(&actions[start..begun], culprit.place);
+
     let claim = describe_at(history, culprit.place);
     let mut steps = vec![match stuck.last {
         Some(last) => format!("The last change was {}.", describe_at(history, actions[last].place)),
@@ -130,14 +137,14 @@ fn conflict(history: &History, actions: &[Action], stuck: Stuck) -> Conflict {
 /// Returns the start of the last part that follows a quiescent moment with the initial state.
 fn quiescent_start(actions: &[Action]) -> usize {
     let mut last_end = 0;
-    let mut inside = 0_i64;
+    let mut adds_minus_removes = 0_i64;
     let mut start = 0;
     for (number, action) in actions.iter().enumerate() {
-        if last_end < action.from && inside == 0 {
+        if last_end < action.from && adds_minus_removes == 0 {
             start = number;
         }
         last_end = last_end.max(action.by);
-        inside += match action.step {
+        adds_minus_removes += match action.step {
             Step::Add => 1,
             Step::Remove => -1,
             Step::Is(_) => 0,
@@ -153,6 +160,8 @@ fn minimize(actions: &[Action], culprit: u32) -> Vec<Action> {
     if Sweep::run(&without).is_err() {
         return without;
     }
+
+    // Some observers are needed. Drop each in turn, and put it back if the conflict disappears.
     let mut kept = actions.to_vec();
     let mut number = 0;
     let mut probes = 0;

@@ -14,6 +14,7 @@ const LIST_MAX: usize = 24;
 /// A set of configurations.
 pub(super) struct Frontier<const W: usize> {
     kept: Vec<Reached<W>>,
+    /// An index of `kept`. It is built only once there are [`LIST_MAX`] configurations.
     known: HashSet<Configuration<W>, FxBuildHasher>,
 }
 
@@ -81,15 +82,15 @@ impl<const W: usize> Frontier<W> {
         }
         let mut dropped = false;
         if only_cheapest && window.has_info() {
-            dropped = cheapest(all, counts);
+            dropped = keep_cheapest(all, counts);
         }
         let dominates = |a: &Configuration<W>, b: &Configuration<W>| window.dominates(a, b, counts);
         undominated(all, |at| window.group(at), dominates, kept);
         if kept.len() > width {
             dropped = true;
-            let discharged = |reached: &Reached<W>| (reached.at.used | reached.at.free).count();
+            // Prefer those with the fewest open operations left, then the fewest info operations.
             kept.select_nth_unstable_by_key(width, |reached| {
-                (std::cmp::Reverse(discharged(reached)), counts.total(reached.at.info_counts))
+                (std::cmp::Reverse(reached.done()), counts.total(reached.at.info_counts))
             });
             kept.truncate(width);
         }
@@ -99,7 +100,7 @@ impl<const W: usize> Frontier<W> {
 
 /// Keeps only the configuration with the fewest info operations of those that otherwise agree.
 /// Returns whether it dropped any.
-fn cheapest<const W: usize>(all: &mut Vec<Reached<W>>, counts: &Counts) -> bool {
+fn keep_cheapest<const W: usize>(all: &mut Vec<Reached<W>>, counts: &Counts) -> bool {
     let before = all.len();
     let key = |reached: &Reached<W>| (reached.at.state, reached.at.used, reached.at.free);
     all.sort_unstable_by_key(|reached| (key(reached), counts.total(reached.at.info_counts)));

@@ -66,17 +66,17 @@ pub(super) enum SearchResult {
 pub(super) fn search(
     register: &Register,
     budget: &Budget,
-    witness: bool,
+    with_order: bool,
 ) -> Result<SearchResult, Exhausted> {
-    match beam_search(register, budget, witness)? {
+    match beam_search(register, budget, with_order)? {
         BeamResult::Decided(found) => Ok(found),
-        BeamResult::Unknown { .. } => exhaustive_search(register, budget, witness),
+        BeamResult::Unknown { .. } => exhaustive_search(register, budget, with_order),
     }
 }
 
 /// The result of the beam search.
 pub(super) enum BeamResult {
-    /// It is sure.
+    /// The beam search found a linearization, or failed without dropping any configuration.
     Decided(SearchResult),
     /// No configuration in the beam survived the completion of this operation.
     Unknown { at: usize },
@@ -86,14 +86,14 @@ pub(super) enum BeamResult {
 pub(super) fn beam_search(
     register: &Register,
     budget: &Budget,
-    witness: bool,
+    with_order: bool,
 ) -> Result<BeamResult, Exhausted> {
     let (events, open) = events(register);
     match words(open)? {
-        1 => beam::<1>(register, &events, budget, witness),
-        2 => beam::<2>(register, &events, budget, witness),
-        8 => beam::<8>(register, &events, budget, witness),
-        _ => beam::<64>(register, &events, budget, witness),
+        1 => beam::<1>(register, &events, budget, with_order),
+        2 => beam::<2>(register, &events, budget, with_order),
+        8 => beam::<8>(register, &events, budget, with_order),
+        _ => beam::<64>(register, &events, budget, with_order),
     }
 }
 
@@ -101,14 +101,14 @@ pub(super) fn beam_search(
 pub(super) fn exhaustive_search(
     register: &Register,
     budget: &Budget,
-    witness: bool,
+    with_order: bool,
 ) -> Result<SearchResult, Exhausted> {
     let (events, open) = events(register);
     match words(open)? {
-        1 => exhaustive::<1>(register, &events, budget, witness),
-        2 => exhaustive::<2>(register, &events, budget, witness),
-        8 => exhaustive::<8>(register, &events, budget, witness),
-        _ => exhaustive::<64>(register, &events, budget, witness),
+        1 => exhaustive::<1>(register, &events, budget, with_order),
+        2 => exhaustive::<2>(register, &events, budget, with_order),
+        8 => exhaustive::<8>(register, &events, budget, with_order),
+        _ => exhaustive::<64>(register, &events, budget, with_order),
     }
 }
 
@@ -123,6 +123,7 @@ fn words(open: usize) -> Result<usize, Exhausted> {
     }
 }
 
+/// Returns the events in order, and the most operations that are open at once.
 fn events(register: &Register) -> (Vec<Event>, usize) {
     timeline(register.calls.iter().map(|call| (call.invoked, call.completed)))
 }
@@ -131,9 +132,9 @@ fn beam<const W: usize>(
     register: &Register,
     events: &[Event],
     budget: &Budget,
-    witness: bool,
+    with_order: bool,
 ) -> Result<BeamResult, Exhausted> {
-    let mut under = Pass::<W>::new(register, events, budget, Mode::Under, witness);
+    let mut under = Pass::<W>::new(register, events, budget, Mode::Under, with_order);
     Ok(match under.run_widening()? {
         End::Alive(order) => BeamResult::Decided(SearchResult::Linearizable(order)),
         End::Dead { at, possible, is_exact: true } => {
@@ -147,7 +148,7 @@ fn exhaustive<const W: usize>(
     register: &Register,
     events: &[Event],
     budget: &Budget,
-    witness: bool,
+    with_order: bool,
 ) -> Result<SearchResult, Exhausted> {
     let has_info = register.calls.iter().any(|call| !call.is_certain());
     if has_info {
@@ -156,7 +157,7 @@ fn exhaustive<const W: usize>(
             return Ok(SearchResult::NotLinearizable { at, possible });
         }
     }
-    let mut exact = Pass::<W>::new(register, events, budget, Mode::Exact, witness);
+    let mut exact = Pass::<W>::new(register, events, budget, Mode::Exact, with_order);
     Ok(match exact.run()? {
         End::Alive(order) => SearchResult::Linearizable(order),
         End::Dead { at, possible, .. } => SearchResult::NotLinearizable { at, possible },
@@ -175,6 +176,7 @@ enum Mode {
     Exact,
 }
 
+/// How a pass ended: with a linearization, or with no configuration left.
 enum End {
     Alive(Vec<u32>),
     Dead {
@@ -233,7 +235,7 @@ impl<'a, const W: usize> Pass<'a, W> {
         events: &'a [Event],
         budget: &'a Budget,
         mode: Mode,
-        witness: bool,
+        with_order: bool,
     ) -> Self {
         let state = State {
             next: 0,
@@ -248,7 +250,7 @@ impl<'a, const W: usize> Pass<'a, W> {
             queue: Vec::new(),
             further: Vec::new(),
         };
-        let linearizations = Linearizations::new(witness);
+        let linearizations = Linearizations::new(with_order);
         let counts = Counts::new();
         Self { register, events, budget, mode, state, linearizations, counts, steps: 0, scratch }
     }
@@ -269,12 +271,14 @@ impl<'a, const W: usize> Pass<'a, W> {
         let mut beam = BEAM_MIN;
         // After this event the beam is narrow again.
         let mut wide_until = 0;
+        // The furthest event at which no configuration survived.
         let mut died_at = 0;
         while self.state.next < self.events.len() {
             let at = self.state.next;
             if at >= wide_until {
                 beam = BEAM_MIN;
             }
+
             if at.is_multiple_of(EVENTS_PER_CHECKPOINT)
                 && checkpoints.last().is_none_or(|last| last.next < at)
             {
@@ -282,18 +286,20 @@ impl<'a, const W: usize> Pass<'a, W> {
                 let frontier = frontier.clone();
                 checkpoints.push(Checkpoint { next: at, frontier, is_exact: *is_exact });
             }
+
             let Some(end) = self.advance(beam)? else { continue };
             let is_exact = matches!(end, End::Dead { is_exact: true, .. });
             let is_stuck = beam >= BEAM_MAX && at <= died_at;
             if is_exact || is_stuck {
                 return Ok(end);
             }
+
             // After repeated failures around the same event, return further and widen more.
             beam = if at <= died_at + EVENTS_PER_CHECKPOINT { beam * 4 } else { BEAM_MIN * 4 };
             died_at = died_at.max(at);
             wide_until = at + EVENTS_PER_CHECKPOINT;
             let back = (beam / BEAM_MIN).min(checkpoints.len() - 1);
-            checkpoints.truncate(checkpoints.len() - back.min(checkpoints.len() - 1));
+            checkpoints.truncate(checkpoints.len() - back);
             let Some(checkpoint) = checkpoints.last() else { return Ok(end) };
             self.state = self.restore(checkpoint);
         }
@@ -353,6 +359,7 @@ impl<'a, const W: usize> Pass<'a, W> {
                 next.add(reached.without(bit));
                 continue;
             }
+            // A free write may complete as hidden, but may also still take effect visibly.
             if reached.at.free.intersects(bit) {
                 let mut hidden = reached.without(bit);
                 hidden.linearization =
@@ -379,10 +386,10 @@ impl<'a, const W: usize> Pass<'a, W> {
     fn explore(&mut self, event: Event, beam: usize) -> Result<(), Exhausted> {
         self.scratch.seen.clear();
         // The number of configurations in `seen` from which info operations have been tried.
-        let mut spent = 0;
+        let mut expanded = 0;
         loop {
             self.explore_open(event, beam)?;
-            if !self.state.window.has_info() || spent == self.scratch.seen.len() {
+            if !self.state.window.has_info() || expanded == self.scratch.seen.len() {
                 return Ok(());
             }
             if self.mode == Mode::Under && !self.scratch.next.is_empty() {
@@ -392,12 +399,12 @@ impl<'a, const W: usize> Pass<'a, W> {
             let Self {
                 state, linearizations, counts, scratch: Scratch { seen, queue, .. }, ..
             } = self;
-            for reached in &seen.all()[spent..] {
+            for reached in &seen.all()[expanded..] {
                 state
                     .window
                     .info_steps(reached, event.call, counts, linearizations, |to| queue.push(to));
             }
-            spent = seen.len();
+            expanded = seen.len();
         }
     }
 

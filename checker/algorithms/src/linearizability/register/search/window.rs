@@ -31,10 +31,11 @@ pub(super) struct Window<'a, const W: usize> {
     pub(super) open: Slots<W>,
     pub(super) writes: Slots<W>,
     pub(super) observers: Slots<W>,
+    /// The observers that saw a mismatch: failed cas.
     refuters: Slots<W>,
     /// For each value, the operations that observe it, observe a mismatch of it, write it, or
     /// expect it in a cas.
-    looks: Table<W>,
+    readers: Table<W>,
     refutes: Table<W>,
     written: Table<W>,
     expects: Table<W>,
@@ -85,7 +86,7 @@ impl<'a, const W: usize> Window<'a, W> {
             writes: Slots::EMPTY,
             observers: Slots::EMPTY,
             refuters: Slots::EMPTY,
-            looks: table(),
+            readers: table(),
             refutes: table(),
             written: table(),
             expects: table(),
@@ -123,7 +124,7 @@ impl<'a, const W: usize> Window<'a, W> {
         self.due[slot] = call.completed;
         self.slot_of[place as usize] = slot as u16;
         self.open |= bit;
-        self.sort_in(call.step, |set| *set |= bit);
+        self.update_sets(call.step, |set| *set |= bit);
         match call.step {
             Step::Write(value) => match self.write_values.iter_mut().find(|(v, _)| *v == value) {
                 Some((_, count)) => *count += 1,
@@ -142,7 +143,7 @@ impl<'a, const W: usize> Window<'a, W> {
     }
 
     /// Applies a change to each set that contains operations of this kind.
-    fn sort_in(&mut self, step: Step, change: impl Fn(&mut Slots<W>)) {
+    fn update_sets(&mut self, step: Step, change: impl Fn(&mut Slots<W>)) {
         match step {
             Step::Write(value) => {
                 change(&mut self.writes);
@@ -150,7 +151,7 @@ impl<'a, const W: usize> Window<'a, W> {
             }
             Step::Is(value) => {
                 change(&mut self.observers);
-                self.looks.change(value, change);
+                self.readers.change(value, change);
             }
             Step::IsNot(value) => {
                 change(&mut self.observers);
@@ -188,7 +189,7 @@ impl<'a, const W: usize> Window<'a, W> {
         let bit = self.slot(place);
         self.open &= !bit;
         let step = self.calls[place as usize].step;
-        self.sort_in(step, |set| *set &= !bit);
+        self.update_sets(step, |set| *set &= !bit);
         if let Step::Write(value) = step {
             let entry = self.write_values.iter().position(|(v, _)| *v == value);
             let entry = entry.expect("what is released was begun");
@@ -222,9 +223,10 @@ impl<'a, const W: usize> Window<'a, W> {
         if let Step::Write(value) = self.calls[target as usize].step {
             found(Successor { to: self.write(from, value, slot, linearizations), is_goal: true });
         }
-        let frees = self.frees(from);
+        let may_free = self.may_free(from);
+        // Of several writes of one value, only the one that completes first is tried.
         for (value, _) in &self.write_values {
-            if !self.is_useful(from, *value, frees) {
+            if !self.is_useful(from, *value, may_free) {
                 continue;
             }
             let unused = self.written.get(*value) & !from.at.used & !bit;
@@ -235,6 +237,7 @@ impl<'a, const W: usize> Window<'a, W> {
                 });
             }
         }
+
         // A cas must be tried whenever the register has the value that it expects.
         let mut left = self.expects.get(from.at.state) & !from.at.used;
         while !left.is_empty() {
@@ -260,43 +263,44 @@ impl<'a, const W: usize> Window<'a, W> {
         mut found: impl FnMut(Reached<W>),
     ) {
         let unused = !from.at.used & !self.slot(target);
-        let frees = self.frees(from);
+        let may_free = self.may_free(from);
         for class in &self.info_writes {
             let Step::Write(value) = self.classes[*class].step else { continue };
-            if self.is_useful(from, value, frees)
+            if self.is_useful(from, value, may_free)
                 && !self.written.get(value).intersects(unused)
-                && self.is_left(from, *class, counts)
+                && self.has_unused_info(from, *class, counts)
             {
-                let mut to = self.spend(from, value, *class, counts, linearizations);
+                let mut to = self.take_info(from, value, *class, counts, linearizations);
                 to.at.free = self.open & self.writes & !to.at.used;
                 found(to);
             }
         }
+
         for class in &self.info_swaps {
             let step = self.classes[*class].step;
             let Step::Cas(old, new) = step else { continue };
             if old == from.at.state
                 && self.is_wanted(from, new)
-                && self.is_left(from, *class, counts)
+                && self.has_unused_info(from, *class, counts)
                 && !(self.expects.get(old) & !from.at.used).iter().any(|s| self.step(s) == step)
             {
-                found(self.spend(from, new, *class, counts, linearizations));
+                found(self.take_info(from, new, *class, counts, linearizations));
             }
         }
     }
 
     /// Whether writing the current value again is useful. It frees other writes, which matters
     /// before a cas.
-    fn frees(&self, from: &Reached<W>) -> bool {
+    fn may_free(&self, from: &Reached<W>) -> bool {
         self.has_cas && !(self.open & self.writes & !from.at.used & !from.at.free).is_empty()
     }
 
-    fn is_useful(&self, from: &Reached<W>, value: Dense, frees: bool) -> bool {
-        if value == from.at.state { frees } else { self.is_wanted(from, value) }
+    fn is_useful(&self, from: &Reached<W>, value: Dense, may_free: bool) -> bool {
+        if value == from.at.state { may_free } else { self.is_wanted(from, value) }
     }
 
     /// Whether a class has an info operation that is not linearized.
-    fn is_left(&self, from: &Reached<W>, class: usize, counts: &Counts) -> bool {
+    fn has_unused_info(&self, from: &Reached<W>, class: usize, counts: &Counts) -> bool {
         let begun = self.classes[class].members.len();
         self.unlimited
             || usize::from(counts.get(from.at.info_counts, class)) < begun.min(u16::MAX.into())
@@ -305,7 +309,7 @@ impl<'a, const W: usize> Window<'a, W> {
     /// Whether any open operation that is not linearized could be at this value. Info cas always
     /// count, because an exact test costs more than the step.
     fn is_wanted(&self, from: &Reached<W>, value: Dense) -> bool {
-        let asked = self.looks.get(value) | self.expects.get(value);
+        let asked = self.readers.get(value) | self.expects.get(value);
         let satisfied = asked | (self.refuters & !self.refutes.get(value));
         satisfied.intersects(!from.at.used & self.open) || self.info_expects.contains(&value)
     }
@@ -334,11 +338,11 @@ impl<'a, const W: usize> Window<'a, W> {
         let mut to = *from;
         to.at.used |= Slots::one(slot);
         to.linearization = linearizations.push(to.linearization, self.slots[slot]);
-        self.arrive(to, value, linearizations)
+        self.set_value(to, value, linearizations)
     }
 
     /// Linearizes an info operation.
-    fn spend(
+    fn take_info(
         &self,
         from: &Reached<W>,
         value: Dense,
@@ -356,11 +360,11 @@ impl<'a, const W: usize> Window<'a, W> {
         if !self.unlimited {
             to.at.info_counts = counts.plus(to.at.info_counts, class);
         }
-        self.arrive(to, value, linearizations)
+        self.set_value(to, value, linearizations)
     }
 
     /// Sets the value and linearizes all observers that it satisfies.
-    fn arrive(
+    fn set_value(
         &self,
         mut to: Reached<W>,
         value: Dense,
@@ -368,7 +372,7 @@ impl<'a, const W: usize> Window<'a, W> {
     ) -> Reached<W> {
         to.at.state = value;
         to.at.free &= !to.at.used;
-        let sees = self.looks.get(value) | (self.refuters & !self.refutes.get(value));
+        let sees = self.readers.get(value) | (self.refuters & !self.refutes.get(value));
         let satisfied = sees & !to.at.used;
         if linearizations.is_kept() {
             for slot in satisfied.iter() {
@@ -386,6 +390,8 @@ impl<'a, const W: usize> Window<'a, W> {
         b: &Configuration<W>,
         counts: &Counts,
     ) -> bool {
+        // `a` must have satisfied every observer that `b` has, still have every write that `b` has,
+        // and be obliged to no write that `b` is not.
         let obliged = |c: &Configuration<W>| self.writes & !c.used & !c.free;
         let satisfied = (b.used & self.observers).is_subset(a.used);
         let available = (a.used & self.writes).is_subset(b.used);
@@ -408,6 +414,7 @@ pub(super) struct Successor<const W: usize> {
     pub(super) is_goal: bool,
 }
 
+/// Whether an observer is satisfied by a value.
 fn accepts(step: Step, value: Dense) -> bool {
     match step {
         Step::Is(wanted) => wanted == value,

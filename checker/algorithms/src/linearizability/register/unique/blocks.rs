@@ -45,7 +45,7 @@ struct Chains<'a> {
     /// Whether each value was certainly observed.
     is_seen: Vec<bool>,
     /// The cas that replaced each value.
-    leaves: Vec<u32>,
+    replaced_by: Vec<u32>,
     /// The observers of each value are those from this index on in `observers`.
     observers_from: Vec<u32>,
     observers: Vec<u32>,
@@ -70,6 +70,13 @@ impl Block {
     fn left_end(&self) -> (u32, bool) {
         (self.first.min(self.last), self.first < self.last)
     }
+}
+
+/// The position at which an operation began, and its index. Ordered by position.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Invocation {
+    invoked: u32,
+    place: u32,
 }
 
 /// Finds two blocks that must each precede the other. Expects the blocks in the order of their left
@@ -99,11 +106,13 @@ impl<'a> Chains<'a> {
             happened: calls.iter().map(|call| call.is_certain()).collect(),
             writer: vec![NONE; values],
             is_seen: vec![false; values],
-            leaves: vec![NONE; values],
+            replaced_by: vec![NONE; values],
             observers_from: Vec::new(),
             observers: Vec::new(),
             sequence: Vec::with_capacity(calls.len()),
         };
+
+        // Count the possible writers of each value. The initial value has one from the start.
         let mut writers = vec![0_u8; values];
         writers[INITIAL as usize] = 1;
         for (place, call) in calls.iter().enumerate() {
@@ -116,7 +125,7 @@ impl<'a> Chains<'a> {
         }
         chains.settle(&writers)?;
         chains.link()?;
-        chains.gather();
+        chains.group_observers();
         Ok(chains)
     }
 
@@ -165,7 +174,7 @@ impl<'a> Chains<'a> {
             if !self.happened[place] {
                 continue;
             }
-            let other = std::mem::replace(&mut self.leaves[old as usize], place as u32);
+            let other = std::mem::replace(&mut self.replaced_by[old as usize], place as u32);
             if other != NONE {
                 return Err(Solution::Invalid(self.core(&[other, place as u32])));
             }
@@ -174,7 +183,7 @@ impl<'a> Chains<'a> {
     }
 
     /// Sorts the reads by the value that they observed.
-    fn gather(&mut self) {
+    fn group_observers(&mut self) {
         let calls = &self.register.calls;
         let looks = |call: &Call| match call.step {
             Step::Is(value) => Some(value as usize),
@@ -214,14 +223,16 @@ impl<'a> Chains<'a> {
         // A write whose value no operation observed is a block of its own.
         for (place, call) in self.register.calls.iter().enumerate() {
             if matches!(call.step, Step::Write(value) if !self.sees(value)) && call.is_certain() {
-                blocks.push(self.anonymous(place as u32));
+                blocks.push(self.unobserved_block(place as u32));
             }
         }
+
+        // An operation that took effect but is in no block depends on a cycle of cas.
         let looks_or_changes = |step| !matches!(step, Step::IsNot(_));
         let calls = self.register.calls.iter().zip(&self.happened);
         let expected = calls.filter(|(call, happened)| **happened && looks_or_changes(call.step));
         if expected.count() != self.sequence.len() {
-            return Err(self.circle());
+            return Err(self.cas_cycle());
         }
         blocks.sort_unstable_by_key(Block::left_end);
         Ok(blocks)
@@ -235,13 +246,16 @@ impl<'a> Chains<'a> {
         let mut block =
             Block { first, last: 0, proof_of_first: NONE, proof_of_last: NONE, start, end: start };
         // The last invocation among the operations before the current group, and that operation.
-        let mut begun = (0, NONE);
+        let mut begun = Invocation { invoked: 0, place: NONE };
         let mut value = value;
         let mut change = if value == INITIAL { NONE } else { self.writer[value as usize] };
         loop {
             if change != NONE {
                 self.append(change, &mut block, &mut begun)?;
             }
+
+            // Reads of one value may be in any order, so each is compared only with what came
+            // before all of them.
             let before = begun;
             let observers = self.observers_from[value as usize] as usize
                 ..self.observers_from[value as usize + 1] as usize;
@@ -251,7 +265,8 @@ impl<'a> Chains<'a> {
                 self.append(observer, &mut block, &mut latest)?;
                 begun = begun.max(latest);
             }
-            change = self.leaves[value as usize];
+
+            change = self.replaced_by[value as usize];
             if change == NONE {
                 break;
             }
@@ -272,13 +287,13 @@ impl<'a> Chains<'a> {
         &mut self,
         place: u32,
         block: &mut Block,
-        begun: &mut (u32, u32),
+        begun: &mut Invocation,
     ) -> Result<(), Vec<u32>> {
         let call = &self.register.calls[place as usize];
         let invoked = call.invoked + 1;
         let completed = call.completed.saturating_add(1);
-        if completed < begun.0 {
-            return Err(self.core(&[begun.1, place]));
+        if completed < begun.invoked {
+            return Err(self.core(&[begun.place, place]));
         }
         if completed < block.first {
             block.first = completed;
@@ -288,12 +303,12 @@ impl<'a> Chains<'a> {
             block.last = invoked;
             block.proof_of_last = place;
         }
-        *begun = (*begun).max((invoked, place));
+        *begun = (*begun).max(Invocation { invoked, place });
         self.sequence.push(place);
         Ok(())
     }
 
-    fn anonymous(&mut self, place: u32) -> Block {
+    fn unobserved_block(&mut self, place: u32) -> Block {
         let start = self.sequence.len();
         self.sequence.push(place);
         let call = &self.register.calls[place as usize];
@@ -303,24 +318,24 @@ impl<'a> Chains<'a> {
     }
 
     /// Finds cas that form a cycle without a first write.
-    fn circle(&self) -> Vec<u32> {
+    fn cas_cycle(&self) -> Vec<u32> {
         let mut placed = vec![false; self.happened.len()];
         self.sequence.iter().for_each(|place| placed[*place as usize] = true);
         let calls = self.register.calls.iter().enumerate();
         let left = calls.filter(|(place, call)| {
             self.happened[*place] && !placed[*place] && matches!(call.step, Step::Cas(..))
         });
-        let mut circle: Vec<u32> = Vec::new();
+        let mut cycle: Vec<u32> = Vec::new();
         let Some((mut place, _)) = left.min_by_key(|(_, call)| call.invoked) else {
-            return circle;
+            return cycle;
         };
-        while !circle.contains(&(place as u32)) {
-            circle.push(place as u32);
+        while !cycle.contains(&(place as u32)) {
+            cycle.push(place as u32);
             let Step::Cas(old, _) = self.register.calls[place].step else { break };
             place = self.writer[old as usize] as usize;
         }
-        let entry = circle.iter().position(|member| *member as usize == place).unwrap_or(0);
-        self.core(&circle.split_off(entry))
+        let entry = cycle.iter().position(|member| *member as usize == place).unwrap_or(0);
+        self.core(&cycle.split_off(entry))
     }
 
     /// Returns a core that proves a conflict between operations: these operations, the writers of

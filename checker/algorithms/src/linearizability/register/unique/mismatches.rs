@@ -5,29 +5,30 @@ use checker_base::history::NEVER;
 use super::super::calls::{Dense, INITIAL, Register, Step};
 use super::blocks;
 
-/// The most writes that a mismatch is supposed to have read.
+/// The most writes that are tried as the source of one mismatch.
 const WRITERS_MAX: usize = 64;
 /// How many operations are put in order again, all attempts together.
 const REORDERED_MAX: usize = 20_000_000;
 
 /// Places every mismatch. Returns nothing if it found no way, which proves nothing.
 ///
-/// One that fits nowhere in this order may fit in another. It read *some* value, so it is supposed
-/// to have read that of a write nearby. Then it is an ordinary read, and the operations are put in
-/// order again.
+/// A mismatch that fits nowhere in this order may fit in another. It did read *some* value, so
+/// assume that it read that of a nearby write. That makes it an ordinary read, and the operations
+/// are ordered again.
 pub(super) fn place(register: &Register, mut order: Vec<u32>) -> Option<Vec<u32>> {
     let mut supposed: Option<Register> = None;
-    let mut attempts = REORDERED_MAX / register.calls.len().max(1);
+    let mut attempts_left = REORDERED_MAX / register.calls.len().max(1);
     loop {
         let current = supposed.as_ref().unwrap_or(register);
-        let homeless = match insert_mismatches(current, &order) {
+        let unplaced = match insert_mismatches(current, &order) {
             Ok(order) => return Some(order),
-            Err(homeless) => homeless,
+            Err(unplaced) => unplaced,
         };
-        let writers = writers_nearby(current, &order, homeless);
-        let mut attempted = writers.into_iter().take(attempts).inspect(|_| attempts -= 1);
+        let writers = writers_nearby(current, &order, unplaced);
+        // Each writer that is tried uses up one attempt.
+        let mut attempted = writers.into_iter().take(attempts_left).inspect(|_| attempts_left -= 1);
         let found = attempted.find_map(|writer| {
-            let supposed = current.supposing(homeless, writer);
+            let supposed = current.supposing(unplaced, writer);
             let order = blocks::order(&supposed).ok()?;
             Some((supposed, order))
         });
@@ -49,6 +50,7 @@ fn writers_nearby(register: &Register, order: &[u32], mismatch: u32) -> Vec<u32>
         Step::Is(_) | Step::IsNot(_) => None,
     };
     let writes = |of: &usize| written(*of).is_some_and(|value| value != expected);
+    // Distance is measured in the order, from the write of the expected value.
     let here = (0..calls.len()).find(|of| written(*of) == Some(expected));
     let here = here.and_then(|of| places[of]).unwrap_or(0);
     let began = |of: &usize| calls[*of].invoked < call.completed;
@@ -83,6 +85,7 @@ fn insert_mismatches(register: &Register, order: &[u32]) -> Result<Vec<u32>, u32
         gap_of[place as usize] = gap;
         placed.push((gap, place));
     }
+
     // Within a gap, mismatches are in order of invocation.
     placed.sort_unstable();
     let mut merged = Vec::with_capacity(order.len() + placed.len());

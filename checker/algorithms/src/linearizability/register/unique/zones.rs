@@ -11,8 +11,8 @@ use rustc_hash::FxBuildHasher;
 
 use super::super::calls::Function;
 
-/// The cluster of a value. Positions are those of events plus one, so that the initial value comes
-/// before every event.
+/// The cluster of a value: its write and all its reads. Positions are those of events plus one, so
+/// that the initial value comes before every event.
 #[derive(Clone, Copy)]
 struct Cluster {
     /// The first completion. [`NEVER`] means that no operation certainly wrote or observed the
@@ -42,6 +42,7 @@ impl Cluster {
 
     /// Adds operations on the same value. Returns nothing if it is written twice.
     fn merge(&mut self, other: Self) -> Option<()> {
+        // `NEVER` is the greatest position, so this holds only if both have a write.
         if self.written.max(other.written) != NEVER {
             return None;
         }
@@ -86,10 +87,11 @@ pub(in super::super) enum Zones {
 pub(in super::super) fn zones(functions: &[Function], object: &Object<'_>, events: usize) -> Zones {
     let operations = || object.iter().map(|(_, operation)| operation);
     let mut all = Clusters::new(object.len(), false);
-    if operations().any(|operation| operation.value.number() as usize >= all.room) {
+    if operations().any(|operation| operation.value.number() as usize >= all.clusters_max) {
         all.ranks = Some(HashMap::with_capacity_and_hasher(object.len(), Default::default()));
     }
-    match all.gather(functions, operations()).map(|()| all.follow(events)) {
+    let checked = all.gather(functions, operations()).map(|()| all.check_order(events));
+    match checked {
         Some(Ok(())) => Zones::Valid,
         Some(Err(writes)) if all.taken().all(|(_, cluster)| cluster.is_written_in_time()) => {
             operations_on(object, writes).map_or(Zones::Unknown, Zones::Conflict)
@@ -125,7 +127,7 @@ pub(in super::super) fn zones_of_all(functions: &[Function], history: &History) 
     // It gives up on sparse values, which are better looked up register by register.
     let mut all = Clusters::new(operations.len(), is_keyed);
     all.gather(functions, operations.iter())?;
-    all.follow(history.events()).ok()?;
+    all.check_order(history.events()).ok()?;
     Some(all.initial.len())
 }
 
@@ -145,7 +147,7 @@ struct Clusters {
     initial: Vec<Cluster>,
     registers: Registers,
     /// The most clusters.
-    room: usize,
+    clusters_max: usize,
     /// The index of each value, if value ids are sparse.
     ranks: Option<HashMap<u32, u32, FxBuildHasher>>,
 }
@@ -162,7 +164,7 @@ impl Clusters {
             keys,
             initial: vec![Cluster::INITIAL],
             registers: Registers::default(),
-            room: SPREAD * count + 64,
+            clusters_max: SPREAD * count + 64,
             ranks: None,
         }
     }
@@ -171,7 +173,7 @@ impl Clusters {
     /// operations for their greatest value.
     #[cold]
     fn grow(&mut self, place: usize) -> Option<()> {
-        if place >= self.room {
+        if place >= self.clusters_max {
             return None;
         }
         let len = place + 64;
@@ -182,7 +184,7 @@ impl Clusters {
         Some(())
     }
 
-    /// Assigns each operation to its cluster.
+    /// Assigns each operation to its cluster. Returns nothing if the algorithm does not apply.
     fn gather<'a>(
         &mut self,
         functions: &[Function],
@@ -232,7 +234,7 @@ impl Clusters {
     }
 
     /// Checks the order of the clusters of each register. Returns the first conflict.
-    fn follow(&self, events: usize) -> Result<(), Conflict> {
+    fn check_order(&self, events: usize) -> Result<(), Conflict> {
         let mut orders = vec![Order::START; self.initial.len()];
         // The initial value comes first.
         let initial = orders.iter_mut().zip(&self.initial);
@@ -339,6 +341,7 @@ impl Order {
         if !cluster.is_written_in_time() || must_precede_each_other() {
             return Err([written, cluster.written]);
         }
+        // Only a forward cluster, whose last invocation follows its first completion, counts.
         let ends_later = cluster.last > cluster.first.max(last);
         self.furthest = *select_unpredictable(ends_later, cluster, &self.furthest);
         Ok(())
@@ -372,7 +375,7 @@ mod tests {
         let keys = vec![];
         let registers = Registers::default();
         let ranks = None;
-        let all = Clusters { clusters: taken, keys, initial, registers, room: 0, ranks };
+        let all = Clusters { clusters: taken, keys, initial, registers, clusters_max: 0, ranks };
         let mut sorted = Order::START;
         let mut by_window = Order::START;
         assert_eq!(all.each_sorted(|at| sorted.take(&clusters[at])).is_ok(), expected);

@@ -38,11 +38,12 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let Evidence { history, specification, kind, possible, core, .. } = evidence;
     let culprit = history.view(evidence.culprit as usize);
     let object = format!("the {}", specification.name().replace(['-', '_'], " "));
-    let words = evidence.words(evidence.culprit);
+    let words = evidence.describe(evidence.culprit);
     let process = describe_process(culprit);
     let mut explanation = vec![format!("{process}: {words}, {}.", describe_interval(culprit))];
     let states: Vec<_> = possible.iter().map(|state| specification.describe(state)).collect();
     explanation.push(possible_states(&object, &states));
+
     if kind.ending == Ending::Forbidden {
         explanation.push("There it is possible, so it must not be refused.".into());
     } else if let [state] = possible[..] {
@@ -55,25 +56,26 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     });
     if let Some(cause) = evidence.cause {
         let process = describe_process(history.view(cause as usize));
-        let words = evidence.words(cause);
+        let words = evidence.describe(cause);
         explanation.push(format!(
             "Without the result of {words} ({process}), an order explains all others."
         ));
     }
+
+    // The summary names the cause if there is one, not the operation at which the search ended.
     let accused = evidence.cause.unwrap_or(evidence.culprit);
-    let culprit = history.view(accused as usize);
-    let words = evidence.words(accused);
-    let process = describe_process(culprit);
-    let end = culprit.completed_time();
-    let end = end.unwrap_or_else(|| culprit.invoked_time());
-    let outcome = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
+    let words = evidence.describe(accused);
+    let accused = history.view(accused as usize);
+    let process = describe_process(accused);
+    let end = accused.completed_time().unwrap_or_else(|| accused.invoked_time());
+    let outcome = if accused.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
     let at = seconds(end);
-    let object = object_name(culprit, &object);
+    let object = object_name(accused, &object);
     Violation {
-        fingerprint: Fingerprint::of_object("impossible result", culprit.key().is_some(), &object),
+        fingerprint: Fingerprint::of_object("impossible result", accused.key().is_some(), &object),
         summary: format!("{object}: impossible result at {at}: {process} {outcome} {words}"),
         time: Some(end),
-        key: culprit.key().map(|key| key.into_owned()),
+        key: accused.key().map(|key| key.into_owned()),
         explanation,
         operations: evidence.shown(),
         cycle: vec![],
@@ -82,7 +84,7 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
 
 impl<S: Specification + ?Sized> Evidence<'_, S> {
     /// Formats an operation: `withdraw 20`, `balance -> 30`, `swap 1 -> 2`.
-    fn words(&self, place: u32) -> String {
+    fn describe(&self, place: u32) -> String {
         let view = self.history.view(place as usize);
         let values = self.history.values();
         let Exchange { argument, ending } = self.exchanges.get(place, view.operation());
@@ -105,7 +107,7 @@ impl<S: Specification + ?Sized> Evidence<'_, S> {
     fn open_operations(&self) -> String {
         let shown = self.open.iter().take(SHOWN_MAX).map(|place| {
             let process = describe_process(self.history.view(*place as usize));
-            format!("{} ({process})", self.words(*place))
+            format!("{} ({process})", self.describe(*place))
         });
         match shown.collect::<Vec<_>>().as_slice() {
             [] => "No open operation could have changed that.".into(),
@@ -124,7 +126,7 @@ impl<S: Specification + ?Sized> Evidence<'_, S> {
         places.extend(accused);
         places.sort_unstable();
         let report = |place: u32| OperationReport {
-            operation: self.words(place),
+            operation: self.describe(place),
             ..operation_report(self.history.view(place as usize))
         };
         places.into_iter().map(report).collect()

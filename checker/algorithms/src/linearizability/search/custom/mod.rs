@@ -51,7 +51,7 @@ struct Operations<'a> {
 }
 
 impl Operations<'_> {
-    /// Returns them as the search needs them.
+    /// Binds the operations to a specification, in the form that the search needs.
     fn with<'a, S: Specification + ?Sized>(
         &'a self,
         context: &'a Context<'a, S>,
@@ -61,7 +61,7 @@ impl Operations<'_> {
         Calls { specification: StateSets::of(context), calls: self.calls.clone(), kinds }
     }
 
-    /// Returns them as they would be if the outcome of one were unknown.
+    /// Returns a copy in which the outcome of one operation is unknown.
     fn without_outcome(&self, index: usize) -> Self {
         let mut all = self.clone();
         let call = self.calls[index];
@@ -99,6 +99,8 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
         let places: Vec<_> = object.iter().map(|(place, _)| place).collect();
         let is_open_ended = |f: &str| self.specification.is_open_ended(f);
         let Some(guesses) = self.exchanges.guesses(places.iter().copied(), is_open_ended) else {
+            // Eager readers are right only while no operation leads to several states. If one did,
+            // the search is repeated without them.
             let (decision, has_branched) = decide(Approximation::Exact, true)?;
             if !has_branched {
                 return Ok(decision);
@@ -106,6 +108,9 @@ impl<'a, S: Specification + ?Sized> CustomSearch<'a, S> {
             let (decision, _) = decide(Approximation::Exact, false)?;
             return Ok(decision);
         };
+
+        // Some results must be guessed. The over-approximation can only refute, and the guesses can
+        // only confirm.
         if let Ok((invalid @ Decision::Invalid(_), _)) = decide(Approximation::Over, false) {
             return Ok(invalid);
         }

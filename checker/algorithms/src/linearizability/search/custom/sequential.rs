@@ -1,9 +1,9 @@
-//! Searches for an order that keeps only that of each client (sequential consistency, Lamport
-//! 1979).
+//! Checks sequential consistency (Lamport 1979): searches for an order that respects the order of
+//! each client, but not real time.
 //!
-//! The next operation can be the first of any client that is left. The search goes deep first, and
-//! prefers what began first, because most systems are late by little. It never looks at a
-//! *configuration* twice: how far each client is, and the state of the object.
+//! The next operation can be the first remaining one of any client. The search is depth first, and
+//! prefers the operation that began first, because most systems lag only a little. It never visits
+//! a *configuration* twice: the progress of each client, and the state of the object.
 
 use std::collections::HashSet;
 
@@ -26,12 +26,13 @@ const LONG_SEARCH: usize = if cfg!(test) { 2 } else { 2_048 };
 
 /// The most steps of the specification for listing all states.
 const CLOSURE_STEPS_MAX: usize = if cfg!(test) { 40 } else { 100_000 };
-/// The most bytes of states for the same.
+/// The most bytes that all listed states may take.
 const CLOSURE_BYTES_MAX: usize = 16 << 20;
 
 /// How far each client is, and the state of the object.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Configuration<T> {
+    /// How many operations of each client have been ordered.
     done: Box<[u32]>,
     state: Possible<T>,
 }
@@ -80,9 +81,11 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
         let mut bytes = 0;
         while let Some((mut at, mut last)) = pending.pop() {
             self.take_readers(&mut at, &mut last);
+            // Operations with unknown outcome need not take effect.
             if self.next(&at).all(|call| !self.whole.calls[call as usize].is_certain()) {
                 return Ok(SearchResult::Linearizable(self.order(last)));
             }
+
             if !self.seen.insert(at.clone()) {
                 continue;
             }
@@ -95,6 +98,7 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
             {
                 return Ok(refuted);
             }
+
             let count: u64 = at.done.iter().map(|done| u64::from(*done)).sum();
             if count > farthest_count {
                 farthest = at.clone();
@@ -114,6 +118,7 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
             }
         }
 
+        // No order exists. Blame the next operation to complete where the search got farthest.
         let Configuration { done, state } = farthest;
         let left = self.clients.iter().zip(&done).filter_map(|(own, done)| own.get(*done as usize));
         let at = left.copied().min_by_key(|call| self.whole.calls[*call as usize].completed);
@@ -182,7 +187,7 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
         Configuration { done, state }
     }
 
-    /// Takes all operations that change nothing and fit: later they may not.
+    /// Orders all readers that the state satisfies. They change nothing, and may not fit later.
     fn take_readers(&mut self, at: &mut Configuration<S::State>, last: &mut usize) {
         loop {
             let fits = |call: &u32| {

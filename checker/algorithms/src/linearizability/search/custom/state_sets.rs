@@ -20,7 +20,7 @@ const STATES_MAX: usize = 1_000;
 /// The clock is looked at once in so many steps of the specification.
 const ASKED_PER_CHECK: u64 = 64;
 
-/// A specification, and what became known of it on the way.
+/// A specification, and what the search has learned while calling it.
 pub(super) struct Context<'a, S: ?Sized> {
     pub(super) specification: &'a S,
     pub(super) approximation: &'a Approximation,
@@ -35,7 +35,7 @@ pub(super) struct Context<'a, S: ?Sized> {
     /// How often the specification was asked.
     asked: Cell<u64>,
     /// Whether the time is over.
-    is_over: Cell<bool>,
+    is_timed_out: Cell<bool>,
 }
 
 impl<'a, S: ?Sized> Context<'a, S> {
@@ -53,25 +53,26 @@ impl<'a, S: ?Sized> Context<'a, S> {
             trouble: None.into(),
             budget,
             asked: 0.into(),
-            is_over: false.into(),
+            is_timed_out: false.into(),
         }
     }
 
+    /// Records that the search is incomplete. Only the first reason is kept.
     fn give_up(&self, reason: String) {
         self.trouble.borrow_mut().get_or_insert(reason);
     }
 
-    /// Whether the time is over. One step of the search may ask a slow specification a thousand
-    /// times.
-    fn is_late(&self) -> bool {
+    /// Counts a call of the specification, and returns whether the time is up. One step of the
+    /// search may call a slow specification a thousand times.
+    fn poll_deadline(&self) -> bool {
         self.asked.set(self.asked.get() + 1);
         if self.asked.get().is_multiple_of(ASKED_PER_CHECK)
             && let Err(limit) = self.budget.check(0, 0, 0)
         {
-            self.is_over.set(true);
+            self.is_timed_out.set(true);
             self.give_up(limit.to_string());
         }
-        self.is_over.get()
+        self.is_timed_out.get()
     }
 }
 
@@ -110,7 +111,7 @@ impl<S: Specification + ?Sized> Context<'_, S> {
 
     /// Returns the states in which an operation may leave the object.
     fn step(&self, state: &S::State, kind: &Kind<'_>) -> Vec<S::State> {
-        if self.is_late() {
+        if self.poll_deadline() {
             return Vec::new();
         }
         let next = match self.approximation.step(self.specification, state, &kind.call()) {

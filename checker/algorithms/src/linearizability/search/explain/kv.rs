@@ -77,7 +77,7 @@ pub(super) fn possible_texts(core: &[View<'_>], culprit: View<'_>) -> Option<Vec
         return None;
     }
     let mut texts = BTreeSet::new();
-    extend(&others, culprit, &mut vec![false; others.len()], "", &mut texts);
+    collect_texts(&others, culprit, &mut vec![false; others.len()], "", &mut texts);
     let describe = |text: &String| match text.as_str() {
         "" => "missing or empty".into(),
         text => shown(text),
@@ -85,17 +85,18 @@ pub(super) fn possible_texts(core: &[View<'_>], culprit: View<'_>) -> Option<Vec
     Some(texts.iter().map(describe).collect())
 }
 
-/// Adds the texts of every order that extends the one so far.
-fn extend(
+/// Adds the texts that the culprit can return in every order that extends the one so far. `done`
+/// marks the operations of that order, and `current` is the text after them.
+fn collect_texts(
     others: &[View<'_>],
     culprit: View<'_>,
     done: &mut Vec<bool>,
-    now: &str,
+    current: &str,
     texts: &mut BTreeSet<String>,
 ) {
     let left = || others.iter().zip(done.iter()).filter(|(_, done)| !**done).map(|(view, _)| view);
     if left().all(|view| !precedes(*view, culprit)) {
-        texts.insert(now.into());
+        texts.insert(current.into());
     }
     let first: Vec<usize> = (0..others.len())
         .filter(|at| !done[*at] && !left().any(|other| precedes(*other, others[*at])))
@@ -103,12 +104,12 @@ fn extend(
     for at in first {
         let next = match others[at].f() {
             "put" => text(others[at]),
-            "append" => now.to_string() + &text(others[at]),
-            _ if text(others[at]) == now => now.to_string(),
+            "append" => current.to_string() + &text(others[at]),
+            _ if text(others[at]) == current => current.to_string(),
             _ => continue,
         };
         done[at] = true;
-        extend(others, culprit, done, &next, texts);
+        collect_texts(others, culprit, done, &next, texts);
         done[at] = false;
     }
 }
@@ -189,6 +190,8 @@ impl<'a> Explainer<'a> {
                 change.may_have_happened() && self.has_begun(change) && !change.text.is_empty()
             })
             .collect();
+
+        // `reached[n]` says that the first `n` bytes can be made up. A put can only come first.
         let mut reached = vec![false; seen.len() + 1];
         reached[0] = true;
         for at in 0..seen.len() {
@@ -280,6 +283,9 @@ impl<'a> Explainer<'a> {
         let happened = self.changes.iter().filter(|change| change.may_have_happened());
         let mut found: Vec<_> = happened.filter(is_once).collect();
         found.shared_sort_by_key(|change| self.seen.find(&change.text));
+
+        // Go through the pieces in the order of the string. None may have completed before an
+        // earlier piece began.
         let mut latest: Option<&Change<'_>> = None;
         for change in found {
             if let Some(first) = latest

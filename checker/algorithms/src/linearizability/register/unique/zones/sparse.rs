@@ -39,7 +39,9 @@ struct Register {
     value: ValueId,
     /// The operations that are not checked yet, except for the latest.
     stretch: Vec<(ValueId, Cluster)>,
+    /// The value and the cluster of the operation that began last.
     latest: (ValueId, Cluster),
+    /// Whether a read that overlaps no other operation returned another value.
     has_wrong_read: bool,
 }
 
@@ -51,6 +53,7 @@ impl Register {
         has_wrong_read: false,
     };
 
+    /// Adds the next operation in order of invocation. Returns nothing if the test gives up.
     fn add(&mut self, value: ValueId, next: Cluster) -> Option<()> {
         let (latest_value, latest) = self.latest;
         let has_ended = latest.first < next.last;
@@ -59,6 +62,7 @@ impl Register {
             self.has_wrong_read |= (latest.written == NEVER) & (latest_value != self.value);
             self.value = latest_value;
         } else if has_ended && self.stretch.iter().all(|(_, other)| other.first < latest.last) {
+            // The latest operation overlaps no other one, so it fixes the value.
             self.end_stretch()?;
         } else {
             if self.stretch.len() >= STRETCH_MAX {

@@ -21,13 +21,13 @@ pub enum Consistency {
     CursorStability,
     /// A transaction sees one consistent state (PL-2+).
     ConsistentView,
-    /// The same, up to its own end (PL-FCV).
+    /// A consistent view that may include commits after the transaction began (PL-FCV).
     ForwardConsistentView,
     /// Once some effect of a transaction is seen, all are.
     MonotonicAtomicView,
     /// All effects of a transaction are seen, or none.
     ReadAtomic,
-    /// The same, and no update is lost.
+    /// Read atomic, and no update is lost.
     UpdateAtomic,
     /// Causal consistency of transactions, as Cerone defines it.
     CausalCerone,
@@ -254,12 +254,13 @@ pub struct RuledOut {
 impl RuledOut {
     /// Builds the set of these models and all that imply one of them.
     pub fn from_weakest(weakest: impl IntoIterator<Item = Consistency>) -> Self {
-        let mut out = [false; TABLE.len()];
-        weakest.into_iter().for_each(|model| out[model as usize] = true);
+        let mut is_ruled_out = [false; TABLE.len()];
+        weakest.into_iter().for_each(|model| is_ruled_out[model as usize] = true);
         for model in Consistency::all() {
-            out[model as usize] |= model.implies().iter().any(|implied| out[*implied as usize]);
+            is_ruled_out[model as usize] |=
+                model.implies().iter().any(|implied| is_ruled_out[*implied as usize]);
         }
-        Self { models: Consistency::all().filter(|model| out[*model as usize]).collect() }
+        Self { models: Consistency::all().filter(|model| is_ruled_out[*model as usize]).collect() }
     }
 
     /// Returns the union with another set.

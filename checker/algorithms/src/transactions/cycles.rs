@@ -64,8 +64,11 @@ struct Search<'a> {
 struct Visit {
     node: u32,
     state: State,
+    /// The index in the queue of the previous visit, or [`NONE`].
     before: u32,
+    /// The arc that led here, or [`NONE`] at the start of a timed path.
     arc: u32,
+    /// The number of arcs so far.
     length: u32,
 }
 
@@ -102,13 +105,15 @@ impl<'a> Search<'a> {
         self.reached = vec![NONE; self.subgraph.places.len() * self.states.len()];
         let mut best: Option<Vec<usize>> = None;
         let mut bound = self.pattern.shortest();
+        // Each search has its own number, so that `reached` need not be cleared in between.
         let mut round = 0;
         while best.is_none() && !starts.is_empty() {
             let mut limit = bound;
             let mut cut = vec![];
             for start in starts {
-                match self.from(start, limit, round)? {
+                match self.search_from(start, limit, round)? {
                     Outcome::Found(path) => {
+                        // The remaining starts matter only if they give a shorter cycle.
                         limit = path.len() - 1;
                         best = Some(path);
                         if limit < self.pattern.shortest() {
@@ -120,6 +125,7 @@ impl<'a> Search<'a> {
                 }
                 round += 1;
             }
+            // Only a start that reached the bound can give a cycle under a larger one.
             starts = cut;
             bound += bound.div_ceil(2);
         }
@@ -226,7 +232,12 @@ impl<'a> Search<'a> {
     }
 
     /// Finds the shortest path from one start within a bound.
-    fn from(&mut self, start: u32, bound: usize, round: u32) -> Result<Outcome, LimitReached> {
+    fn search_from(
+        &mut self,
+        start: u32,
+        bound: usize,
+        round: u32,
+    ) -> Result<Outcome, LimitReached> {
         let first = self.enter(start);
         let (root, goal) = match first {
             Some(arc) => (arc.to, arc.from),
@@ -248,7 +259,7 @@ impl<'a> Search<'a> {
                         return Ok(Outcome::Found(path));
                     }
                 }
-                if self.leads_on(arc.to, state, root, goal, round) {
+                if self.is_worth_visiting(arc.to, state, root, goal, round) {
                     self.reached[self.states.cell(arc.to, state)] = round;
                     self.queue.push(Visit {
                         node: arc.to,
@@ -280,15 +291,15 @@ impl<'a> Search<'a> {
     }
 
     fn is_end(&self, node: u32, state: State, goal: u32) -> bool {
-        let there = if self.pattern.timed {
+        let has_arrived = if self.pattern.timed {
             self.subgraph.completed[node as usize] < self.subgraph.invoked[goal as usize]
         } else {
             node == goal
         };
-        there && self.pattern.accepts(state)
+        has_arrived && self.pattern.accepts(state)
     }
 
-    fn leads_on(&self, node: u32, state: State, root: u32, goal: u32, round: u32) -> bool {
+    fn is_worth_visiting(&self, node: u32, state: State, root: u32, goal: u32, round: u32) -> bool {
         let cell = self.states.cell(node, state);
         let hopeless =
             self.pattern.timed && self.earliest_end[cell] >= self.subgraph.invoked[goal as usize];
@@ -311,6 +322,7 @@ impl<'a> Search<'a> {
         path
     }
 
+    /// Whether a path passes no transaction twice.
     fn is_simple(&self, path: &[usize]) -> bool {
         let arc = |number: &usize| &self.subgraph.graph.arcs()[*number];
         let mut nodes: Vec<_> = path.iter().map(|number| arc(number).to).collect();
@@ -329,7 +341,10 @@ impl<'a> Search<'a> {
         };
         let mut edges: Vec<_> = path.iter().map(edge).collect();
         join_process_steps(&mut edges);
-        if let (true, [first, .., last] | [first @ last]) = (self.pattern.timed, &edges[..]) {
+        // A step in real time closes a timed path to a cycle.
+        if self.pattern.timed
+            && let (Some(first), Some(last)) = (edges.first(), edges.last())
+        {
             let from = last.to;
             let to = first.from;
             let kind = Dependency::RealTime;

@@ -92,8 +92,10 @@ impl Picture {
         let texts = || self.titles.iter().chain(self.boxes.iter().flatten());
         let widest = texts().map(|text| text.chars().count()).max().unwrap_or(0);
         let box_width = widest * CHARACTER + 2 * CHARACTER;
-        let back = found.cycle.last().map(|edge| label(history, edge)).unwrap_or_default();
-        let width = box_width + 4 * MARGIN + back.chars().count() * CHARACTER;
+        let back_label = found.cycle.last().map(|edge| label(history, edge)).unwrap_or_default();
+        let width = box_width + 4 * MARGIN + back_label.chars().count() * CHARACTER;
+
+        // The boxes go from top to bottom. The last arrow leads back to the middle of the first.
         let mut body = String::new();
         let mut top = 2 * MARGIN;
         let mut first_middle = None;
@@ -106,12 +108,13 @@ impl Picture {
                 let label = label(history, &found.cycle[number]);
                 body += &arrow_down(MARGIN + box_width / 2, bottom, &label);
             } else {
-                body += &arrow_back(MARGIN + box_width, bottom - height / 2, middle, &back);
+                body += &arrow_back(MARGIN + box_width, bottom - height / 2, middle, &back_label);
             }
             top = bottom + GAP;
         }
+
         let height = top - GAP + MARGIN;
-        let name = escape(found.anomaly.name());
+        let name = escape_xml(found.anomaly.name());
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" font-family=\"monospace\" font-size=\"13\">\n\
              <title>{name}</title>\n\
@@ -136,13 +139,13 @@ fn transaction_box(
     text += &format!(
         "<text x=\"{x}\" y=\"{}\" font-weight=\"bold\">{}</text>\n",
         top + LINE,
-        escape(title)
+        escape_xml(title)
     );
     for (number, step) in steps.iter().enumerate() {
         text += &format!(
             "<text x=\"{x}\" y=\"{}\">{}</text>\n",
             top + (number + 2) * LINE,
-            escape(step)
+            escape_xml(step)
         );
     }
     text
@@ -154,7 +157,7 @@ fn arrow_down(x: usize, top: usize, label: &str) -> String {
     let middle = top + GAP / 2 + 4;
     format!(
         "<path d=\"M{x} {top}V{end}\" stroke=\"black\" marker-end=\"url(#tip)\"/>\n<text x=\"{text}\" y=\"{middle}\">{}</text>\n",
-        escape(label)
+        escape_xml(label)
     )
 }
 
@@ -165,7 +168,7 @@ fn arrow_back(x: usize, from: usize, to: usize, label: &str) -> String {
     let middle = usize::midpoint(from, to);
     format!(
         "<path d=\"M{x} {from}H{side}V{to}H{x}\" fill=\"none\" stroke=\"#b3261e\" marker-end=\"url(#tip)\"/>\n<text x=\"{text}\" y=\"{middle}\">{}</text>\n",
-        escape(label)
+        escape_xml(label)
     )
 }
 
@@ -188,6 +191,7 @@ fn steps(
         };
         shortened(&text)
     };
+    // A scan may have very many gaps, so only those on the keys of the cycle are drawn.
     let matters = |micro: &&Micro| {
         let key = transactions.keys[micro.key as usize];
         !micro.is_gap || found.cycle.iter().any(|edge| edge.key == key)
@@ -222,7 +226,7 @@ pub(super) fn label(history: &History, edge: &Edge) -> String {
     }
 }
 
-fn escape(text: &str) -> String {
+fn escape_xml(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
 }

@@ -67,6 +67,7 @@ fn witnesses(
     let reordered = is_reordered.then_some((found.key, found.value));
     let versions = overwritten.map(|edge| (edge.key, edge.value)).chain(reordered);
 
+    // A witness is needed unless the anomaly's own reads show the list up to this element.
     let witness = |(key, value): (ValueId, ValueId)| {
         let (reader, longest) = longest_read(transactions, 0..transactions.len() as u32, key)?;
         let needed = &longest[..=longest.iter().position(|element| *element == value)?];
@@ -128,11 +129,7 @@ impl Explanation<'_> {
         if let Some((_, stray)) = self.transactions.stray_row {
             return fingerprint!("{anomaly}{place}: a scan returned a row {}", stray.how);
         }
-        let order = match anomaly {
-            Anomaly::Cycle(_, Order::Process) => ", given the order of each process",
-            Anomaly::Cycle(_, Order::RealTime) => ", given what was over before what began",
-            _ => "",
-        };
+        let order = assumed_order(*anomaly);
         fingerprint!("{anomaly}{place}: {}{order}", anomaly.meaning())
     }
 
@@ -149,11 +146,7 @@ impl Explanation<'_> {
             1 => String::new(),
             count => format!(" ({count} times)"),
         };
-        let order = match anomaly {
-            Anomaly::Cycle(_, Order::Process) => ", given the order of each process",
-            Anomaly::Cycle(_, Order::RealTime) => ", given what was over before what began",
-            _ => "",
-        };
+        let order = assumed_order(*anomaly);
         format!("{anomaly}{place}: {}{order}{more}", anomaly.meaning())
     }
 
@@ -324,18 +317,20 @@ impl Explanation<'_> {
                     None => format!("T{reader} saw the initial state of key {key}"),
                 }
             };
-            let order: Vec<_> = sources.iter().map(source).chain(order.iter().map(pair)).collect();
-            let because = |edge: &Edge| self.because(edge, number(edge.from), number(edge.to));
-            let because: Vec<_> = cycle.iter().map(because).collect();
-            let because = if because.is_empty() {
+            let conditions: Vec<_> =
+                sources.iter().map(source).chain(order.iter().map(pair)).collect();
+
+            let reason = |edge: &Edge| self.because(edge, number(edge.from), number(edge.to));
+            let reasons: Vec<_> = cycle.iter().map(reason).collect();
+            let because = if reasons.is_empty() {
                 "no order explains their reads".to_string()
             } else {
-                because.join(", and ")
+                reasons.join(", and ")
             };
-            steps.push(if order.is_empty() {
+            steps.push(if conditions.is_empty() {
                 format!("These contradict each other: {because}.")
             } else {
-                format!("If {}, these contradict each other: {because}.", order.join(" and "))
+                format!("If {}, these contradict each other: {because}.", conditions.join(" and "))
             });
         }
         if cycles.len() > CYCLES_MAX {
@@ -343,6 +338,15 @@ impl Explanation<'_> {
         }
         steps.push("Every order of these transactions has such a contradiction.".into());
         steps
+    }
+}
+
+/// Returns the clause that names the order in time on which a cycle rests, if there is one.
+fn assumed_order(anomaly: Anomaly) -> &'static str {
+    match anomaly {
+        Anomaly::Cycle(_, Order::Process) => ", given the order of each process",
+        Anomaly::Cycle(_, Order::RealTime) => ", given what was over before what began",
+        _ => "",
     }
 }
 

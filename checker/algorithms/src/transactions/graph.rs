@@ -28,6 +28,7 @@ pub(super) struct Arc {
 /// A graph with its arcs sorted by their first node.
 #[derive(Debug, Default)]
 pub(super) struct Graph {
+    /// The index in `arcs` of the first arc of each node, and the number of all arcs.
     offsets: Vec<u32>,
     arcs: Vec<Arc>,
 }
@@ -82,7 +83,7 @@ pub(super) enum Next {
 }
 
 /// Computes the strongly connected component of each node. A component has a smaller number than
-/// all components from which it can be reached.
+/// all components from which it can be reached. `next(node, n)` returns the `n`th successor.
 pub(super) fn components(count: usize, next: impl Fn(u32, usize) -> Next) -> Vec<u32> {
     let mut tarjan = Tarjan {
         component: vec![NONE; count],
@@ -155,7 +156,7 @@ impl Tarjan {
     }
 }
 
-/// Finds an item that a circle of pairs puts before itself.
+/// Finds an item on a cycle, where each pair orders its first item before its second.
 pub(super) fn on_cycle(pairs: impl Iterator<Item = (u32, u32)>) -> Option<u32> {
     let mut numbers: HashMap<u32, u32, FxBuildHasher> = HashMap::default();
     let mut after: Vec<Vec<u32>> = Vec::new();
@@ -175,6 +176,8 @@ pub(super) fn on_cycle(pairs: impl Iterator<Item = (u32, u32)>) -> Option<u32> {
     let next =
         |node: u32, at: usize| after[node as usize].get(at).map_or(Next::End, |to| Next::Node(*to));
     let component = components(after.len(), next);
+
+    // A component with a second member contains a cycle.
     let mut first = vec![NONE; after.len()];
     for (node, component) in component.iter().enumerate() {
         let first = &mut first[*component as usize];
@@ -235,39 +238,44 @@ fn components_in_time(transactions: &Transactions<'_>, graph: &Graph, live: &[bo
         .filter(|place| live[*place as usize] && operations[*place as usize].completed != NEVER)
         .collect();
     completions.sort_unstable_by_key(|place| operations[*place as usize].completed);
-    let first = graph.len() as u32;
-    let chain = completions.len() as u32;
+
+    // The links of the chain are numbered after the transactions.
+    let first_link = graph.len() as u32;
+    let links = completions.len() as u32;
     let mut own_link = vec![NONE; graph.len()];
-    let mut after: Vec<Vec<u32>> = vec![vec![]; completions.len()];
-    let mut over = 0;
     for (link, place) in completions.iter().enumerate() {
-        own_link[*place as usize] = first + link as u32;
+        own_link[*place as usize] = first_link + link as u32;
     }
+
+    // For each link, the transactions that were invoked between it and the next one.
+    let mut invoked_after: Vec<Vec<u32>> = vec![vec![]; completions.len()];
+    let mut completed = 0;
     for (place, operation) in operations.iter().enumerate() {
-        let is_over = |place: &u32| operations[*place as usize].completed < operation.invoked;
-        while completions.get(over).is_some_and(is_over) {
-            over += 1;
+        let is_earlier = |place: &u32| operations[*place as usize].completed < operation.invoked;
+        while completions.get(completed).is_some_and(is_earlier) {
+            completed += 1;
         }
-        if over > 0 && live[place] {
-            after[over - 1].push(place as u32);
+        if completed > 0 && live[place] {
+            invoked_after[completed - 1].push(place as u32);
         }
     }
-    let mut component =
-        components(graph.len() + completions.len(), |node, at| match node.checked_sub(first) {
-            None => match (at, own_link[node as usize]) {
-                (0, NONE) => Next::Skip,
-                (0, link) => Next::Node(link),
-                _ => graph.from(node).get(at - 1).map_or(Next::End, |arc| Next::Node(arc.to)),
-            },
-            Some(link) if at == 0 => {
-                if link + 1 < chain {
-                    Next::Node(node + 1)
-                } else {
-                    Next::Skip
-                }
-            }
-            Some(link) => after[link as usize].get(at - 1).map_or(Next::End, |to| Next::Node(*to)),
-        });
+
+    // The first successor of every node is a link, if it has one.
+    let after_transaction = |node: u32, at: usize| match (at, own_link[node as usize]) {
+        (0, NONE) => Next::Skip,
+        (0, link) => Next::Node(link),
+        _ => graph.from(node).get(at - 1).map_or(Next::End, |arc| Next::Node(arc.to)),
+    };
+    let after_link = |link: u32, at: usize| match at {
+        0 if link + 1 < links => Next::Node(first_link + link + 1),
+        0 => Next::Skip,
+        _ => invoked_after[link as usize].get(at - 1).map_or(Next::End, |to| Next::Node(*to)),
+    };
+    let next = |node: u32, at: usize| match node.checked_sub(first_link) {
+        None => after_transaction(node, at),
+        Some(link) => after_link(link, at),
+    };
+    let mut component = components(graph.len() + completions.len(), next);
     component.truncate(graph.len());
     component
 }

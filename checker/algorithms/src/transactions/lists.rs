@@ -166,13 +166,14 @@ impl<'a> Lists<'a> {
     /// Checks a read. It must end with the earlier appends of its own transaction, and everything
     /// before those must be the same in all of its reads.
     fn read(&mut self, read: Read<'a>, own: &[(u32, ValueId)], first: usize) {
-        let mine = || own.iter().filter(|(key, _)| *key == read.key).map(|(_, value)| *value);
-        let (others, end) = match read.elements.len().checked_sub(mine().count()) {
+        let own_appends =
+            || own.iter().filter(|(key, _)| *key == read.key).map(|(_, value)| *value);
+        let (others, end) = match read.elements.len().checked_sub(own_appends().count()) {
             Some(length) => read.elements.split_at(length),
             None => (read.elements, read.elements),
         };
         let before = self.reads[first..].iter().find(|known| known.key == read.key);
-        let has_own = mine().eq(end.iter().copied());
+        let has_own = own_appends().eq(end.iter().copied());
         let fits = has_own && before.is_none_or(|known| known.elements == others);
         if !fits {
             let value = read.elements.last().copied().unwrap_or_default();
@@ -213,6 +214,7 @@ impl<'a> Lists<'a> {
         let key = read.key as usize;
         self.orders[key] = Cow::Borrowed(read.elements);
         let mut repeated = FxHashSet::default();
+        // The first aborted append since the last committed one. Another commit is a dirty update.
         let mut aborted = None;
         for (position, value) in read.elements.iter().enumerate() {
             let Some(version) = self.versions.number(read.key, *value) else {
@@ -244,6 +246,7 @@ impl<'a> Lists<'a> {
             }
         }
 
+        // Without the duplicates, the later elements move up.
         if !repeated.is_empty() {
             let once = read.elements.iter().enumerate().filter(|(at, _)| !repeated.contains(at));
             self.orders[key] = once.map(|(_, value)| *value).collect();
@@ -255,7 +258,7 @@ impl<'a> Lists<'a> {
         }
     }
 
-    /// Records the anomaly of a read that is no prefix of the longest one, which `longest` made.
+    /// Records the anomaly of a read that is not a prefix of the read by the transaction `longest`.
     fn record_incompatible_read(&mut self, read: &Read<'a>, longest: u32) {
         let mut seen = FxHashSet::default();
         if let Some(twice) = read.elements.iter().find(|value| !seen.insert(**value)) {
@@ -329,7 +332,8 @@ impl<'a> Lists<'a> {
         self.live[writer as usize].then_some(writer)
     }
 
-    fn arc(&mut self, kind: Dependency, from: u32, to: u32, key: u32, value: ValueId) {
+    /// Adds an arc, unless it is a loop or the limit is reached. `is_cut` reports the latter.
+    fn add_arc(&mut self, kind: Dependency, from: u32, to: u32, key: u32, value: ValueId) {
         if from != to && self.arcs.len() < self.arcs_max {
             let key = self.transactions.keys[key as usize];
             self.arcs.push(Arc { from, to, key, value, kind, rests_on: Order::Plain });
@@ -350,14 +354,14 @@ impl<'a> Lists<'a> {
         for value in order.iter() {
             let Some(writer) = self.writer(key, *value) else { continue };
             if let Some((before, overwritten)) = last {
-                self.arc(Dependency::WriteWrite, before, writer, key, overwritten);
+                self.add_arc(Dependency::WriteWrite, before, writer, key, overwritten);
             }
             last = Some((writer, *value));
         }
         if let Some((before, overwritten)) = last {
             for at in self.unread_of(key) {
                 let unread = self.unread[at];
-                self.arc(Dependency::WriteWrite, before, unread.transaction, key, overwritten);
+                self.add_arc(Dependency::WriteWrite, before, unread.transaction, key, overwritten);
             }
         }
         self.orders[key as usize] = order;
@@ -367,6 +371,8 @@ impl<'a> Lists<'a> {
     /// first element that was missed.
     fn connect_read(&mut self, read: &Read<'a>) {
         let Read { transaction, key, elements, .. } = *read;
+        // The position of the first element that the read missed; `usize::MAX` if its last element
+        // has no position.
         let mut position = 0;
         if let Some(last) = elements.last() {
             position =
@@ -377,13 +383,19 @@ impl<'a> Lists<'a> {
             return;
         }
         let next = self.orders[key as usize].get(position..).unwrap_or_default().iter();
-        let mut seen_next = next.filter_map(|value| Some((self.writer(key, *value)?, *value)));
-        if let Some((writer, value)) = seen_next.next() {
-            self.arc(Dependency::ReadWrite, transaction, writer, key, value);
+        let mut missed = next.filter_map(|value| Some((self.writer(key, *value)?, *value)));
+        if let Some((writer, value)) = missed.next() {
+            self.add_arc(Dependency::ReadWrite, transaction, writer, key, value);
         } else if position != usize::MAX {
             for at in self.unread_of(key) {
                 let unread = self.unread[at];
-                self.arc(Dependency::ReadWrite, transaction, unread.transaction, key, unread.value);
+                self.add_arc(
+                    Dependency::ReadWrite,
+                    transaction,
+                    unread.transaction,
+                    key,
+                    unread.value,
+                );
             }
         }
         self.check_future(read);
@@ -394,7 +406,7 @@ impl<'a> Lists<'a> {
         let Some(version) = self.versions.number(key, last) else { return };
         let writer = self.versions.writer(version);
         if self.live[writer as usize] {
-            self.arc(Dependency::WriteRead, writer, transaction, key, last);
+            self.add_arc(Dependency::WriteRead, writer, transaction, key, last);
         }
         let may_lack = writer != transaction && self.versions.is_intermediate(version);
         if may_lack && self.is_cut_short(read, writer, last) {

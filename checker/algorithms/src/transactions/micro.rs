@@ -15,7 +15,7 @@ use super::scans::{KeySpace, SCAN, StrayRow};
 const PREDICATE_READS: [&str; 7] =
     ["rp", "predicate", "read-predicate", "range", "read-range", "select", "query"];
 
-/// A transaction of so many micro-operations needs no list of its writes.
+/// Up to this many micro-operations, scanning a transaction replaces a list of its writes.
 const SHORT: usize = 8;
 
 /// The names of a delete, beside a write of nil.
@@ -140,7 +140,7 @@ impl<'a> Transactions<'a> {
         for place in places {
             for (step, micro) in self.numbered(*place) {
                 let Some(value) = value(step, micro) else { continue };
-                let key = reader.rank(self.keys[micro.key as usize]);
+                let key = reader.intern_key(self.keys[micro.key as usize]);
                 reader.micros.push(Micro { key, value, ..*micro });
             }
             starts.push(reader.micros.len() as u32);
@@ -246,8 +246,9 @@ fn predicate_read(history: &History) -> Option<InvalidTransaction> {
         name.is_some_and(|name| PREDICATE_READS.contains(&name))
     };
     history.views().find_map(|view| {
-        let step =
-            describe_value(&values.json(*values.list(view.id())?.iter().find(is_predicate)?));
+        let steps = values.list(view.id())?;
+        let predicate = steps.iter().find(is_predicate)?;
+        let step = describe_value(&values.json(*predicate));
         let reason = format!(
             "predicate reads are not supported: {step}; record a range of keys as \
              [\"scan\", [from, to], [[key, value], …]], or else a read of each key that the \
@@ -265,7 +266,7 @@ struct Reader<'a> {
     model: Model,
     /// The names of actions so far, interned.
     names: Vec<(ValueId, Action)>,
-    ranks: HashMap<ValueId, u32, FxBuildHasher>,
+    key_numbers: HashMap<ValueId, u32, FxBuildHasher>,
     keys: Vec<ValueId>,
     micros: Vec<Micro>,
 }
@@ -273,19 +274,20 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(history: &'a History, model: Model) -> Self {
         let values = history.values();
-        let ranks = HashMap::default();
+        let key_numbers = HashMap::default();
         Self {
             history,
             key_space: None,
             values,
             model,
             names: vec![],
-            ranks,
+            key_numbers,
             keys: vec![],
             micros: vec![],
         }
     }
 
+    /// Parses a transaction and appends its micro-operations.
     fn transaction(&mut self, operation: &Operation) -> Result<(), String> {
         let values = self.values;
         let steps = match (operation.value, values.list(operation.value)) {
@@ -315,17 +317,18 @@ impl<'a> Reader<'a> {
             .reads(step)
             .map_err(|reason| format!("{}: {reason}", describe_value(&self.values.json(step))))?;
         for (key, value) in reads {
-            let key = self.rank(key);
+            let key = self.intern_key(key);
             let is_gap = value == ValueId::NIL;
             self.micros.push(Micro { key, value, action: Action::Read, is_gap });
         }
         Ok(())
     }
 
+    /// Parses one step, such as `["r", key, value]`, and appends its micro-operations.
     fn step(&mut self, step: ValueId, outcome: Outcome) -> Result<(), String> {
         let values = self.values;
         let model = self.model;
-        let wrong = || {
+        let syntax_error = || {
             let write = if model == Model::ListAppend { "append" } else { "w" };
             let step = values.json(step);
             format!(
@@ -336,7 +339,7 @@ impl<'a> Reader<'a> {
             Some([name, key, value]) => (*name, *key, Some(*value)),
             Some([name, key]) => (*name, *key, None),
             Some([name, ..]) if self.is_scan(*name) => return self.scan(step),
-            _ => return Err(wrong()),
+            _ => return Err(syntax_error()),
         };
         let (action, value) = match (self.action(name), value) {
             (Some(action), Some(value)) => (action, value),
@@ -347,12 +350,12 @@ impl<'a> Reader<'a> {
             (None, None | Some(ValueId::NIL)) if self.is_delete(name) => {
                 (Action::Write, ValueId::NIL)
             }
-            _ => return Err(wrong()),
+            _ => return Err(syntax_error()),
         };
         if !key.is_scalar() || !self.is_value(action, value, outcome) {
-            return Err(wrong());
+            return Err(syntax_error());
         }
-        let key = self.rank(key);
+        let key = self.intern_key(key);
         self.micros.push(Micro { key, value, action, is_gap: false });
         Ok(())
     }
@@ -397,12 +400,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the number of a key. A new key gets the next one.
-    fn rank(&mut self, key: ValueId) -> u32 {
+    fn intern_key(&mut self, key: ValueId) -> u32 {
         let next = self.keys.len() as u32;
-        let rank = *self.ranks.entry(key).or_insert(next);
-        if rank == next {
+        let number = *self.key_numbers.entry(key).or_insert(next);
+        if number == next {
             self.keys.push(key);
         }
-        rank
+        number
     }
 }

@@ -118,17 +118,22 @@ fn check_within(
         anomalies.record(stray.anomaly, key, value, &[place]);
         return Ok(case.findings(Search { anomalies: anomalies.found, ..Search::default() }));
     }
-    Ok(case.check(assumptions, budget).unwrap_or_else(|twice| {
-        // A violation among the other keys is certain all the same.
-        let rest = Case { transactions: without_repeated_values(&case.transactions), consistency };
-        match rest.check(assumptions, budget) {
-            Ok(mut findings) if findings.report.verdict == Verdict::Invalid => {
-                findings.report.detail += "; keys with a repeated value were left out";
-                findings
-            }
-            _ => case.unknown(case.duplicate_write(&twice)),
+
+    let duplicate = match case.check(assumptions, budget) {
+        Ok(findings) => return Ok(findings),
+        Err(duplicate) => duplicate,
+    };
+
+    // A value was written twice, so reads of its key are ambiguous. A violation among the other
+    // keys is still certain.
+    let rest = Case { transactions: without_repeated_values(&case.transactions), consistency };
+    match rest.check(assumptions, budget) {
+        Ok(mut findings) if findings.report.verdict == Verdict::Invalid => {
+            findings.report.detail += "; keys with a repeated value were left out";
+            Ok(findings)
         }
-    }))
+        _ => Ok(case.unknown(case.duplicate_write(&duplicate))),
+    }
 }
 
 /// Whether transactions certainly violate a consistency model, as far as can be decided within the
@@ -213,11 +218,12 @@ enum LevelResult {
 
 impl Case<'_> {
     fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Results, DuplicateWrite> {
-        Ok(self.findings(if self.transactions.has_gaps() {
+        let search = if self.transactions.has_gaps() {
             phantoms::check(self, assumptions, budget)?
         } else {
             self.check_reads(assumptions, budget)?
-        }))
+        };
+        Ok(self.findings(search))
     }
 
     /// Checks the transactions as if every read were of a single key.
@@ -233,6 +239,8 @@ impl Case<'_> {
         Ok(self.decide(&versions, assumptions, budget))
     }
 
+    /// Runs the searches from the cheapest to the most expensive. Each adds to the result, and the
+    /// later ones do nothing once the verdict is settled.
     fn decide(&self, versions: &Versions, assumptions: Assumptions, budget: Budget) -> Search {
         let mut search = match self.in_real_time(versions, budget) {
             Some(search) => search,
@@ -282,6 +290,7 @@ impl Case<'_> {
     fn search(&self, dependencies: Dependencies, budget: Budget) -> Search {
         let Dependencies { arcs, live, exact, is_cut, mut anomalies } = dependencies;
         if is_cut {
+            // Arcs are missing, so no kind of cycle can be ruled out.
             let cycle = |order| Shape::ALL.map(|shape| Anomaly::Cycle(shape, order));
             let unsearched = [Order::Plain, Order::Process, Order::RealTime].map(cycle).concat();
             let anomalies = anomalies.found;
@@ -367,21 +376,17 @@ impl Case<'_> {
             return;
         }
         let Case { transactions, consistency } = self;
-        search.level =
-            Some(match levels::decide(transactions, versions, *consistency, steps_max, budget) {
-                // The search for cycles did the rest.
-                Decision::Holds if *consistency == Consistency::StrongReadCommitted => return,
-                Decision::Holds => LevelResult::Holds,
-                Decision::Unknown => LevelResult::Unknown,
-                Decision::Forbidden(found) => {
-                    search.anomalies.extend(found);
-                    return;
-                }
-                Decision::Contradiction(contradiction) => {
-                    search.anomalies.push(contradiction.anomaly(*consistency));
-                    LevelResult::Violated(contradiction)
-                }
-            });
+        match levels::decide(transactions, versions, *consistency, steps_max, budget) {
+            // The search for cycles did the rest.
+            Decision::Holds if *consistency == Consistency::StrongReadCommitted => {}
+            Decision::Holds => search.level = Some(LevelResult::Holds),
+            Decision::Unknown => search.level = Some(LevelResult::Unknown),
+            Decision::Forbidden(found) => search.anomalies.extend(found),
+            Decision::Contradiction(contradiction) => {
+                search.anomalies.push(contradiction.anomaly(*consistency));
+                search.level = Some(LevelResult::Violated(contradiction));
+            }
+        }
     }
 
     /// Finds a shortest cycle of every shape. Cycles in the order of processes or in real time are

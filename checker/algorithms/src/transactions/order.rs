@@ -68,10 +68,12 @@ pub(super) fn in_real_time_after(
     let events = events(transactions, live);
     let mut kahn = Kahn::new(precedence, live, followers(transactions, live));
     for event in events {
-        let place = event / 2;
         if event == NONE {
             continue;
-        } else if event % 2 == 0 {
+        }
+        let place = event / 2;
+        let is_invocation = event % 2 == 0;
+        if is_invocation {
             kahn.invoke(place);
         } else if !kahn.is_placed(place) {
             return None;
@@ -119,19 +121,19 @@ fn with_followers(graph: &Graph, live: &[bool], followers: Vec<u32>) -> Option<V
 /// Whether transactions over registers return their recorded results when they run in this order.
 pub(super) fn explains_registers(transactions: &Transactions<'_>, order: &[u32]) -> bool {
     let mut state = vec![ValueId::NIL; transactions.keys.len()];
-    order.iter().all(|place| {
-        let reads_count = transactions.outcome(*place) == Outcome::Ok;
-        transactions.micros(*place).iter().all(|micro| {
+    for place in order {
+        // Only a successful transaction has results to explain.
+        let has_results = transactions.outcome(*place) == Outcome::Ok;
+        for micro in transactions.micros(*place) {
             let value = &mut state[micro.key as usize];
             match micro.action {
-                Action::Write => {
-                    *value = micro.value;
-                    true
-                }
-                Action::Read => !reads_count || *value == micro.value,
+                Action::Write => *value = micro.value,
+                Action::Read if has_results && *value != micro.value => return false,
+                Action::Read => {}
             }
-        })
-    })
+        }
+    }
+    true
 }
 
 /// Returns the transaction of each event, times two, plus one for a completion.
@@ -173,6 +175,7 @@ impl<P: Precedence> Kahn<P> {
         Self { precedence, followers, waits_for, free: vec![], order, live }
     }
 
+    /// Invokes a transaction, and places every transaction that then waits for nothing more.
     fn invoke(&mut self, place: u32) {
         let Self { precedence, followers, waits_for, free, order, .. } = self;
         let mut release = |place: u32, free: &mut Vec<u32>| {

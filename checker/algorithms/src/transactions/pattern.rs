@@ -6,20 +6,20 @@ use checker_base::proof::Dependency;
 use super::anomaly::{Order, Shape};
 use super::graph::Arc;
 
-/// A state of the automaton.
+/// A state of the automaton: a set of the four flags below.
 pub(super) type State = u8;
 
 /// The number of states.
 const STATES: usize = 16;
 
 /// A step in the order in time that the pattern requires was read.
-const MARK: State = 1;
+const ORDER_SEEN: State = 1;
 /// The last arc was an anti-dependency.
-const LAST: State = 2;
+const AFTER_ANTI: State = 2;
 /// One arc that the shape requires was read.
-const ONE: State = 4;
+const ONE_SEEN: State = 4;
 /// Two anti-dependencies were read; for [`Shape::G2`] in a row.
-const TWO: State = 8;
+const TWO_SEEN: State = 8;
 
 /// The reachable states of a pattern with consecutive numbers.
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ pub(super) struct Pattern {
 impl Pattern {
     /// Returns the first state.
     pub(super) fn start(self) -> State {
-        if self.timed || self.order == Order::Plain { MARK } else { 0 }
+        if self.timed || self.order == Order::Plain { ORDER_SEEN } else { 0 }
     }
 
     /// Returns the fewest arcs of such a cycle.
@@ -93,6 +93,7 @@ impl Pattern {
             }
     }
 
+    /// Whether an arc uses the order in time that the pattern requires.
     fn marks(self, arc: &Arc) -> bool {
         arc.kind == Dependency::Process || arc.rests_on == self.order
     }
@@ -103,19 +104,21 @@ impl Pattern {
             return None;
         }
         let anti = arc.kind == Dependency::ReadWrite;
-        let kept = state & (MARK | ONE | TWO) | if self.marks(arc) { MARK } else { 0 };
-        let second = if state & ONE != 0 { TWO } else { 0 };
-        let in_a_row = if state & LAST != 0 { TWO } else { 0 };
+        // Every flag but `AFTER_ANTI` stays set for the rest of the path.
+        let mark = if self.marks(arc) { ORDER_SEEN } else { 0 };
+        let kept = (state & (ORDER_SEEN | ONE_SEEN | TWO_SEEN)) | mark;
+        let second = if state & ONE_SEEN != 0 { TWO_SEEN } else { 0 };
+        let in_a_row = if state & AFTER_ANTI != 0 { TWO_SEEN } else { 0 };
         match self.shape {
             Shape::G0 => Some(kept),
-            Shape::G1c if arc.kind == Dependency::WriteRead => Some(kept | ONE),
-            Shape::GSingle if anti && state & ONE != 0 => None,
-            Shape::GSingle if anti => Some(kept | ONE),
-            Shape::GNonadjacent if anti && state & LAST != 0 => None,
-            Shape::GNonadjacent if anti => Some(kept | LAST | ONE | second),
-            Shape::G2 if anti => Some(kept | LAST | in_a_row),
+            Shape::G1c if arc.kind == Dependency::WriteRead => Some(kept | ONE_SEEN),
+            Shape::GSingle if anti && state & ONE_SEEN != 0 => None,
+            Shape::GSingle if anti => Some(kept | ONE_SEEN),
+            Shape::GNonadjacent if anti && state & AFTER_ANTI != 0 => None,
+            Shape::GNonadjacent if anti => Some(kept | AFTER_ANTI | ONE_SEEN | second),
+            Shape::G2 if anti => Some(kept | AFTER_ANTI | in_a_row),
             // Every cycle of this shape can be rotated so that it begins with two in a row.
-            Shape::G2 if !self.timed && state & LAST != 0 && state & TWO == 0 => None,
+            Shape::G2 if !self.timed && state & AFTER_ANTI != 0 && state & TWO_SEEN == 0 => None,
             Shape::G1c | Shape::GSingle | Shape::GNonadjacent | Shape::G2 => Some(kept),
         }
     }
@@ -157,15 +160,15 @@ impl Pattern {
     /// Whether the arcs so far complete the pattern.
     pub(super) fn accepts(self, state: State) -> bool {
         let has = |bit: State| state & bit != 0;
-        if !has(MARK) {
+        if !has(ORDER_SEEN) {
             return false;
         }
         match self.shape {
             Shape::G0 => true,
-            Shape::G1c | Shape::GSingle => has(ONE),
-            Shape::GNonadjacent if self.timed => has(TWO),
-            Shape::GNonadjacent => has(TWO) && !has(LAST),
-            Shape::G2 => has(TWO),
+            Shape::G1c | Shape::GSingle => has(ONE_SEEN),
+            Shape::GNonadjacent if self.timed => has(TWO_SEEN),
+            Shape::GNonadjacent => has(TWO_SEEN) && !has(AFTER_ANTI),
+            Shape::G2 => has(TWO_SEEN),
         }
     }
 }

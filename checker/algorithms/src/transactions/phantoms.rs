@@ -16,33 +16,46 @@ pub(super) fn allows_phantoms(model: Consistency) -> bool {
     RepeatableRead.is_at_least(model) && model != MonotonicAtomicView
 }
 
+/// Whether a check treats the gaps of scans as reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Gaps {
+    Kept,
+    Dropped,
+}
+
 /// Checks transactions whose scans have gaps.
 pub(super) fn check(
     case: &Case<'_>,
     assumptions: Assumptions,
     budget: Budget,
 ) -> Result<Search, DuplicateWrite> {
-    let check = |with_gaps: bool, consistency, budget| {
+    let check = |gaps: Gaps, consistency, budget| {
         let all = &case.transactions;
         let transactions = all.select(&all.places(), |_, micro| {
-            let is_kept = with_gaps || !micro.is_gap;
+            let is_kept = gaps == Gaps::Kept || !micro.is_gap;
             is_kept.then_some(micro.value)
         });
         Case { transactions, consistency }.check_reads(assumptions, budget)
     };
+
     if allows_phantoms(case.consistency) {
-        let mut items = check(false, case.consistency, budget)?;
+        let mut items = check(Gaps::Dropped, case.consistency, budget)?;
         // This only names the phantoms, and searches for no order.
-        let whole = check(true, ReadUncommitted, budget.at_most(case.quick_steps()))?;
+        let whole = check(Gaps::Kept, ReadUncommitted, budget.at_most(case.quick_steps()))?;
         items.any_dependency |= whole.any_dependency;
         return Ok(with_phantoms(case, items, cycles(whole)));
     }
+
+    // The model forbids phantoms, so the gaps count.
     let mut whole = case.check_reads(assumptions, budget)?;
     if whole.anomalies.is_empty() {
         return Ok(whole);
     }
+
+    // Check again without the gaps, to learn which anomalies need them.
     let is_violated = case.violated(&whole).next().is_some();
-    let items = check(false, if is_violated { case.consistency } else { ReadUncommitted }, budget)?;
+    let model = if is_violated { case.consistency } else { ReadUncommitted };
+    let items = check(Gaps::Dropped, model, budget)?;
     if case.violated(&items).next().is_some() {
         return Ok(with_phantoms(case, items, cycles(whole)));
     }

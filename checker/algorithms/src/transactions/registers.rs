@@ -157,6 +157,7 @@ impl<'a> Registers<'a> {
         self.anomalies.record(anomaly, key, micro.value, transactions);
     }
 
+    /// Returns the number of the initial version of a key. These follow the written versions.
     fn initial(&self, key: u32) -> u32 {
         self.versions.len() as u32 + key
     }
@@ -236,6 +237,7 @@ impl<'a> Registers<'a> {
         }
     }
 
+    /// Returns the number of the version that was read. One that was never written gets a new one.
     fn version(&mut self, micro: &Micro) -> u32 {
         if micro.value == ValueId::NIL {
             return self.initial(micro.key);
@@ -270,6 +272,7 @@ impl<'a> Registers<'a> {
             self.writes.push(Write { key: micro.key, version, transaction: place, read });
         }
 
+        // Group the writes by key and the reads by version.
         self.writes.sort_unstable_by_key(|write| (write.key, write.transaction));
         self.reads.sort_unstable_by_key(|read| (read.version, read.transaction));
         let count = self.versions.len() + self.transactions.keys.len() + self.unwritten.len();
@@ -291,10 +294,14 @@ impl<'a> Registers<'a> {
     /// one, each read by the writer of the next.
     fn is_exact(&self) -> bool {
         let mut overwritten = vec![false; self.readers.len()];
-        self.writes.iter().all(|write| {
+        for write in &self.writes {
             let read = if write.read == NONE { self.initial(write.key) } else { write.read };
-            !std::mem::replace(&mut overwritten[read as usize], true)
-        })
+            if overwritten[read as usize] {
+                return false;
+            }
+            overwritten[read as usize] = true;
+        }
+        true
     }
 
     fn order_versions(&mut self, assumptions: Assumptions) {
@@ -313,7 +320,7 @@ impl<'a> Registers<'a> {
         }
     }
 
-    fn pair(&mut self, key: u32, before: u32, after: u32, rests_on: Order) {
+    fn add_pair(&mut self, key: u32, before: u32, after: u32, rests_on: Order) {
         self.pairs.push(Pair { key, before, after, rests_on, orders_writers: false });
     }
 
@@ -327,10 +334,10 @@ impl<'a> Registers<'a> {
             blind.truncate(SUCCESSORS_MAX);
         }
         for write in blind {
-            self.pair(write.key, self.initial(write.key), write.version, Order::Plain);
+            self.add_pair(write.key, self.initial(write.key), write.version, Order::Plain);
         }
         for write in writes.iter().filter(|write| write.read != NONE) {
-            self.pair(write.key, write.read, write.version, Order::Plain);
+            self.add_pair(write.key, write.read, write.version, Order::Plain);
         }
     }
 
@@ -339,7 +346,7 @@ impl<'a> Registers<'a> {
         for write in writes {
             let process = self.transactions.operation(write.transaction).process;
             if let Some(before) = last.insert(process, write.version) {
-                self.pair(write.key, before, write.version, Order::Process);
+                self.add_pair(write.key, before, write.version, Order::Process);
             }
         }
     }
@@ -355,7 +362,7 @@ impl<'a> Registers<'a> {
         };
         let mut spans: Vec<_> = writes.iter().map(span).collect();
         let key = writes[0].key;
-        successors(&mut spans, |before, after| self.pair(key, before, after, Order::RealTime));
+        successors(&mut spans, |before, after| self.add_pair(key, before, after, Order::RealTime));
     }
 
     /// Adds the pairs that an assumption implies, or records that it contradicts itself.
@@ -396,8 +403,8 @@ impl<'a> Registers<'a> {
     }
 
     /// Lists every access to a version: key, version, transaction.
-    fn touches(&self) -> Vec<(u32, u32, u32)> {
-        let mut touches = Vec::new();
+    fn accesses(&self) -> Vec<(u32, u32, u32)> {
+        let mut accesses = Vec::new();
         let first_initial = self.versions.len() as u32;
         let unwritten: HashMap<u32, u32> =
             self.unwritten.iter().map(|((key, _), version)| (*version, *key)).collect();
@@ -410,24 +417,24 @@ impl<'a> Registers<'a> {
                 .filter(|key| (*key as usize) < self.transactions.keys.len());
             let key = initial.or_else(|| unwritten.get(&read.version).copied());
             if let Some(key) = key.or_else(|| written.get(&read.version).copied()) {
-                touches.push((key, read.version, read.transaction));
+                accesses.push((key, read.version, read.transaction));
             }
         }
-        touches
+        accesses
             .extend(self.writes.iter().map(|write| (write.key, write.version, write.transaction)));
-        touches
+        accesses
     }
 
     /// Orders the versions of each key as each process saw them.
     fn in_processes(&self) -> Vec<Pair> {
-        let mut touches = self.touches();
+        let mut accesses = self.accesses();
         let process = |place: u32| self.transactions.operation(place).process;
         // Within a transaction, reads come before writes.
         let is_write = |version: u32, place: u32| self.writer(version) == Some(place);
-        touches.sort_unstable_by_key(|(key, version, place)| {
+        accesses.sort_unstable_by_key(|(key, version, place)| {
             (*key, process(*place), *place, is_write(*version, *place))
         });
-        let pairs = touches.windows(2).filter_map(|two| {
+        let pairs = accesses.windows(2).filter_map(|two| {
             let [(key, before, a), (other, after, b)] = *two else { return None };
             let follows = key == other && process(a) == process(b) && before != after;
             follows.then_some(Pair {
@@ -444,7 +451,7 @@ impl<'a> Registers<'a> {
     /// Orders the versions of each key by the real time of their reads and writes.
     fn in_time(&self) -> Vec<Pair> {
         let mut spans: HashMap<(u32, u32), Span, FxBuildHasher> = HashMap::default();
-        for (key, item, place) in self.touches() {
+        for (key, item, place) in self.accesses() {
             let operation = self.transactions.operation(place);
             let span =
                 spans.entry((key, item)).or_insert(Span { item, first_end: NEVER, last_begin: 0 });
@@ -473,13 +480,14 @@ impl<'a> Registers<'a> {
     /// Adds the arcs that follow from the reads and from the order of versions.
     fn connect(&mut self) {
         self.arcs.reserve(self.reads.len() + 2 * self.pairs.len());
-        // They stay behind those that `readers` knows.
+        // Contradicting reads go behind the range that `readers` indexes. So they depend on their
+        // writer, but get no anti-dependency.
         self.reads.append(&mut self.contradicting);
         for at in 0..self.reads.len() {
             let Read { version, transaction } = self.reads[at];
             if let Some(writer) = self.writer(version) {
                 let kind = Dependency::WriteRead;
-                self.arc(kind, writer, transaction, version, Order::Plain);
+                self.add_arc(kind, writer, transaction, version, Order::Plain);
             }
         }
         let pairs = std::mem::take(&mut self.pairs);
@@ -490,16 +498,16 @@ impl<'a> Registers<'a> {
         let Some(next) = self.writer(pair.after) else { return };
         for at in self.readers[pair.before as usize]..self.readers[pair.before as usize + 1] {
             let reader = self.reads[at as usize].transaction;
-            self.arc(Dependency::ReadWrite, reader, next, pair.after, pair.rests_on);
+            self.add_arc(Dependency::ReadWrite, reader, next, pair.after, pair.rests_on);
         }
         if let Some(writer) = self.writer(pair.before)
             && pair.orders_writers
         {
-            self.arc(Dependency::WriteWrite, writer, next, pair.before, pair.rests_on);
+            self.add_arc(Dependency::WriteWrite, writer, next, pair.before, pair.rests_on);
         }
     }
 
-    fn arc(&mut self, kind: Dependency, from: u32, to: u32, version: u32, rests_on: Order) {
+    fn add_arc(&mut self, kind: Dependency, from: u32, to: u32, version: u32, rests_on: Order) {
         if from == to {
             return;
         }

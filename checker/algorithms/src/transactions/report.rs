@@ -31,7 +31,7 @@ impl Case<'_> {
             let violation =
                 |found: &&FoundAnomaly| explain::explain(&self.transactions, found, contradiction);
             let violations: Vec<Violation> = violated.iter().map(violation).collect();
-            let detail = format!("{}; {}", self.scope(), facts(search, ruled_out));
+            let detail = format!("{}; {}", self.scope(), summarize_anomalies(search, ruled_out));
             let group = |(proof, found): (usize, &&FoundAnomaly)| {
                 let mut group = ViolationGroup::new(&found.anomaly.to_string());
                 group.add_proven(&violations[proof]);
@@ -40,7 +40,7 @@ impl Case<'_> {
             let groups = Vec::from_iter(violated.iter().enumerate().map(group));
             return Report { groups, ..Report::invalid(name, detail, violations) };
         }
-        let (verdict, detail) = self.not_detected(search, ruled_out);
+        let (verdict, detail) = self.verdict_without_violation(search, ruled_out);
         Report::new(name, verdict, detail)
     }
 
@@ -77,7 +77,11 @@ impl Case<'_> {
         }
     }
 
-    fn not_detected(&self, search: &Search, ruled_out: &RuledOut) -> (Verdict, String) {
+    fn verdict_without_violation(
+        &self,
+        search: &Search,
+        ruled_out: &RuledOut,
+    ) -> (Verdict, String) {
         let scope = self.scope();
         if let Some(limit) = self.limit_reached(search) {
             return (Verdict::Unknown, format!("{scope}; {limit}"));
@@ -95,7 +99,7 @@ impl Case<'_> {
         let beyond = if search.anomalies.is_empty() {
             String::new()
         } else {
-            format!("; {}", facts(search, ruled_out))
+            format!("; {}", summarize_anomalies(search, ruled_out))
         };
         (Verdict::Valid, format!("{scope}; {proved}{beyond}"))
     }
@@ -155,7 +159,7 @@ fn proof(search: &Search, found: &FoundAnomaly) -> Proof {
 }
 
 /// Summarises the anomalies: `G1a, G-single-item: not read-committed; at most read-uncommitted`.
-fn facts(search: &Search, ruled_out: &RuledOut) -> String {
+fn summarize_anomalies(search: &Search, ruled_out: &RuledOut) -> String {
     let list = |names: Vec<&str>| names.join(", ");
     let anomalies = list(search.anomalies.iter().map(|found| found.anomaly.name()).collect());
     let not = list(ruled_out.not().map(Consistency::name).collect());

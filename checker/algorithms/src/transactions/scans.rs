@@ -169,6 +169,7 @@ impl<'a> KeySpace<'a> {
     /// Reads a key that must be comparable with all others.
     fn key(&self, id: ValueId) -> Result<Key<'a>, &'static str> {
         let key = Key::of(self.values, id);
+        // Keys sort by type first, so the first and the last one show all types that occur.
         let mut ends = self.keys.keys().next().into_iter().chain(self.keys.keys().next_back());
         let is_alike = ends.all(|other| discriminant(other) == discriminant(&key));
         if is_alike && key != Key::Unordered { Ok(key) } else { Err(UNORDERED) }
@@ -188,6 +189,8 @@ impl<'a> Scan<'a> {
         if keys().any(|key| matches!(key, Key::Text(_)) && !self.range.contains(&key)) {
             return Err("a row is outside the range in byte order: use a binary collation");
         }
+
+        // A scan with exactly `limit` rows stopped at its last one, and says nothing beyond it.
         match self.rows.get(self.limit - 1..) {
             Some([(last, _)]) if keys().is_sorted() => Ok((start, Included(*last))),
             Some([_]) => Err("a scan with a limit must return its keys in ascending order"),

@@ -36,9 +36,9 @@ pub(super) struct ListStates {
     /// The transactions that took effect.
     pub(super) live: Vec<bool>,
     steps: Rows<Step>,
-    /// Those that read each state and left it as it was.
+    /// The transactions that read each state and left it as it was.
     readers: Rows<u32>,
-    /// Those that appended to each state.
+    /// The transactions that appended to each state.
     writers: Rows<u32>,
     /// How many readers of each state have not taken effect, plus one until it is reached.
     open: Vec<u32>,
@@ -68,6 +68,7 @@ impl ListStates {
                     return None;
                 }
             }
+            // One state for each prefix, the empty one included, and one for unread appends.
             first.push(begin + elements.len() as u32 + 2);
         }
 
@@ -81,6 +82,8 @@ impl ListStates {
         Self::grouped(live, reader.first, &reader.steps)
     }
 
+    /// Indexes the steps by state. Returns nothing if several transactions appended to one state
+    /// that is not the last of its list.
     fn grouped(live: Vec<bool>, first: Vec<u32>, steps: &[Step]) -> Option<Self> {
         let count = first.last().map_or(0, |count| *count as usize);
         let of_state = |step: &Step| (step.from, step.transaction);
@@ -172,7 +175,9 @@ fn longest_reads<'a>(transactions: &Transactions<'a>) -> Vec<&'a [ValueId]> {
         for micro in transactions.micros(place).iter().filter(|of| of.action == Action::Read) {
             let elements = transactions.elements(micro);
             let known = &mut longest[micro.key as usize];
-            *known = if elements.len() > known.len() { elements } else { known };
+            if elements.len() > known.len() {
+                *known = elements;
+            }
         }
     }
     longest
@@ -215,6 +220,7 @@ impl StepReader<'_> {
             }
         };
 
+        // Consecutive micro-operations of a transaction on one list merge into one step.
         let is_at_end = |step: &Step| step.to == last || step.to == last - 1;
         let known = self.steps.get_mut(self.latest[key] as usize);
         match known.filter(|step| step.transaction == transaction) {

@@ -9,7 +9,7 @@ use super::{Case, Consistency, LevelResult, Search};
 
 /// The steps of a quick search for a level.
 const QUICK_STEPS: u64 = 100_000;
-/// Its further steps for each transaction and micro-operation.
+/// The additional steps of a quick search for each transaction and micro-operation.
 const QUICK_STEPS_PER_ITEM: u64 = 32;
 
 impl Case<'_> {

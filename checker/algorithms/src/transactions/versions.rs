@@ -61,13 +61,17 @@ impl Versions {
         let mut versions =
             Self { numbering, writers: vec![NONE; count], intermediate: vec![false; count] };
         for place in 0..transactions.len() as u32 {
-            versions.enter(transactions, place)?;
+            versions.record_writer(transactions, place)?;
         }
         Ok(versions)
     }
 
     /// Records a transaction as the writer of its versions.
-    fn enter(&mut self, transactions: &Transactions<'_>, place: u32) -> Result<(), DuplicateWrite> {
+    fn record_writer(
+        &mut self,
+        transactions: &Transactions<'_>,
+        place: u32,
+    ) -> Result<(), DuplicateWrite> {
         let micros = transactions.micros(place);
         let failed = |place: u32| transactions.outcome(place) == Outcome::Fail;
         for (at, micro) in micros.iter().enumerate() {
@@ -76,6 +80,7 @@ impl Versions {
             }
             let version = self.numbering.number(micro.key, micro.value).unwrap_or(NONE) as usize;
             let known = self.writers[version];
+            // A value may be written again if all writers but one failed. That one is its writer.
             if known != NONE && failed(place) {
                 continue;
             }

@@ -29,12 +29,16 @@ pub(super) fn check(
     budget: Budget,
 ) -> Result<Search, DuplicateWrite> {
     let sources = Sources::of(&case.transactions)?;
+
+    // First check without the ambiguous reads. Any anomaly found that way is certain.
     let certain = Case { transactions: sources.without_ambiguous(), ..*case };
     let mut search = certain.decide(&Versions::of(&certain.transactions)?, assumptions, budget);
     sources.restore(&mut search, |place| place);
     if search.anomalies.iter().all(|found| found.anomaly != Anomaly::Internal) {
         search.anomalies.extend(unrepeatable_reads(&case.transactions).found);
     }
+
+    // Without a violation so far, the verdict depends on the sources of the ambiguous reads.
     if sources.is_any_ambiguous() && case.violated(&search).next().is_none() {
         let is_plain = assumptions == Assumptions::default();
         let executed = if is_plain { execution(case, &sources, &search, budget) } else { None };
@@ -79,6 +83,7 @@ fn execution(
 /// anomaly whatever their sources are.
 fn unrepeatable_reads(transactions: &Transactions<'_>) -> Anomalies {
     let mut anomalies = Anomalies::default();
+    // For each key, the transaction that accessed it last, and the value of that access.
     let mut last = vec![None; transactions.keys.len()];
     let all = 0..transactions.len() as u32;
     for place in all.filter(|place| transactions.outcome(*place) == Outcome::Ok) {

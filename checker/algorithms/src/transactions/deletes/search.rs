@@ -75,6 +75,7 @@ pub(super) fn conclude(
         Ok(search) => Conclusion::Holds(search),
         Err(Failure::Impossible(members)) => solver.explain(members, consistency),
         Err(Failure::Limit) => {
+            // A stronger model proves this one too, and real time leaves fewer sources to try.
             solver.guesses.replace(self::guesses(sources));
             let is_stronger = |it: &Consistency| *it != consistency && it.is_at_least(consistency);
             let mut stronger = IN_REAL_TIME.into_iter().filter(is_stronger);
@@ -146,6 +147,8 @@ impl Solver<'_> {
                 self.solve(&self.around(window, consistency)?, consistency)?;
             }
         }
+
+        // Check the whole history, and solve a growing part around each anomaly that remains.
         let mut members = Vec::new();
         loop {
             let whole = self.sources.transactions.select(&all, |step, micro| {
@@ -222,13 +225,14 @@ impl Solver<'_> {
 
     /// Changes the guesses of a part until it has a model.
     fn solve(&self, members: &[u32], consistency: Consistency) -> Result<(), Failure> {
-        if self.fits(&mut self.part(members, consistency)?)? {
+        if self.find_fit(&mut self.part(members, consistency)?)? {
             Ok(())
         } else {
             Err(Failure::Impossible(members.to_vec()))
         }
     }
 
+    /// Builds the part with these members. Replaces each guess that is not among its candidates.
     fn part<'a>(&self, members: &'a [u32], consistency: Consistency) -> Result<Part<'a>, Failure> {
         let mut choices = Vec::new();
         for reader in members.iter().copied() {
@@ -263,10 +267,13 @@ impl Solver<'_> {
         })
     }
 
-    /// Whether any sources fit a part beside those that it assumes. If so, they are the guesses.
-    fn fits(&self, part: &mut Part<'_>) -> Result<bool, Failure> {
+    /// Searches for sources that fit a part beside those that it assumes. Returns whether there are
+    /// any, and leaves them in `guesses`.
+    fn find_fit(&self, part: &mut Part<'_>) -> Result<bool, Failure> {
         let (_, found) = self.check_part(part, |_| true)?;
         let Some(found) = found else { return Ok(true) };
+
+        // If an anomaly remains without the open choices, no source for them can help.
         let is_open =
             |at: usize| part.choices[at].candidates.len() > 1 && !part.assumed.contains(&at);
         if let (search, Some(found)) = self.check_part(part, |at| !is_open(at))? {
@@ -274,6 +281,7 @@ impl Solver<'_> {
             return Ok(false);
         }
 
+        // Vary a read that the anomaly names, or else one whose source it names.
         let is_involved = |at: &usize| {
             let Choice { step, reader, key, .. } = part.choices[*at];
             let writer = self.sources.writer(key, self.guesses.borrow()[step]);
@@ -296,7 +304,7 @@ impl Solver<'_> {
         part.assumed.push(choice);
         for candidate in candidates {
             self.guesses.borrow_mut()[step] = candidate;
-            if self.fits(part)? {
+            if self.find_fit(part)? {
                 return Ok(true);
             }
         }
@@ -368,7 +376,7 @@ impl Solver<'_> {
         self.begin_phase();
         let refute = |witnesses: Vec<u32>, consistency| {
             let mut part = self.part(&witnesses, consistency).ok()?;
-            if self.fits(&mut part).ok()? {
+            if self.find_fit(&mut part).ok()? {
                 return None;
             }
             let cases = part.refuted;

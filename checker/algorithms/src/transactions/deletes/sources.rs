@@ -19,9 +19,11 @@ pub(super) struct Write {
 /// The writes of one key.
 #[derive(Clone, Default)]
 struct Key {
-    /// The deletes that may have taken effect by invocation, each with the last completion so far.
+    /// The deletes that may have taken effect, in order of invocation. Each is paired with the
+    /// latest completion among it and the earlier ones.
     deletes: Vec<(Write, u32)>,
-    /// The completion of each successful write in order, with the last one to begin so far.
+    /// The completions of the successful writes, in order. Each is paired with the write that began
+    /// last among those completed by then.
     completions: Vec<(u32, Write)>,
 }
 
@@ -174,6 +176,8 @@ fn keys(transactions: &Transactions<'_>, tombstones: &FxHashSet<ValueId>) -> Vec
             completions.push((write.completed, write));
         }
     }
+
+    // Carry the write that began last forward, so that `newest_before` is one binary search.
     for Key { completions, .. } in &mut keys {
         completions.sort_unstable_by_key(|(completed, _)| *completed);
         for at in 1..completions.len() {

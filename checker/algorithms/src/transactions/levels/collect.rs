@@ -39,6 +39,7 @@ pub(super) fn collect(
 struct Collector<'a> {
     transactions: &'a Transactions<'a>,
     versions: &'a Versions,
+    /// Whether each transaction took effect: it succeeded, or its writes were read.
     live: Vec<bool>,
     /// The place of each version in its list.
     ranks: Vec<u32>,
@@ -77,11 +78,15 @@ impl<'a> Collector<'a> {
                     continue;
                 };
                 let known = &mut longest[read.key as usize];
-                *known = if known.len() < elements.len() { elements } else { known };
+                if known.len() < elements.len() {
+                    *known = elements;
+                }
                 let last = elements.last().copied().unwrap_or_default();
                 self.read(place, at, read.key, last, false);
             }
         }
+
+        // The longest read of each list shows the order of its versions.
         for (key, elements) in longest.iter().enumerate() {
             for (rank, element) in elements.iter().enumerate() {
                 let Some(version) = self.versions.number(key as u32, *element) else { continue };
@@ -143,6 +148,7 @@ impl<'a> Collector<'a> {
         self.anomalies.record(anomaly, key, read.value, transactions);
     }
 
+    /// Builds the facts. The transactions that took effect become nodes with consecutive numbers.
     fn facts(mut self, sessions: bool) -> Facts {
         let count = self.transactions.len() as u32;
         let places: Vec<_> = (0..count).filter(|place| self.live[*place as usize]).collect();
@@ -172,6 +178,7 @@ impl<'a> Collector<'a> {
             writes.push((node, Write { key, at, value, rank }));
         }
 
+        // Sort the last write of each key to the front of its group, and keep only that.
         writes[first..].sort_unstable_by_key(|(_, write)| (write.key, std::cmp::Reverse(write.at)));
         let key_of = |(_, write): (u32, Write)| write.key;
         let mut kept = first;

@@ -17,8 +17,7 @@ pub(super) struct CommitOrder {
 
 impl CommitOrder {
     /// Finds an order that respects the facts and further pairs. Among the nodes that may come
-    /// next, it takes the one with the least priority. Fails with nodes that precede each other in
-    /// a circle.
+    /// next, it takes the one with the least priority. Fails with nodes that form a cycle.
     pub(super) fn find(
         facts: &Facts,
         pairs: &[(u32, u32)],
@@ -29,6 +28,8 @@ impl CommitOrder {
         let after = |node: u32| facts.after.row(node).iter().chain(more.row(node)).copied();
         let mut waits_for = vec![0_u32; count];
         (0..count as u32).flat_map(after).for_each(|node| waits_for[node as usize] += 1);
+
+        // Kahn's algorithm: a node is free once all its predecessors have a position.
         let entry = |node: u32| Reverse((priority[node as usize], node));
         let free = (0..count as u32).filter(|node| waits_for[*node as usize] == 0);
         let mut free: BinaryHeap<_> = free.map(entry).collect();
@@ -46,8 +47,9 @@ impl CommitOrder {
         }
         if placed as usize != count {
             let pairs = (0..count as u32).flat_map(|node| after(node).map(move |to| (node, to)));
-            return Err(circle(&position, pairs));
+            return Err(cycle(&position, pairs));
         }
+
         let mut versions = facts.writers.clone();
         for key in 0..versions.len() as u32 {
             versions.row_mut(key).sort_unstable_by_key(|node| position[*node as usize]);
@@ -62,8 +64,12 @@ impl CommitOrder {
     /// Returns the writers that overwrote a version which was read.
     pub(super) fn overwriters(&self, read: &Read) -> &[u32] {
         let writers = self.versions.row(read.key);
-        let is_over = |writer: &u32| self.at(*writer) <= self.at(read.source);
-        &writers[if read.source == NONE { 0 } else { writers.partition_point(is_over) }..]
+        if read.source == NONE {
+            return writers; // Every writer overwrote the initial version.
+        }
+        let up_to_source =
+            writers.partition_point(|writer| self.at(*writer) <= self.at(read.source));
+        &writers[up_to_source..]
     }
 
     /// Returns the writers that overwrote a version before its reader committed.
@@ -80,24 +86,24 @@ impl CommitOrder {
     }
 }
 
-/// Finds nodes that precede each other in a circle among those without a position.
-fn circle(position: &[u32], pairs: impl Iterator<Item = (u32, u32)>) -> Vec<u32> {
+/// Finds nodes that precede each other in a cycle among those without a position.
+fn cycle(position: &[u32], pairs: impl Iterator<Item = (u32, u32)>) -> Vec<u32> {
     let is_left = |node: u32| position[node as usize] == NONE;
     let mut before = vec![NONE; position.len()];
     for (from, to) in pairs.filter(|(from, to)| is_left(*from) && is_left(*to)) {
         before[to as usize] = from;
     }
     let mut met = vec![false; position.len()];
-    // Every node that is left waits for another one that is left.
+    // Every remaining node waits for another remaining one, so going back ends in a cycle.
     let mut node = (0..position.len() as u32).find(|node| is_left(*node)).unwrap_or(0);
     while !std::mem::replace(&mut met[node as usize], true) {
         node = before[node as usize];
     }
-    let mut circle = vec![node];
+    let mut cycle = vec![node];
     let mut next = before[node as usize];
     while next != node {
-        circle.push(next);
+        cycle.push(next);
         next = before[next as usize];
     }
-    circle
+    cycle
 }

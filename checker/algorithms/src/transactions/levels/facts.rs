@@ -28,7 +28,7 @@ pub(super) struct Write {
     pub(super) at: u32,
     pub(super) value: ValueId,
     /// The place among the versions of a list; [`NONE`] if reads don't show it. Then the version
-    /// follows all those that have a place.
+    /// follows all versions that have a place.
     pub(super) rank: u32,
 }
 
@@ -64,8 +64,9 @@ impl Facts {
         let count = places.len();
         let reads = Rows::of(count, reads.iter().map(|read| (read.reader, *read)));
         let mut writes = Rows::of(count, writes.iter().copied());
-        (0..count as u32)
-            .for_each(|node| writes.row_mut(node).sort_unstable_by_key(|write| write.key));
+        for node in 0..count as u32 {
+            writes.row_mut(node).sort_unstable_by_key(|write| write.key);
+        }
         let of_others = reads.all().iter().filter(|read| read.source != NONE);
         let readers = Rows::of(count, of_others.map(|read| (read.source, *read)));
         let of_node = |node: u32| writes.row(node).iter().map(move |write| (write.key, node));
@@ -95,7 +96,8 @@ impl Facts {
         writes.binary_search_by_key(&key, |write| write.key).ok().map(|at| &writes[at])
     }
 
-    /// Whether one writer of a key comes before another in every order, as one look shows.
+    /// Whether one writer of a key comes before another in every order. Uses only direct evidence:
+    /// the first is the initial state, a list shows its place, or the second read from it.
     pub(super) fn is_known(&self, key: u32, before: u32, after: u32) -> bool {
         before == NONE
             || self.write(before, key).is_some_and(|write| write.rank != NONE)
@@ -115,6 +117,7 @@ impl Facts {
             ranked.retain(|node| rank(*node) != NONE);
             ranked.sort_unstable_by_key(|node| rank(*node));
             arcs.extend(ranked.windows(2).map(|two| (two[0], two[1])));
+            // Appends that no read shows follow the last one that a read does show.
             if let Some(last) = ranked.last() {
                 let unread = self.writers.row(key).iter().filter(|node| rank(**node) == NONE);
                 arcs.extend(unread.map(|node| (*last, *node)));
@@ -123,8 +126,8 @@ impl Facts {
         arcs
     }
 
-    /// Returns the facts about some of the nodes. Reads from others are left out. Whatever these
-    /// nodes contradict, all nodes contradict.
+    /// Returns the facts about some of the nodes, without their reads from other nodes. A
+    /// contradiction among these nodes is also one of the whole history.
     pub(super) fn restricted(&self, nodes: &[u32]) -> Self {
         let mut numbers: HashMap<u32, u32, FxBuildHasher> = HashMap::default();
         numbers.extend(nodes.iter().copied().zip(0..));

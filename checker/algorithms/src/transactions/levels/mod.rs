@@ -82,7 +82,7 @@ impl Level {
     }
 }
 
-/// Whether the histories of a level are decided here, but for real time.
+/// Whether this module decides a level. It leaves real time to the search for cycles.
 pub(super) fn is_decided(consistency: Consistency) -> bool {
     Level::of(consistency).is_some()
 }
@@ -210,10 +210,12 @@ fn contradiction(
         search::refute(facts, level, &priority, steps).ok().flatten()
     };
     let mut refutation = refute(&facts);
-    let mut left = if facts.len() <= CORE_MAX { facts.len() } else { 0 };
-    while left > 0 {
-        left -= 1;
-        let others: Vec<_> = (0..facts.len() as u32).filter(|node| *node != left as u32).collect();
+    // Go from the last node to the first, so that a removal does not renumber those still to try.
+    let mut candidate = if facts.len() <= CORE_MAX { facts.len() } else { 0 };
+    while candidate > 0 {
+        candidate -= 1;
+        let others: Vec<_> =
+            (0..facts.len() as u32).filter(|node| *node != candidate as u32).collect();
         let fewer = facts.restricted(&others);
         if let Some(smaller) = refute(&fewer) {
             facts = fewer;

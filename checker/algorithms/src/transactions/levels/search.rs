@@ -21,8 +21,9 @@ pub(super) struct Search<'a> {
     /// The moment at which each node seems to have committed.
     priority: &'a [u32],
     steps: &'a mut Budget,
-    /// The order of writers that was learned or chosen, each with the conflict that fixed it.
+    /// The pairs of writers whose order was learned or chosen.
     pairs: Vec<(u32, u32)>,
+    /// For each pair, the index of the conflict that fixed it; nothing if it was chosen.
     reasons: Vec<Option<usize>>,
     /// All conflicts so far.
     conflicts: Vec<Conflict>,
@@ -61,11 +62,12 @@ pub(super) fn refute(
         circles: vec![],
         depth: 0,
     };
-    Ok(if search.finds_order()? { None } else { Some(search.refutation()) })
+    Ok(if search.find_order()? { None } else { Some(search.refutation()) })
 }
 
 impl Search<'_> {
-    fn finds_order(&mut self) -> Result<bool, LimitReached> {
+    /// Searches for an order that extends `pairs`. Returns whether there is one.
+    fn find_order(&mut self) -> Result<bool, LimitReached> {
         loop {
             let work = self.facts.len() + self.facts.reads.all().len() + self.pairs.len();
             let work = work as u64;
@@ -104,6 +106,7 @@ impl Search<'_> {
                 fewest = Some((number, open));
             }
         }
+        // After learning, try a new order first, unless a conflict holds in every order.
         fewest.filter(|(_, open)| open.is_empty() || !has_learned)
     }
 
@@ -118,10 +121,11 @@ impl Search<'_> {
         for (before, after) in open {
             let mark = self.pairs.len();
             self.fix((*after, *before), None);
-            if self.finds_order()? {
+            if self.find_order()? {
                 return Ok(true);
             }
             self.forget(mark);
+            // The reverse is refuted, so the remaining attempts keep this pair as it was.
             self.fix((*before, *after), None);
         }
         self.forget(first);

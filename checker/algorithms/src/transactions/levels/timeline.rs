@@ -18,8 +18,8 @@ pub(super) enum Snapshots {
     Shared,
     /// Transactions read at the moment of their commit.
     AtCommit,
-    /// The same, but only transactions that write have one order. Every other one has a place of
-    /// its own in it.
+    /// Transactions read at the moment of their commit, but only writers share one order. Each
+    /// read-only transaction must fit into that order by itself.
     AtCommitOfUpdates,
 }
 
@@ -42,9 +42,11 @@ pub(super) fn conflicts(
     let mut walk = Walk { met: vec![0; 2 * component.len()], round: 0, queue: vec![] };
     let mut covered = vec![false; component.len()];
     let mut conflicts = Vec::new();
+
+    // A read precedes the first write that it missed, so a path from that write back to the read
+    // closes a cycle. One conflict for each component is enough.
     for read in late {
-        let next = attempt.order.missed(&read)[0];
-        let start = next;
+        let start = attempt.order.missed(&read)[0];
         let goal = timeline.moment_of(facts, &read);
         let of_both = component[start as usize];
         let is_covered = covered[of_both as usize];
@@ -52,7 +54,7 @@ pub(super) fn conflicts(
             let found = walk.find(&timeline, &component, start, goal, attempt)?;
             covered[of_both as usize] = found.is_some();
             conflicts.extend(found.map(|mut conflict| {
-                conflict.push(Link::miss(facts, &read, next));
+                conflict.push(Link::miss(facts, &read, start));
                 conflict
             }));
         }
@@ -160,9 +162,19 @@ struct Walk {
     /// the common order.
     met: Vec<u32>,
     round: u32,
-    /// The moments that were reached: each with the number of such nodes, the visit before it, and
-    /// the link.
-    queue: Vec<(u32, u32, u32, Option<Link>)>,
+    queue: Vec<Visit>,
+}
+
+/// A moment that the search has reached.
+#[derive(Clone, Copy)]
+struct Visit {
+    moment: u32,
+    /// How many nodes on the path have no place in the common order: 0 or 1.
+    apart: u32,
+    /// The index in the queue of the previous visit, or [`NONE`].
+    before: u32,
+    /// The dependency that led here, if any.
+    link: Option<Link>,
 }
 
 impl Walk {
@@ -181,9 +193,9 @@ impl Walk {
         self.round += 1;
         self.queue.clear();
         let apart = u32::from(timeline.is_apart(facts, goal));
-        self.queue.push((start, apart, NONE, None));
+        self.queue.push(Visit { moment: start, apart, before: NONE, link: None });
         let mut at = 0;
-        while let Some((moment, apart, _, _)) = self.queue.get(at).copied() {
+        while let Some(Visit { moment, apart, .. }) = self.queue.get(at).copied() {
             if moment == goal {
                 return Ok(Some(self.path(at as u32)));
             }
@@ -196,7 +208,12 @@ impl Walk {
                 }
                 let met = &mut self.met[(2 * step.to + apart) as usize];
                 if std::mem::replace(met, self.round) != self.round {
-                    self.queue.push((step.to, apart, at as u32, step.link));
+                    self.queue.push(Visit {
+                        moment: step.to,
+                        apart,
+                        before: at as u32,
+                        link: step.link,
+                    });
                 }
             }
             at += 1;
@@ -207,7 +224,7 @@ impl Walk {
     fn path(&self, mut at: u32) -> Conflict {
         let mut path = Vec::new();
         while at != NONE {
-            let (_, _, before, link) = self.queue[at as usize];
+            let Visit { before, link, .. } = self.queue[at as usize];
             path.extend(link);
             at = before;
         }

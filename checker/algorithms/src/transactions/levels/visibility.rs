@@ -9,19 +9,20 @@ use super::facts::Read;
 /// Which transactions another one must see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Visible {
-    /// Those from which it read.
+    /// The transactions from which it read.
     ReadFrom,
-    /// Those from which it had read before, up to this read.
+    /// The transactions from which it had read up to this read.
     ReadFromBefore,
-    /// Those from which it read, and those whose versions it overwrote.
+    /// The transactions from which it read, or whose versions it overwrote.
     ReadFromOrOverwritten,
-    /// Those whose versions of the same key it overwrote.
+    /// The transactions whose versions of the same key it overwrote.
     OverwrittenKey,
-    /// Those from which it read, directly or through others.
+    /// The transactions from which it read, directly or through others.
     Causes,
-    /// Those on which it depends by reads and writes, directly or through others.
+    /// The transactions on which it depends by reads and writes, directly or through others.
     Dependencies,
-    /// The same, by what it had done before this read.
+    /// The transactions on which its reads and writes up to this read depend, directly or through
+    /// others.
     DependenciesBefore,
 }
 
@@ -71,12 +72,15 @@ fn direct(
         let is_later = read.source == NONE || at > attempt.order.at(read.source);
         is_later && at < attempt.order.at(reader) && facts.write(node, read.key).is_some()
     };
+
+    // The reader may have read another key from a writer that it missed.
     let in_time = |other: &&Read| visible != Visible::ReadFromBefore || other.at <= read.at;
     let others = facts.reads.row(reader).iter().filter(|other| other.source != NONE);
     if let Some(seen) = others.filter(in_time).find(|other| is_missed(other.source)) {
         return Ok(Some(Link::read(seen)));
     }
 
+    // Or it missed an earlier transaction of its own process.
     let oldest = attempt.order.at(missed[0]);
     let mut before = facts.previous[reader as usize];
     while before != NONE && attempt.order.at(before) >= oldest {
@@ -87,6 +91,7 @@ fn direct(
         attempt.step()?;
     }
 
+    // Or it overwrote a key of a writer that it missed.
     if visible == Visible::ReadFromOrOverwritten {
         for writer in missed {
             attempt.step()?;

@@ -76,6 +76,7 @@ impl Accesses {
         let mut touched = vec![NONE; transactions.keys.len()];
         let mut written = touched.clone();
         let is_list = transactions.model == Model::ListAppend;
+        // The longest read of each list, which shows the order of its versions.
         let mut longest: Vec<&[ValueId]> = vec![&[]; if is_list { touched.len() } else { 0 }];
 
         for (at, place) in places.iter().enumerate() {
@@ -99,7 +100,9 @@ impl Accesses {
                             of_others(transactions.elements(micro), &micros[..step], key);
                         value = elements.last().copied().unwrap_or_default();
                         let known = &mut longest[key as usize];
-                        *known = if elements.len() > known.len() { elements } else { known };
+                        if elements.len() > known.len() {
+                            *known = elements;
+                        }
                     }
                     let writer = versions.writer_of(key, value);
                     let writer = writer.map_or(NONE, |place| number[place as usize]);
@@ -123,7 +126,7 @@ impl Accesses {
             Self::indexed(Self { places, keys, intervals, reads, writes, ..Self::default() });
         for (key, elements) in (0..).zip(longest) {
             let writers = elements.iter().filter_map(|element| versions.writer_of(key, *element));
-            accesses.rank(key, writers.map(|place| number[place as usize]));
+            accesses.set_ranks(key, writers.map(|place| number[place as usize]));
         }
         accesses
     }
@@ -155,7 +158,7 @@ impl Accesses {
     }
 
     /// Sets the places of the versions of a list, whose writers are given in order.
-    fn rank(&mut self, key: u32, writers: impl Iterator<Item = u32>) {
+    fn set_ranks(&mut self, key: u32, writers: impl Iterator<Item = u32>) {
         for (rank, writer) in (1..).zip(writers.filter(|writer| *writer != NONE)) {
             let version = self.version(key, writer);
             self.writes[version as usize].rank = rank;
@@ -198,6 +201,7 @@ impl Accesses {
         Self::indexed(Self { places, keys, intervals, reads, writes, ..Self::default() })
     }
 
+    /// Builds the lookup tables from the intervals, reads and writes.
     fn indexed(mut self) -> Self {
         let completed = self.intervals.iter().map(|interval| interval.completed).zip(0..);
         self.completions = completed.filter(|(event, _)| *event != NEVER).collect();
@@ -253,6 +257,7 @@ impl Accesses {
 
     /// Whether any transaction read a key that another one wrote.
     pub(super) fn any_dependency(&self) -> bool {
+        // The only writer of each key, or a number that no transaction has if there are several.
         let several = self.len() as u32;
         let mut writers = vec![NONE; self.keys.len()];
         for write in &self.writes {

@@ -92,7 +92,7 @@ impl Cases<'_> {
     /// Finds all cases. Returns whether there are few enough.
     fn find(&mut self) -> Result<bool, LimitReached> {
         if let Some(cycle) = self.schedule.insert_known()? {
-            return Ok(self.add(&cycle));
+            return Ok(self.record_case(&cycle));
         }
         let mut pairs = Vec::new();
         for (key, writers) in self.writers() {
@@ -104,7 +104,7 @@ impl Cases<'_> {
                     if known.is_none() {
                         pairs.push(literal);
                     } else if let Some(cycle) = self.schedule.insert_order(literal)? {
-                        return Ok(self.add(&cycle));
+                        return Ok(self.record_case(&cycle));
                     }
                 }
             }
@@ -124,6 +124,8 @@ impl Cases<'_> {
 
     /// Splits at the pair of writers that has the most cycles at once.
     fn split(&mut self, pairs: &[u32]) -> Result<bool, LimitReached> {
+        // `pair ^ 1` is the opposite order. Both are inserted only to see whether they close a
+        // cycle.
         let mut best: Option<(usize, u32)> = None;
         for pair in pairs {
             let mut cycles = 0;
@@ -136,12 +138,13 @@ impl Cases<'_> {
                 best = Some((cycles, *pair));
             }
         }
+
         let Some((_, pair)) = best else { return Ok(false) };
         let rest: Vec<_> = pairs.iter().copied().filter(|other| *other != pair).collect();
         for literal in [pair, pair ^ 1] {
             let len = self.schedule.topology.len();
             let is_shown = match self.schedule.insert_order(literal)? {
-                Some(cycle) => self.add(&cycle),
+                Some(cycle) => self.record_case(&cycle),
                 None => self.split(&rest)?,
             };
             self.schedule.topology.truncate(len);
@@ -152,7 +155,9 @@ impl Cases<'_> {
         Ok(true)
     }
 
-    fn add(&mut self, cycle: &[Edge]) -> bool {
+    /// Records a cycle with the orders of writers that it assumes. Returns whether the cases are
+    /// still few enough.
+    fn record_case(&mut self, cycle: &[Edge]) -> bool {
         let mut literals: Vec<_> = cycle
             .iter()
             .filter_map(|edge| match edge.cause {
@@ -194,10 +199,11 @@ impl Cases<'_> {
         let is_time = |node: u32| transaction(node) as usize >= accesses.len();
         let first = cycle.iter().position(|edge| !is_time(edge.from)).unwrap_or(0);
         let mut dependencies = Vec::new();
-        let mut left = NONE;
+        // A path through nodes of time becomes one dependency, from the transaction before it.
+        let mut last_transaction = NONE;
         for edge in cycle[first..].iter().chain(&cycle[..first]) {
-            let from = if is_time(edge.from) { left } else { transaction(edge.from) };
-            left = from;
+            let from = if is_time(edge.from) { last_transaction } else { transaction(edge.from) };
+            last_transaction = from;
             let to = transaction(edge.to);
             if is_time(edge.to) || from == to {
                 continue;

@@ -1,7 +1,7 @@
-//! Guesses an order of the transactions, with which the search begins. It has to change little of a
-//! good one.
+//! Guesses the order of the transactions with which the search begins. The better the guess, the
+//! less the search has to change.
 //!
-//! Transactions take effect in the order of their completions. Before each one, those take effect
+//! Transactions take effect in the order of their completions. Each is preceded by the transactions
 //! on which it seems to depend: the writers of what it read, the readers of what it overwrites, and
 //! writers whose versions would hide its own from later readers.
 
@@ -145,6 +145,7 @@ impl<'a> Guess<'a> {
     fn hidden_writer(&mut self, key: u32, version: u32) -> Option<u32> {
         let begun = &mut self.begun_writes[key as usize];
         let writer = |version: u32| self.accesses.writer(version);
+        // Drop the most recent writes that have taken effect, so that they are not scanned again.
         while begun.pop_if(|last| self.states[writer(*last) as usize] == State::Done).is_some() {}
         let last_begin = self.spans[version as usize].last_begin;
         let begun = self.begun_writes[key as usize].iter().rev().take(WAITING_MAX);
@@ -158,8 +159,10 @@ impl<'a> Guess<'a> {
         let readers = self.accesses.readers(version);
         let done = &mut self.readers_done[version as usize];
         let is_done = |reader: &u32| self.states[*reader as usize] == State::Done;
-        *done +=
-            readers[*done as usize..].iter().take_while(|reader| is_done(reader)).count() as u32;
+        // Remember how many leading readers are done, so that they are not scanned again.
+        while readers.get(*done as usize).is_some_and(is_done) {
+            *done += 1;
+        }
         let rest = readers[*done as usize..].iter();
         rest.copied().take(WAITING_MAX).find(|reader| self.is_waiting(*reader))
     }

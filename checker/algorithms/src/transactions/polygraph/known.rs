@@ -11,6 +11,8 @@ use crate::transactions::Order;
 /// Returns all nodes in an order of the transactions that keeps to real time.
 pub(super) fn initial_order(accesses: &Accesses, isolation: Isolation, order: &[u32]) -> Vec<u32> {
     let mut nodes = Vec::new();
+    // Each transaction is dated by the latest invocation so far, so that the nodes of the
+    // completions can be sorted in between.
     let mut latest = 0;
     for transaction in order {
         latest = accesses.interval(*transaction).invoked.max(latest);
@@ -68,16 +70,17 @@ fn in_real_time(accesses: &Accesses, isolation: Isolation, edges: &mut Vec<(u32,
             edges.push((node - 1, node, Cause::Time));
         }
     }
-    let mut over = 0;
+    let mut completed = 0;
     for transaction in 0..accesses.len() as u32 {
         let invoked = accesses.interval(transaction).invoked;
-        while completions.get(over as usize).is_some_and(|(event, _)| *event < invoked) {
-            over += 1;
+        while completions.get(completed as usize).is_some_and(|(event, _)| *event < invoked) {
+            completed += 1;
         }
-        if over > 0 && isolation.time == Order::RealTime {
-            edges.push((first + over - 1, isolation.begin(transaction), Cause::Time));
-        } else if over > 0 && !accesses.writes(transaction).is_empty() {
-            edges.push((first + over - 1, isolation.commit(transaction), Cause::Time));
+        // With timely writes alone, only the commit of a writer must follow. Reads may be stale.
+        if completed > 0 && isolation.time == Order::RealTime {
+            edges.push((first + completed - 1, isolation.begin(transaction), Cause::Time));
+        } else if completed > 0 && !accesses.writes(transaction).is_empty() {
+            edges.push((first + completed - 1, isolation.commit(transaction), Cause::Time));
         }
     }
 }

@@ -44,15 +44,25 @@ pub(super) struct Isolation {
 }
 
 impl Isolation {
-    /// All of them, weaker ones before those that imply them.
+    /// All guarantees, weaker ones before those that imply them.
     const ALL: [Self; 6] = [
-        Self::new(true, Order::Plain),
-        Self::new(true, Order::Process),
-        Self::new(false, Order::Plain),
-        Self::new(true, Order::RealTime),
-        Self::new(false, Order::Process),
-        Self::new(false, Order::RealTime),
+        Self::snapshot(Order::Plain),
+        Self::snapshot(Order::Process),
+        Self::serial(Order::Plain),
+        Self::snapshot(Order::RealTime),
+        Self::serial(Order::Process),
+        Self::serial(Order::RealTime),
     ];
+
+    /// Snapshot isolation that keeps an order in time.
+    const fn snapshot(time: Order) -> Self {
+        Self::new(true, time)
+    }
+
+    /// Serializability that keeps an order in time.
+    const fn serial(time: Order) -> Self {
+        Self::new(false, time)
+    }
 
     const fn new(snapshots: bool, time: Order) -> Self {
         Self { snapshots, time, timely_writes: matches!(time, Order::RealTime) }
@@ -68,16 +78,15 @@ impl Isolation {
 
     /// Returns the guarantee of a model; nothing if it is weaker than snapshot isolation.
     pub(super) fn of(model: Consistency) -> Option<Self> {
-        let (snapshots, time) = match model {
-            Consistency::Serializable => (false, Order::Plain),
-            Consistency::StrongSessionSerializable => (false, Order::Process),
-            Consistency::StrictSerializable => (false, Order::RealTime),
-            Consistency::SnapshotIsolation => (true, Order::Plain),
-            Consistency::StrongSessionSnapshotIsolation => (true, Order::Process),
-            Consistency::StrongSnapshotIsolation => (true, Order::RealTime),
-            _ => return None,
-        };
-        Some(Self::new(snapshots, time))
+        match model {
+            Consistency::Serializable => Some(Self::serial(Order::Plain)),
+            Consistency::StrongSessionSerializable => Some(Self::serial(Order::Process)),
+            Consistency::StrictSerializable => Some(Self::serial(Order::RealTime)),
+            Consistency::SnapshotIsolation => Some(Self::snapshot(Order::Plain)),
+            Consistency::StrongSessionSnapshotIsolation => Some(Self::snapshot(Order::Process)),
+            Consistency::StrongSnapshotIsolation => Some(Self::snapshot(Order::RealTime)),
+            _ => None,
+        }
     }
 
     /// Returns the anomaly: the kind of cycle that every order of versions has. None of them is its
@@ -149,7 +158,7 @@ pub(super) fn in_real_time(
 ) -> Option<(Vec<u32>, bool)> {
     let accesses = Accesses::of(transactions, versions, &observed(transactions, versions));
     let steps = FIRST_STEPS_PER_ACCESS * accesses.count() as u64;
-    let strict = Isolation::new(false, Order::RealTime);
+    let strict = Isolation::serial(Order::RealTime);
     let order = order_of(&accesses, strict, limits.at_most(steps))?;
     if !explains_registers(transactions, &order) {
         return None;
@@ -169,7 +178,7 @@ pub(super) fn find_order(
 ) -> Option<(Vec<u32>, bool)> {
     let limits = limits.for_shortcut();
     let mut live = observed(transactions, versions);
-    // One of unknown outcome that no read needs can take effect after all others.
+    // A delete with unknown outcome counts as live. If no read needs it, it can take effect last.
     for (place, _) in transactions.writes().filter(|(_, write)| is_delete(write.value)) {
         live[place as usize] = transactions.outcome(place) != Outcome::Fail;
     }

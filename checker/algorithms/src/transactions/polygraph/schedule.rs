@@ -115,6 +115,8 @@ impl<'a> Schedule<'a> {
             let cycle = |(from, to)| self.topology.insert(from, to, cause).transpose();
             return edges.find_map(cycle).transpose();
         }
+
+        // The second writer begins after the first has committed.
         if before != NONE {
             let from = isolation.commit(before);
             let to = isolation.begin(after);
@@ -122,6 +124,8 @@ impl<'a> Schedule<'a> {
                 return Ok(Some(cycle));
             }
         }
+
+        // The readers of the first version read before the second writer commits.
         for reader in accesses.readers(accesses.version(key, before)) {
             let in_time = isolation.timely_writes && accesses.is_before(*reader, after);
             if *reader == after || in_time {
@@ -133,6 +137,7 @@ impl<'a> Schedule<'a> {
                 return Ok(Some(cycle));
             }
         }
+
         if self.topology.len() as u64 * EDGE_BYTES > self.memory_bytes {
             Err(LimitReached)
         } else {
@@ -200,6 +205,7 @@ impl<'a> Schedule<'a> {
                         // An append that was never read follows all others.
                         wrong.pairs.push((write.key, accesses.newest(write.key), before.writer));
                     } else if before.writer != NONE && committed > began {
+                        // Another writer of the key committed after this one took its snapshot.
                         wrong.pairs.push((write.key, before.writer, transaction));
                     }
                 }

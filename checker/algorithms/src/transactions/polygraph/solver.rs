@@ -8,6 +8,9 @@
 //! Most conflicts of a long history are local, and their consequence holds regardless of what was
 //! decided about the rest. So a conflict undoes only the decisions since its latest cause, and
 //! keeps the others (chronological backtracking, Nadel and Ryvchin 2018).
+//!
+//! Variable `v` has the literals `2 * v` and `2 * v + 1`. So `literal / 2` is the variable of a
+//! literal, and `literal ^ 1` is its negation.
 
 use std::collections::BTreeSet;
 
@@ -100,7 +103,7 @@ impl<'a> Solver<'a> {
 
     fn search(&mut self) -> Result<Solution, LimitReached> {
         if let Some(cycle) = self.schedule.insert_known()? {
-            self.involve(&cycle);
+            self.mark_involved(&cycle);
             return Ok(self.impossible());
         }
         for (key, a, b) in self.schedule.accesses.successive_versions() {
@@ -113,9 +116,10 @@ impl<'a> Solver<'a> {
                     0 => return Ok(self.impossible()),
                     level => self.learn(conflict, level)?,
                 }
-            } else if let Some(pair) = self.next_unordered() {
+            } else if let Some(pair) = self.pop_unordered() {
                 self.decide(pair);
             } else {
+                // Every variable has a value. Replay the order to find the pairs that lack one.
                 let Mismatches { pairs, absences } = self.schedule.replay()?;
                 if pairs.is_empty() && absences.is_empty() {
                     return Ok(Solution::Order(self.schedule.order()));
@@ -133,7 +137,7 @@ impl<'a> Solver<'a> {
         Solution::Impossible(all.filter(|at| self.involved[*at as usize]).collect())
     }
 
-    fn involve(&mut self, cycle: &[Edge]) {
+    fn mark_involved(&mut self, cycle: &[Edge]) {
         let transactions = self.schedule.transactions_of(cycle);
         transactions.into_iter().for_each(|at| self.involved[at as usize] = true);
     }
@@ -150,7 +154,7 @@ impl<'a> Solver<'a> {
         self.watches.extend([vec![], vec![]]);
         match known {
             Some(_) => self.set(literal, NONE, 0),
-            None => self.reconsider(literal / 2),
+            None => self.queue_for_decision(literal / 2),
         }
     }
 
@@ -172,7 +176,7 @@ impl<'a> Solver<'a> {
             self.set(only, NONE, 0);
         } else {
             literals[..2].iter().for_each(|literal| self.watches[*literal as usize].push(clause));
-            self.reconsider(literals[0] / 2);
+            self.queue_for_decision(literals[0] / 2);
         }
         self.schedule.topology.take_steps(STEPS_PER_VARIABLE * literals.len())?;
         self.clauses.push(literals);
@@ -193,12 +197,12 @@ impl<'a> Solver<'a> {
         self.trail.push(literal);
     }
 
-    fn reconsider(&mut self, pair: u32) {
+    fn queue_for_decision(&mut self, pair: u32) {
         let Variable { period, last_conflict, .. } = self.variables[pair as usize];
         self.unordered.insert((period, last_conflict, pair));
     }
 
-    fn next_unordered(&mut self) -> Option<u32> {
+    fn pop_unordered(&mut self) -> Option<u32> {
         while let Some((.., pair)) = self.unordered.pop_last() {
             let Variable { literal, alternatives, .. } = self.variables[pair as usize];
             // An explanation that became false leaves its alternatives to decide.
@@ -245,7 +249,7 @@ impl<'a> Solver<'a> {
                 self.trail.push(literal);
             } else {
                 variable.literal = None;
-                self.reconsider(literal / 2);
+                self.queue_for_decision(literal / 2);
             }
         }
         self.propagated = self.propagated.min(trail);
@@ -261,7 +265,7 @@ impl<'a> Solver<'a> {
                 return Ok(Some(self.clauses[clause as usize].clone()));
             }
             if let Some(cycle) = self.schedule.insert_order(literal)? {
-                self.involve(&cycle);
+                self.mark_involved(&cycle);
                 let mut clause: Vec<_> = cycle
                     .iter()
                     .filter_map(|edge| match edge.cause {
@@ -288,6 +292,8 @@ impl<'a> Solver<'a> {
             }
             let mut literals = std::mem::take(&mut self.clauses[clause as usize]);
             self.schedule.topology.take_steps(literals.len())?;
+
+            // Keep the false literal second, and look for another one to watch in its place.
             if literals[0] == literal {
                 literals.swap(0, 1);
             }
@@ -299,6 +305,8 @@ impl<'a> Solver<'a> {
                     self.watches[literals[1] as usize].push(clause);
                 }
             }
+
+            // Without another one, the first literal must be true.
             match (self.value(literals[0]), other) {
                 (None, None) => {
                     let level = literals[1..].iter().map(|literal| self.level(*literal)).max();
@@ -317,6 +325,9 @@ impl<'a> Solver<'a> {
     fn learn(&mut self, conflict: Vec<u32>, level: u32) -> Result<(), LimitReached> {
         self.backtrack(level)?;
         self.conflicts += 1;
+
+        // Resolve backwards along the trail until one literal of this level is left: the first
+        // unique implication point. Its negation will replace the placeholder `learned[0]`.
         let mut learned = vec![0];
         let mut open = 0;
         let mut at = self.trail.len();
@@ -354,6 +365,7 @@ impl<'a> Solver<'a> {
             let reason = &self.clauses[variable.reason as usize];
             clause = reason.iter().copied().filter(|other| *other != literal).collect();
         }
+
         for literal in &learned[1..] {
             self.variables[*literal as usize / 2].is_met = false;
         }
@@ -365,6 +377,7 @@ impl<'a> Solver<'a> {
         Ok(())
     }
 
+    /// Adds a learned clause, and sets its first literal, which all others now force.
     fn add_learned(&mut self, mut learned: Vec<u32>) {
         let latest = (1..learned.len()).max_by_key(|at| self.level(learned[*at]));
         let Some(latest) = latest else { return self.set(learned[0], NONE, 0) };

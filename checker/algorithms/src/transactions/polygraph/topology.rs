@@ -126,16 +126,19 @@ impl Topology {
         let mut after = self.reachable(to, FORWARD, |position| position <= high)?;
         if from == to || self.reached_by[from as usize] != NONE {
             let path = self.path(to, from);
-            self.forget(&after);
+            self.clear_marks(&after);
             return Ok(Some(if path.len() > LONG_PATH {
                 self.surest_path(to, from)?
             } else {
                 path
             }));
         }
-        self.forget(&after);
+        self.clear_marks(&after);
         let mut before = self.reachable(from, BACKWARD, |position| position >= low)?;
-        self.forget(&before);
+        self.clear_marks(&before);
+
+        // Both sets share out the positions that they had: first the ancestors of `from`, then the
+        // descendants of `to`, each in their old order.
         let position = &self.position;
         before.sort_unstable_by_key(|node| position[*node as usize]);
         after.sort_unstable_by_key(|node| position[*node as usize]);
@@ -149,6 +152,7 @@ impl Topology {
     }
 
     /// Lists the nodes that lead from or to a node by edges within some positions, nearest first.
+    /// Marks them in `reached_by`, which the caller must clear.
     fn reachable(
         &mut self,
         start: u32,
@@ -197,7 +201,7 @@ impl Topology {
             }
         }
         let path = self.path(from, to);
-        self.forget(&found);
+        self.clear_marks(&found);
         Ok(path)
     }
 
@@ -213,7 +217,7 @@ impl Topology {
         path
     }
 
-    fn forget(&mut self, nodes: &[u32]) {
+    fn clear_marks(&mut self, nodes: &[u32]) {
         nodes.iter().for_each(|node| self.reached_by[*node as usize] = NONE);
     }
 }

@@ -89,7 +89,7 @@ impl Choice {
             _ => (Model::SetFull, r#"--model set-full --options '{"eventual":true}'"#),
         };
         let is_refused = self.options.names().contains("eventual") && !self.options.eventual;
-        if is_refused || self.options.linearizable || !reads_all(history, model) {
+        if is_refused || self.options.linearizable || !knows_all_functions(history, model) {
             return;
         }
 
@@ -150,7 +150,7 @@ impl Choice {
 }
 
 /// Whether a model knows every function of a history.
-fn reads_all(history: &History, model: Model) -> bool {
+fn knows_all_functions(history: &History, model: Model) -> bool {
     history.functions().all(|f| model.reads(f))
 }
 
@@ -163,7 +163,7 @@ fn by_options(history: &History, options: &CheckOptions) -> Option<Model> {
     let fits = |model: Model| {
         canonical(Cow::Borrowed(history), model).is_ok_and(|history| model.fits(&history))
     };
-    models.find(|model| reads_all(history, *model) && fits(*model))
+    models.find(|model| knows_all_functions(history, *model) && fits(*model))
 }
 
 /// Whether several processes read at the end, after a pause, and nothing else follows. Faultline's
@@ -172,10 +172,14 @@ fn waits_for_last_reads(history: &History) -> bool {
     if history.operations().is_empty() {
         return false;
     }
+
+    // The last reads are the trailing ones, up to the first process that reads a second time.
     let mut readers = FxHashSet::default();
     let is_last_read =
         |view: &View<'_>| matches!(view.f(), "read" | "get") && readers.insert(view.process());
     let last: Vec<_> = history.views().rev().take_while(is_last_read).collect();
+
+    // The pause must be followed by at least two of them, so the last invocation is left out.
     let earlier = history.operations().len() - last.len();
     let before = history.view(earlier.saturating_sub(1));
     let begins = [before].into_iter().chain(last.into_iter().rev()).map(|view| view.invoked_time());
@@ -202,7 +206,9 @@ fn times_to_live(history: &History) -> Vec<String> {
 /// one got it, and that one did not release it successfully.
 fn may_have_expired(history: &History, names: &[Option<&str>]) -> bool {
     let owners = history.field("owner");
+    // For each lock, its owner and the time at which that one began to acquire it.
     let mut holders: FxHashMap<ValueId, (ValueId, u64)> = FxHashMap::default();
+    // The locks, with their former owners, that were granted to another without a release.
     let mut expired = FxHashSet::default();
     let mut has_expired = false;
     for (place, view) in

@@ -39,9 +39,9 @@ pub fn describe_value(value: &Value) -> String {
 /// Formats the name of a key, a node or a function, safe to print anywhere. Plain names stay as
 /// they are; a name with white space or unprintable characters is quoted and escaped.
 pub fn name(text: &str) -> String {
-    let is_plain = |character: char| !character.is_whitespace() && !is_unsafe(character);
+    let is_plain_character = |character: char| !character.is_whitespace() && !is_unsafe(character);
     let is_short = text.chars().nth(STRING_MAX).is_none();
-    let is_plain = !text.is_empty() && is_short && text.chars().all(is_plain);
+    let is_plain = !text.is_empty() && is_short && text.chars().all(is_plain_character);
     if is_plain { text.into() } else { quoted(text) }
 }
 

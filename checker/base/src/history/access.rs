@@ -1,4 +1,4 @@
-//! The one list of which operations read and which write.
+//! Classifies operations as reads or writes, by their names.
 
 use serde_json::Value;
 
@@ -39,7 +39,7 @@ impl Access {
         }
     }
 
-    /// The same for a whole operation of a run, which is no write if it changes only its client.
+    /// Classifies a whole operation of a run. One that changes only its client counts as a read.
     #[doc(hidden)]
     pub fn in_run(f: &str, has_key: bool) -> Self {
         if changes_only_client(f, has_key) { Self::Read } else { Self::of(f) }
@@ -82,11 +82,13 @@ impl<'a> View<'a> {
     }
 }
 
-/// These are operations of a stream. A custom object may have the same names, but with a key.
+/// Whether an operation changes only the client of a stream. A custom object may have operations
+/// of the same names, but with a key.
 fn changes_only_client(f: &str, has_key: bool) -> bool {
     matches!(f, "assign" | "subscribe" | "crash") && !has_key
 }
 
+/// Implements [`operation_kind`]. `steps` has the name of each step, if the value is a list.
 fn kind<'a, 'b>(f: &'a str, steps: Option<impl Iterator<Item = Option<&'b str>>>) -> &'a str {
     let is_read = |step: Option<&str>| step.map(Access::of) == Some(Access::Read);
     let is_read_only =

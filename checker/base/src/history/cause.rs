@@ -40,7 +40,7 @@ const OLD_REFUSALS: [&str; 8] = [
     "answered before",
     "no such session",
 ];
-/// How its refusals for size begin.
+/// The prefixes of the reference node's refusals for size, in histories without causes.
 const OLD_LIMITS: [&str; 2] = ["the object would exceed", "the answer would exceed"];
 
 impl Cause {

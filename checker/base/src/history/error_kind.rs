@@ -63,10 +63,12 @@ fn continues(after: &str) -> bool {
 /// Whether a label announces a number as a code: `error 10: …`, `"err_code":10077` or `status 503`,
 /// but not `error: 3 of 5 replicas`.
 fn has_label(before: &str, number: &str, after: &str) -> bool {
-    let label = before.trim_end_matches([' ', ':', '=', '"', '\'', '\\', '(', '[', '#', '-']);
+    // The label is the last word before the number, without the punctuation between them.
+    let trimmed = before.trim_end_matches([' ', ':', '=', '"', '\'', '\\', '(', '[', '#', '-']);
+    let last_word = trimmed.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
+    let label = last_word.to_ascii_lowercase();
+
     let begins_sentence = before.ends_with(": ") && after.starts_with(' ') && number.len() < 3;
-    let label = label.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
-    let label = label.to_ascii_lowercase();
     let has_weak_label = WEAK_LABELS.contains(&label.as_str()) && !begins_sentence;
     has_weak_label || LABELS.iter().any(|known| label.ends_with(known))
 }

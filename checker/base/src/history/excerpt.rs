@@ -20,7 +20,8 @@ pub struct OtherEnd {
 
 impl History {
     /// Returns a history of these operations only, which are in the order of their invocations. It
-    /// ends with the event `until`: what would complete later is open.
+    /// ends with the event `until`, so operations that would complete later are open. `others`
+    /// replaces the completions of some operations, by place.
     #[doc(hidden)]
     pub fn excerpt(&self, places: &[u32], until: u32, others: &BTreeMap<u32, OtherEnd>) -> Self {
         let mut part = Self {
@@ -30,12 +31,15 @@ impl History {
             ..Self::default()
         };
 
+        // Copy the operations, and collect their events: old position, whether it is a completion,
+        // and new place.
         let mut events = Vec::with_capacity(2 * places.len());
         for place in places {
             let mut operation = self.operations[*place as usize];
             let Recorded { argument, response } = self.recorded[*place as usize];
             let value = operation.value;
             operation.value = part.values.copy(&self.values, value);
+            // Equal lists may have several ids. An id that was shared before stays shared.
             let mut copy =
                 |id| if id == value { operation.value } else { part.values.copy(&self.values, id) };
             let mut recorded = Recorded { argument: copy(argument), response: copy(response) };

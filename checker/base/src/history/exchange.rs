@@ -53,9 +53,9 @@ impl<'a> Exchanges<'a> {
         Exchange { argument, ending }
     }
 
-    /// Returns values to try as the unknown results of one object, or nothing if no result that
-    /// `is_needed` is unknown. Those that a client saw, but whose origin is not recorded, come
-    /// first.
+    /// Returns values to try as the unknown results of one object. Returns nothing unless the
+    /// result of an operation that `is_needed` is unknown. Values that a client saw, but whose
+    /// origin is not recorded, come first.
     pub fn guesses(
         &self,
         places: impl Iterator<Item = u32> + Clone,
@@ -65,7 +65,12 @@ impl<'a> Exchanges<'a> {
             let view = self.history.view(place as usize);
             (view.f(), self.get(place, view.operation()))
         });
-        exchanges.clone().find(|(f, own)| own.ending == Ending::Unknown && is_needed(f))?;
+        let needs_guess =
+            exchanges.clone().any(|(f, own)| own.ending == Ending::Unknown && is_needed(f));
+        if !needs_guess {
+            return None;
+        }
+
         let json = |value| self.history.values().json(value);
         let mut seen = Vec::new();
         let mut arguments = Vec::new();
@@ -76,6 +81,7 @@ impl<'a> Exchanges<'a> {
                 add_parts(&json(result), if is_needed(f) { &mut returned } else { &mut seen });
             }
         }
+
         let known: FxHashSet<&Value> = returned.iter().chain(&arguments).collect();
         let unexplained = seen.iter().filter(|value| !known.contains(value));
         let mut distinct = FxHashSet::default();

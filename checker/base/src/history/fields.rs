@@ -35,6 +35,7 @@ impl History {
     /// invocation.
     #[doc(hidden)]
     pub fn field(&self, name: &str) -> Field {
+        // Normalising a name allocates, so the result is cached for each spelling.
         let mut is_wanted = FxHashMap::default();
         let mut values = Vec::new();
         for (place, key, value) in self.field_entries() {
@@ -62,9 +63,9 @@ impl History {
     /// written.
     #[doc(hidden)]
     pub fn retain_fields(&mut self, keep: impl Fn(&str) -> bool) {
-        let mut is_kept = FxHashMap::default();
+        let mut decisions = FxHashMap::default();
         let mut is_kept =
-            |key| *is_kept.entry(key).or_insert_with(|| keep(&self.values.words(key)));
+            |key| *decisions.entry(key).or_insert_with(|| keep(&self.values.words(key)));
         let kept: Vec<_> = self.field_entries().filter(|(_, key, _)| is_kept(*key)).collect();
         let map = |(place, key, value)| (place as u32, self.values.push_map(&[key, value]));
         self.fields = kept.into_iter().map(map).collect();

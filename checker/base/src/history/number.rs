@@ -10,7 +10,7 @@ use serde_json::{Number, Value};
 
 /// Parses JSON; every number that would be rounded becomes a text with the digits as written.
 pub(super) fn parse<T: DeserializeOwned>(json: &[u8]) -> serde_json::Result<T> {
-    // The text as it stands decides whether it is valid: a field that takes a text takes no number.
+    // Parse the original first, or a quoted number would be accepted where a string is expected.
     with_exact_numbers(serde_json::from_slice(json)?, json)
 }
 
@@ -90,6 +90,7 @@ fn text_end(json: &[u8], start: usize) -> usize {
         if json[at] == b'"' {
             return at + 1;
         }
+        // Skip the backslash and the character that it escapes.
         at += 2;
     }
     json.len()
@@ -135,6 +136,7 @@ impl Decimal {
         if digits.is_empty() {
             return Some(Self { is_negative: false, digits, exponent: 0 });
         }
+        // `1.50` has the digits `15`: one trailing zero less two decimals gives the exponent -1.
         let shift = i64::try_from(zeros).ok()? - i64::try_from(fraction.len()).ok()?;
         let exponent = exponent.parse::<i64>().ok()?.checked_add(shift)?;
         Some(Self { is_negative: !sign.is_empty(), digits, exponent })

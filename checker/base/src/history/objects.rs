@@ -23,6 +23,7 @@ pub struct Object<'a> {
     /// The key, or nil in a history without keys.
     pub key: ValueId,
     operations: &'a [Operation],
+    /// The places of its operations; nothing if it has all operations of the history.
     places: Option<&'a [u32]>,
 }
 
@@ -33,6 +34,7 @@ impl<'a> Objects<'a> {
         let mut ranks: HashMap<ValueId, u32, FxBuildHasher> = HashMap::default();
         let mut keys = Vec::new();
         let mut sizes: Vec<u32> = Vec::new();
+        // The last key with its number, which saves the lookup while the key stays the same.
         let mut last = None;
         let mut rank_of = |key: ValueId, keys: &mut Vec<ValueId>| match last {
             Some((known, rank)) if known == key => rank,
@@ -47,7 +49,8 @@ impl<'a> Objects<'a> {
             }
         };
 
-        // Number the keys, and count the operations of each.
+        // Number the keys, and count the operations of each. `by_operation` has the key of each
+        // operation, but stays empty until a second key appears.
         let mut by_operation = Vec::new();
         for (place, operation) in operations.iter().enumerate() {
             let rank = rank_of(operation.key, &mut keys);
@@ -65,12 +68,10 @@ impl<'a> Objects<'a> {
         }
 
         // Sort the places by key with a counting sort.
-        let starts: Vec<u32> = std::iter::once(0)
-            .chain(sizes.iter().scan(0, |sum, size| {
-                *sum += size;
-                Some(*sum)
-            }))
-            .collect();
+        let mut starts = vec![0_u32; sizes.len() + 1];
+        for (rank, size) in sizes.iter().enumerate() {
+            starts[rank + 1] = starts[rank] + size;
+        }
         let mut next = starts.clone();
         let mut places = vec![0; by_operation.len()];
         for (place, rank) in by_operation.into_iter().enumerate() {

@@ -189,12 +189,14 @@ impl History {
     /// each, and the value of its invocation. Reads that began without a value are left out. Lists
     /// and maps are there even if they are equal ([`Values::same`]).
     pub fn arguments(&self) -> impl Iterator<Item = (usize, ValueId)> {
-        // A mask hides results, because a branch between reads and writes is often mispredicted.
+        // The mask turns the result of a read into nil, so that it equals a missing argument. A
+        // branch between reads and writes would often be mispredicted.
         let masks = self.by_function(u32::MAX, |f| if is_observer(f) { 0 } else { u32::MAX });
         let operations = self.operations.iter().zip(&self.recorded).enumerate();
         operations.filter_map(move |(place, (operation, Recorded { argument, .. }))| {
             let value = self.shown.get(place).unwrap_or(&operation.value);
-            let differs = value.number() & masks[operation.function as usize] != argument.number()
+            let masked = value.number() & masks[operation.function as usize];
+            let differs = masked != argument.number()
                 && operation.outcome == Outcome::Ok
                 && value != argument;
             differs.then_some((place, *argument))
@@ -271,6 +273,7 @@ impl History {
 
     /// Counts the reasons why operations did not succeed, the most frequent first.
     pub fn failures(&self) -> Vec<FailureReason> {
+        // For each reason and outcome, the number of operations by function.
         let mut counts: BTreeMap<(Option<&String>, &str), BTreeMap<String, u64>> = BTreeMap::new();
         let reasons: Vec<_> = self.errors.all().map(error_kind).collect();
         for operation in self.operations.iter().filter(|o| o.outcome != Outcome::Ok) {
@@ -292,6 +295,7 @@ impl History {
         failures
     }
 
+    /// Returns the value that explanations show for an operation.
     fn shown_value(&self, operation: &Operation) -> ValueId {
         if self.shown.is_empty() {
             return operation.value;
@@ -424,7 +428,8 @@ impl<'a> View<'a> {
 
     #[inline]
     pub(super) fn recorded_cause(&self) -> Option<Cause> {
-        *self.history.causes.get(self.history.operations.element_offset(self.operation)?)?
+        let place = self.history.operations.element_offset(self.operation)?;
+        self.history.causes.get(place).copied().flatten()
     }
 
     /// The position of its invocation.

@@ -42,30 +42,32 @@ impl Pairing {
         fields: ValueId,
         line: usize,
     ) -> Result<u32, Malformed> {
-        let position = self.position(event.time, line)?;
+        let position = self.assign_position(event.time, line)?;
         let place = match event.event_type {
             EventType::Invoke => self.begin(event, position),
             _ => self.complete(event, position),
         };
         let place = place.map_err(|reason| Malformed { line, reason })?;
-        if fields != ValueId::NIL
-            && !(self.is_run && self.history.take_cause(place as usize, fields))
-        {
-            self.history.fields.push((place, fields));
+        if fields != ValueId::NIL {
+            // A `cause` that the harness wrote is stored apart from the ordinary fields.
+            let is_stored = self.is_run && self.history.take_cause(place as usize, fields);
+            if !is_stored {
+                self.history.fields.push((place, fields));
+            }
         }
         Ok(place)
     }
 
     /// Adds an event of the fault injector.
     pub(super) fn take_nemesis(&mut self, event: Event, line: usize) -> Result<(), Malformed> {
-        self.position(event.time, line)?;
+        self.assign_position(event.time, line)?;
         self.is_run |= event.f == "phase";
         self.history.nemesis.push(event);
         Ok(())
     }
 
     /// Assigns a position to the next event.
-    fn position(&mut self, time: u64, line: usize) -> Result<u32, Malformed> {
+    fn assign_position(&mut self, time: u64, line: usize) -> Result<u32, Malformed> {
         if time < self.last_time {
             let reason = format!("time runs backwards, from {} to {time}", self.last_time);
             return Err(Malformed { line, reason });
@@ -233,7 +235,10 @@ impl Pairing {
         line: usize,
         last_index: &mut Option<u64>,
     ) -> Result<(), Malformed> {
-        if let Some(last) = last_index.replace(event.index).filter(|last| event.index <= *last) {
+        let previous = last_index.replace(event.index);
+        if let Some(last) = previous
+            && event.index <= last
+        {
             let reason = format!("index {} follows index {last}", event.index);
             return Err(Malformed { line, reason });
         }
@@ -282,7 +287,10 @@ pub(super) fn numbered(event: &Event, tables: &mut Tables<'_>) -> Result<ClientE
     let Process::Client(process) = event.process else {
         return Err("expected a client event, found a nemesis event".into());
     };
-    let node = event.node.as_deref().map(|node| tables.nodes.id(node));
+    let node = match &event.node {
+        Some(name) => tables.nodes.id(name),
+        None => Some(NONE),
+    };
     let error = event.error.as_deref().map(|error| tables.errors.id_or_other(error));
     Ok(ClientEvent {
         time: event.time,
@@ -291,7 +299,7 @@ pub(super) fn numbered(event: &Event, tables: &mut Tables<'_>) -> Result<ClientE
         value: tables.values.of(&event.value),
         event_type: event.event_type,
         function: tables.functions.id(&event.f).ok_or("more than 255 different operations")?,
-        node: node.map_or(Some(NONE), |node| node).ok_or("more than 255 different nodes")?,
+        node: node.ok_or("more than 255 different nodes")?,
         error: error.unwrap_or(NONE),
     })
 }

@@ -16,7 +16,8 @@ const PARTS_MAX: usize = 64;
 /// The last words of fields that say which node served a request, when, or how fast.
 const METADATA: &str = "node server host replica leader term epoch version revision seq phase \
     attempt attempts retry retries latency duration elapsed time timestamp";
-/// Those of fields that say where. Unlike a term, a zone may also be a key.
+/// The last words of fields that say where a request was served. Unlike a term, a zone may also be
+/// a key.
 const LOCATIONS: &str = "role zone az dc datacenter rack";
 
 /// A field, or one inside a map.
@@ -27,7 +28,7 @@ pub struct Part {
     pub is_response: bool,
 }
 
-/// The entries of parts by their paths. That of a response begins with nil.
+/// The entries of parts by their paths. The path of a response begins with nil.
 #[derive(Default)]
 pub struct Parts(BTreeMap<Vec<ValueId>, Vec<(usize, ValueId)>>);
 
@@ -58,7 +59,7 @@ impl Part {
         self.is_named(LOCATIONS)
     }
 
-    /// Whether its last noun is one of these. That of `raft_leader_id` is `leader`.
+    /// Whether the last noun of its name is one of these. For `raft_leader_id` that is `leader`.
     fn is_named(&self, nouns: &str) -> bool {
         let name = field_name(&self.name);
         let noun = name.rsplit('_').find(|word| !["id", "s", "ms", "us", "ns"].contains(word));
@@ -85,7 +86,7 @@ impl Parts {
         }
     }
 
-    /// Returns the most frequent ones. `output` is the name of the response.
+    /// Returns the most frequent parts, and rarer boolean ones. `output` names the response.
     pub fn finish(self, values: &Values, output: &str) -> Vec<Part> {
         let mut all = Vec::from_iter(self.0);
         all.shared_sort_by_key(|(_, entries)| std::cmp::Reverse(entries.len()));

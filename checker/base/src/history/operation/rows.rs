@@ -1,4 +1,4 @@
-//! Operations as a file has them that records an input and an output for each.
+//! The raw operations of a file that records an input and an output for each.
 //!
 //! What an output means depends on the model: `false` refuses a lock, and is a result of
 //! `contains`. So the history keeps these rows, and each model reads them in its own way.
@@ -155,9 +155,11 @@ impl History {
         for (place, row) in rows.all.iter().enumerate() {
             let reading = read(&mut self.values, place, row);
             let function = functions[row.function()];
-            let process = processes.get(row);
+            let process = processes.assign(row);
             self.operations[place] = Operation { function, process, ..row.operation };
             self.complete(place, reading);
+
+            // The output made the outcome unknown, so the process must not be used again.
             if self.operations[place].completed != row.operation.completed {
                 self.infos.push((place as u32, row.operation.completed));
                 processes.retire(row);
@@ -204,7 +206,9 @@ impl History {
 
 /// Gives a client a new process after an operation that turns out to have an unknown outcome.
 struct Processes {
+    /// The new number of each retired process; nothing until its next operation needs one.
     replaced: FxHashMap<u32, Option<u32>>,
+    /// The greatest process number in use.
     last: u32,
 }
 
@@ -214,7 +218,8 @@ impl Processes {
         Self { replaced: FxHashMap::default(), last }
     }
 
-    fn get(&mut self, row: &Row) -> u32 {
+    /// Returns the process of a row, and assigns a new number if the previous one was retired.
+    fn assign(&mut self, row: &Row) -> u32 {
         let Some(replaced) = self.replaced.get_mut(&row.operation.process) else {
             return row.operation.process;
         };

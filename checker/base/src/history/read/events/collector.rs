@@ -61,6 +61,7 @@ pub(crate) struct Collector<'a> {
     has_floats: bool,
     pairing: Pairing,
     events: Vec<Collected>,
+    /// The events of the nemesis. Each has a placeholder in `events`, and is taken out by `pair`.
     nemesis: Vec<Option<Event>>,
     order: Order,
     last_index: Option<u64>,
@@ -74,7 +75,7 @@ pub(crate) struct Collector<'a> {
     /// Whether some value can only be a tuple.
     must_be_tuples: bool,
     /// The first event that cannot be collected. Syntax errors are reported before it.
-    wrong: Option<Error>,
+    first_error: Option<Error>,
 }
 
 impl<'a> Collector<'a> {
@@ -96,14 +97,14 @@ impl<'a> Collector<'a> {
             has_tagged_tuple: false,
             may_be_tuples: true,
             must_be_tuples: false,
-            wrong: None,
+            first_error: None,
         }
     }
 
     /// Adds an event. Events are added in the order of their lines.
     pub(crate) fn push(&mut self, partial: PartialEvent) {
-        if self.wrong.is_none() {
-            self.wrong = self.collect(partial).err();
+        if self.first_error.is_none() {
+            self.first_error = self.collect(partial).err();
         }
     }
 
@@ -154,11 +155,12 @@ impl<'a> Collector<'a> {
 
     /// Adds a call, or a return with its output.
     pub(crate) fn push_call(&mut self, line: Line) {
+        // Creates the layout, which marks the values of completions as outputs.
         self.layout();
         self.has_process = true;
         self.may_be_tuples = false;
-        if self.wrong.is_none() {
-            self.wrong = self.add(line).err();
+        if self.first_error.is_none() {
+            self.first_error = self.add(line).err();
         }
     }
 
@@ -275,12 +277,11 @@ impl<'a> Collector<'a> {
     /// Notes that the file ends behind the last event, without a newline. Leaves the event out
     /// unless the others show that it is whole.
     pub(crate) fn may_be_cut_off(&mut self, place: Place, last: LastWord) {
-        let line = |collected: &Collected| collected.place.line == place.line;
-        let first = self.events.iter().rposition(|collected| !line(collected));
-        let above = first.map_or(0, |above| above + 1);
-        let (others, event) = self.events.split_at(above);
-        if !last.is_whole(others, event, &self.pairing.history) {
-            self.events.truncate(above);
+        let is_above = |collected: &Collected| collected.place.line != place.line;
+        let line_start = self.events.iter().rposition(is_above).map_or(0, |above| above + 1);
+        let (above, last_line) = self.events.split_at(line_start);
+        if !last.is_whole(above, last_line, &self.pairing.history) {
+            self.events.truncate(line_start);
             self.cut_off(place);
         }
     }
@@ -293,7 +294,7 @@ impl<'a> Collector<'a> {
                 &format!("--field names `{name}`, but no line has such a field"),
             ));
         }
-        if let Some(error) = self.wrong.take() {
+        if let Some(error) = self.first_error.take() {
             return Err(error);
         }
         let History { cut_off, lacks_operations, .. } = &mut self.pairing.history;
@@ -394,7 +395,7 @@ impl<'a> Collector<'a> {
         }
     }
 
-    /// Builds the error for an event that is none.
+    /// Builds the error for input that is not an event.
     pub(crate) fn no_event(&self, place: Place, reason: &str) -> Error {
         no_event(self.path, place, reason)
     }

@@ -63,8 +63,9 @@ fn stores(f: &str) -> bool {
     Access::of(f) == Access::Store || matches!(f, "set" | "enq")
 }
 
-/// Whether a value is the argument of its operation, or what others wrote if no longer one begins
-/// with it. If that was truncated all the same, no client wrote the whole value.
+/// Whether the value at the end of the file can be trusted to be whole. It can if it repeats the
+/// argument of its operation, or if a client stored it and no longer value begins with it. Had it
+/// been truncated even so, no client would have written the whole value.
 fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> bool {
     let Some(word) = word(history, last.event.value) else { return true };
     let clients = || above.iter().filter(|collected| collected.is_client());
@@ -91,7 +92,7 @@ fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> b
     was_stored && only_reads_and_stores && !clients().any(goes_on)
 }
 
-/// Returns a number or a text as written. Every other value shows its end.
+/// Returns a number or a text as written. Any other value would be visibly incomplete.
 fn word(history: &History, value: ValueId) -> Option<Cow<'_, str>> {
     match history.values.shape(value) {
         Shape::Integer(number) => Some(number.to_string().into()),

@@ -79,6 +79,7 @@ impl Order {
         let operations = Operations::of(&events, self.has_operations)?;
 
         let mut places: Vec<_> = (0..events.len() as u32).collect();
+        // At equal times, invocations come before completions, which makes them concurrent.
         let tie = |place: &u32| {
             let collected = &events[*place as usize];
             let begins = collected.is_client() && !collected.is_completion();
@@ -110,7 +111,9 @@ impl Order {
 fn raised(mut events: Vec<Collected>) -> Vec<Collected> {
     let mut latest = 0;
     for Collected { event, .. } in &mut events {
-        latest = if event.time == NO_TIME { latest } else { latest.max(event.time) };
+        if event.time != NO_TIME {
+            latest = latest.max(event.time);
+        }
         event.time = latest;
     }
     events

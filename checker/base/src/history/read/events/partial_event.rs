@@ -72,8 +72,8 @@ impl PartialEvent {
     pub(crate) fn set(&mut self, name: &str, value: Value) -> Result<(), String> {
         self.has_floats |= value.is_f64() && matches!(name, "index" | "time" | "process");
         match name {
-            "index" => self.index = whole(name, &value)?,
-            "time" => self.time = whole(name, &value)?,
+            "index" => self.index = index_or_time(name, &value)?,
+            "time" => self.time = index_or_time(name, &value)?,
             "process" => self.process = process(&value)?,
             sessions::FIELD => self.continues = sessions::process(&value),
             "type" => self.event_type = Some(event_type(&value)?),
@@ -147,7 +147,7 @@ impl PartialEvent {
             None if self.value.is_array() => "txn".into(),
             None => return Err("missing field `f`".into()),
         };
-        // Only events of the fault injector have these fields of ours.
+        // Only events of the fault injector have `fault` and `stage`.
         let is_nemesis = self.process == Some(Process::Nemesis);
         Ok(Event {
             index,
@@ -166,7 +166,7 @@ impl PartialEvent {
 }
 
 /// Reads an index or a time. Jepsen writes -1 for one that it does not know.
-fn whole(name: &str, value: &Value) -> Result<Option<u64>, String> {
+fn index_or_time(name: &str, value: &Value) -> Result<Option<u64>, String> {
     if value.is_null() || value.as_f64() == Some(-1.0) {
         return Ok(None);
     }

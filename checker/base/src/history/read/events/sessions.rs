@@ -27,7 +27,7 @@ pub(super) struct Operations {
 struct Span {
     client: u32,
     begin: u64,
-    /// When it ended; [`UNKNOWN`] if its outcome is.
+    /// When it ended, or [`UNKNOWN`] if its outcome is unknown.
     end: u64,
     /// The place of its session.
     session: u32,
@@ -56,6 +56,7 @@ impl Operations {
             let operation = open.get(&event.process).copied().unwrap_or(0);
             operations.of_events.push(operation);
 
+            // Check only the pairing. Whole operations may overlap, so each gets its own process.
             let process = if are_whole { operation } else { event.process };
             let alone = ClientEvent { time: 0, process, value: ValueId::NIL, ..*event };
             let taken = rules.take(&alone, ValueId::NIL, place.line as usize);
@@ -103,15 +104,17 @@ impl Operations {
         for of_client in spans.chunk_by_mut(|a, b| a.client == b.client) {
             of_client.sort_by_key(|span| (span.begin, span.end));
             let is_sequential = of_client.windows(2).all(|two| follows(two[0], two[1]));
+
+            // Only the first session of a client can use the client's own number.
             let mut free = vec![of_client[0].client];
-            let mut is_over = true;
+            let mut starts_session = true;
             for span in of_client {
-                if is_over {
+                if starts_session {
                     let free = std::mem::take(&mut free);
                     sessions.push(Session { is_sequential, free, process: None });
                 }
                 span.session = sessions.len() as u32 - 1;
-                is_over = is_sequential && span.end == UNKNOWN;
+                starts_session = is_sequential && span.end == UNKNOWN;
             }
         }
         sessions
@@ -132,6 +135,7 @@ struct Session {
 pub(super) struct Processes {
     operations: Operations,
     sessions: Vec<Session>,
+    /// The next unused process number; nothing if none is left.
     next: Option<u32>,
     /// The number of each operation.
     assigned: Vec<u32>,

@@ -151,7 +151,7 @@ pub(crate) struct Chunk {
     /// Whether its last line is truncated.
     pub(crate) is_cut_off: bool,
     /// The first invalid line, from 1. Nothing after it is read.
-    wrong: Option<(usize, LineError)>,
+    first_error: Option<(usize, LineError)>,
 }
 
 enum LineError {
@@ -164,19 +164,19 @@ impl Chunk {
         let mut chunk = Self::default();
         chunk.events.reserve(bytes.len() / USUAL_LINE_BYTES);
         let mut rest = bytes;
-        while !rest.is_empty() && chunk.wrong.is_none() {
+        while !rest.is_empty() && chunk.first_error.is_none() {
             let end = memchr::memchr(b'\n', rest);
             let (line, after) = rest.split_at(end.unwrap_or(rest.len()));
             rest = after.get(1..).unwrap_or_default();
             chunk.lines += 1;
             let torn = end.is_none() && is_last;
-            chunk.line(line, torn);
+            chunk.parse_line(line, torn);
         }
         chunk
     }
 
     /// Parses a line: with the fast parser if it can, and else with serde.
-    fn line(&mut self, line: &[u8], may_be_torn: bool) {
+    fn parse_line(&mut self, line: &[u8], may_be_torn: bool) {
         if let Some((index, event)) = line::event(line, &mut self.tables) {
             let is_in_order = self.note_index(index);
             if is_in_order {
@@ -192,20 +192,20 @@ impl Chunk {
                 Ok(event) => {
                     self.continued.extend(sessions::of_line(&event, line));
                     if event.process != Process::Nemesis {
-                        self.other_fields(line);
+                        self.add_other_fields(line);
                     }
-                    self.event(event);
+                    self.add_event(event);
                 }
                 Err(_) if may_be_torn => self.is_cut_off = true,
                 Err(error) => {
-                    self.wrong = Some((self.lines, LineError::NotAnEvent(reason(&error))))
+                    self.first_error = Some((self.lines, LineError::NotAnEvent(reason(&error))))
                 }
             }
         }
     }
 
     /// Keeps the fields of the next event that an [`Event`] does not have.
-    fn other_fields(&mut self, line: &[u8]) {
+    fn add_other_fields(&mut self, line: &[u8]) {
         let mut fields: Map<String, Value> =
             crate::history::number::parse(line).unwrap_or_default();
         fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
@@ -214,7 +214,7 @@ impl Chunk {
         }
     }
 
-    fn event(&mut self, event: Event) {
+    fn add_event(&mut self, event: Event) {
         let is_in_order = self.note_index(event.index);
         if !is_in_order {
             return;
@@ -226,7 +226,7 @@ impl Chunk {
         let ChunkTables { values, functions, nodes, errors, .. } = &mut self.tables;
         match numbered(&event, &mut Tables { values, functions, nodes, errors }) {
             Ok(event) => self.events.push(event),
-            Err(reason) => self.wrong = Some((self.lines, LineError::NotAnEvent(reason))),
+            Err(reason) => self.first_error = Some((self.lines, LineError::NotAnEvent(reason))),
         }
     }
 
@@ -239,7 +239,7 @@ impl Chunk {
         };
         if index <= last {
             let reason = format!("index {index} follows index {last}");
-            self.wrong = Some((self.lines, LineError::Malformed(reason)));
+            self.first_error = Some((self.lines, LineError::Malformed(reason)));
             return false;
         }
         self.indexes = Some((first, index));
@@ -257,6 +257,8 @@ impl Chunk {
             .map_err(|reason| Malformed { line: lines + 1, reason })?;
         let mut nemesis = self.nemesis.into_iter().peekable();
         let mut blanks = self.blanks.into_iter().peekable();
+
+        // Events do not store their lines, so count them again, with the blank lines in between.
         let mut line = lines;
         let mut taken = 0;
         let mut next_line = || {
@@ -283,7 +285,7 @@ impl Chunk {
             pairing.take_nemesis(event, next_line())?;
         }
 
-        match self.wrong {
+        match self.first_error {
             Some((line, LineError::Malformed(reason))) => {
                 Err(Malformed { line: lines + line, reason })
             }
@@ -304,6 +306,7 @@ struct Renumbering {
 impl Renumbering {
     fn new(tables: &ChunkTables, history: &mut crate::history::History) -> Result<Self, String> {
         let full = |what: &str| format!("more than 255 different {what}");
+        // Id 0 means "no name" in every table, and maps to itself.
         let functions = tables.functions.all().map(|name| history.functions.id(name));
         let functions: Option<Vec<_>> = std::iter::once(Some(0)).chain(functions).collect();
         let nodes = tables.nodes.all().map(|name| history.nodes.id(name));

@@ -103,7 +103,7 @@ impl Head {
             Some(Role::End | Role::Duration) => LastWord::End,
             Some(Role::Error) if may_become_mismatch(cell) => LastWord::CutOff,
             Some(Role::Error | Role::Node) => LastWord::Whole,
-            // What is left of `failed` says more than the whole.
+            // `fail` may be a truncated `failed`, and would then claim more than the whole word.
             Some(Role::Outcome) if !cell.eq_ignore_ascii_case("fail") => LastWord::Whole,
             Some(_) => LastWord::CutOff,
         }
@@ -130,6 +130,7 @@ pub(crate) fn read(
         spellings.see(head, row).map_err(|reason| events.no_event(place, &reason))?;
         match take(head, row, place, &mut entries, events) {
             Ok(()) if is_cut_off => events.may_be_cut_off(place, head.last_cell(row)),
+            // An invalid last row without a newline is a truncated one, and not an error.
             Err(_) if is_cut_off => {
                 events.cut_off(place);
                 return Ok(());
@@ -164,11 +165,13 @@ pub(crate) fn each_row(
 ) -> Result<Option<Place>, Error> {
     let seen = Rc::new(Cell::new(Quotes::new(separator)));
     let mut rows =
-        table(Watched { inner: input, seen: seen.clone(), is_returned: false }, separator);
+        table(Watched { inner: input, seen: seen.clone(), is_after_return: false }, separator);
     let mut row = StringRecord::new();
     loop {
-        let next = rows.read_record(&mut row);
-        if !next.map_err(|error| Error::Io { path: path.into(), source: error.into() })? {
+        let has_row = rows
+            .read_record(&mut row)
+            .map_err(|error| Error::Io { path: path.into(), source: error.into() })?;
+        if !has_row {
             return Ok(None);
         }
 
@@ -179,10 +182,10 @@ pub(crate) fn each_row(
         let lacks_newline = is_last && seen.last != b'\n';
         let is_cut_off = lacks_newline || open.is_some();
         // The reader reports where a row ends, and skips blank lines before it.
-        let within = row.as_slice().matches('\n').count() as u64;
-        let line = rows.position().line() - u64::from(!is_cut_off) - within;
+        let inner_newlines = row.as_slice().matches('\n').count() as u64;
+        let line = rows.position().line() - u64::from(!is_cut_off) - inner_newlines;
 
-        let open_across_lines = if within > 0 { open } else { None };
+        let open_across_lines = if inner_newlines > 0 { open } else { None };
         if let Some(line) = seen.unclosed(end).or(open_across_lines) {
             let reason = "a quoted cell begins on this line, and is never closed: add the closing \
                           quote, or remove the line if the file is truncated";
@@ -292,7 +295,7 @@ struct Watched<R> {
     inner: R,
     seen: Rc<Cell<Quotes>>,
     /// Whether the last byte was a carriage return.
-    is_returned: bool,
+    is_after_return: bool,
 }
 
 impl<R: Read> Read for Watched<R> {
@@ -303,15 +306,16 @@ impl<R: Read> Read for Watched<R> {
             let mut length = 0;
             for at in 0..read {
                 let byte = buffer[at];
-                let is_second = byte == b'\n' && self.is_returned;
-                self.is_returned = byte == b'\r';
-                if !is_second {
-                    buffer[length] = if self.is_returned { b'\n' } else { byte };
+                let ends_crlf = byte == b'\n' && self.is_after_return;
+                self.is_after_return = byte == b'\r';
+                if !ends_crlf {
+                    buffer[length] = if self.is_after_return { b'\n' } else { byte };
                     seen.see(buffer[length]);
                     length += 1;
                 }
             }
             self.seen.set(seen);
+            // Zero would mean the end of the input, so read again if only a newline was dropped.
             if length > 0 || read == 0 {
                 return Ok(length);
             }

@@ -27,8 +27,10 @@ pub struct Outcome {
     pub leader: Option<String>,
     /// The node that got the request last, if the client followed a redirect.
     pub node: Option<String>,
+    /// Whether a retry can help.
     pub ending: Ending,
-    /// Whether the user's rules or adapter may have turned a 0 of the server into no value.
+    /// Whether the user's rules or adapter may have mistaken a stored 0 for a missing value, as
+    /// `text | int or none` does.
     pub may_hide_zero: bool,
 }
 
@@ -80,7 +82,7 @@ impl Outcome {
     /// Creates the outcome of an attempt that ended with an error. It is *fail* only if the request
     /// certainly had no effect, and *info* otherwise.
     pub fn error(event_type: EventType, operation: &Operation, error: impl Into<String>) -> Self {
-        // Servers write what they like, and a history has many operations.
+        // An error of a server can have any length, and a history records many of them.
         let error = sanitize::shortened(&error.into(), ERROR_CHARS_MAX);
         // The format reserves these words, so a server that happens to use one is quoted.
         let is_reserved = error.trim_start() == MISMATCH || error.starts_with(UNFRAMED);
@@ -112,6 +114,7 @@ impl Outcome {
     }
 
     /// Returns the value that the register had at the end of the operation, if that is certain.
+    /// `Some(None)` means that it certainly had no value.
     pub fn register_value(&self, operation: &Operation) -> Option<Option<i64>> {
         match (self.event_type, &operation.action) {
             (EventType::Ok, Action::Read { .. }) => Some(self.value.as_i64()),

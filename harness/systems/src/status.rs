@@ -1,4 +1,4 @@
-//! What a node says of itself.
+//! The status that a node reports: its role, its log, the members and a digest of its state.
 
 use std::time::Duration;
 

@@ -40,7 +40,8 @@ pub trait System: Debug + Send + Sync {
     /// because it was intended for the harness.
     fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool;
 
-    /// Takes note of a line of standard output, where that is more than a log.
+    /// Handles a line of standard output like [`Self::printed`]. Systems whose standard output
+    /// carries messages override this.
     fn wrote(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
         self.printed(node, incarnation, line)
     }
@@ -68,7 +69,7 @@ pub trait System: Debug + Send + Sync {
     /// Returns how long a node may take until it is ready.
     fn ready_limit(&self) -> Duration;
 
-    /// The same for one node, where nodes differ.
+    /// Returns how long this node may take until it is ready, if the limit differs between nodes.
     fn ready_limit_of(&self, _node: &str) -> Duration {
         self.ready_limit()
     }
@@ -83,7 +84,7 @@ pub trait System: Debug + Send + Sync {
         false
     }
 
-    /// Probes a node once that has been ready. True if there is no way to probe it.
+    /// Repeats the readiness probe of a node once. True if there is no way to probe it.
     async fn is_still_ready(&self, _node: &str) -> bool {
         true
     }
@@ -94,11 +95,12 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
+    /// Returns whether a node is restarted after its program exits.
     fn restart_policy(&self, _node: &str) -> RestartPolicy {
         RestartPolicy::No
     }
 
-    /// Returns the last response of a node that was not ready: of this one, or of any.
+    /// Returns the last response to a failed readiness probe, of the given node or else of any.
     fn unready_response(&self, _node: Option<&str>) -> Option<String> {
         None
     }
@@ -132,7 +134,8 @@ pub trait System: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Returns how any program starts in a node, if that has a user, an image or an environment.
+    /// Returns the settings with which any program starts inside a node, if the node has its own
+    /// user, image or environment.
     fn site(&self, _node: &str) -> Option<(Program, Placement)> {
         None
     }
@@ -260,10 +263,10 @@ pub struct Roster {
 /// Why the system did not do what an operator asked for.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// It never will.
+    /// The refusal is final.
     #[error("{0}")]
     Declined(String),
-    /// It may if it is asked again.
+    /// A retry may succeed.
     #[error("{0}")]
     NotNow(String),
 }

@@ -11,6 +11,8 @@ use serde_json::{Map, Value, json};
 pub(super) const WAITING_BYTES_MAX: usize = 64 << 20;
 /// The fields of a body that the harness reads in messages between nodes.
 const HEAD: [&str; 4] = ["type", "msg_id", "in_reply_to", "term"];
+/// How much of the output of a node an error quotes.
+const QUOTED_CHARS_MAX: usize = 200;
 
 /// A message between nodes, clients and services.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,37 +47,42 @@ impl Message {
             let raw = fields.remove(key).map(RawValue::get);
             raw.ok_or_else(|| format!("it has no `{key}`"))
         };
-        let name = |key: &str, raw: &str| {
+        let parse_name = |key: &str, raw: &str| {
             serde_json::from_str::<String>(raw).map_err(|_| format!("its `{key}` is no string"))
         };
-        let from = name("src", take("src")?)?;
-        let to = name("dest", take("dest")?)?;
+
+        let from = parse_name("src", take("src")?)?;
+        let to = parse_name("dest", take("dest")?)?;
         let raw_body = take("body")?;
         if take("id").is_ok_and(|id| id.parse::<i128>().is_err()) {
             return Err("its `id` is no integer".into());
         }
+        // `take` has removed every known field, so any other is misplaced.
         if let Some(other) = fields.keys().next() {
             return Err(format!("{} belongs in its `body`", quoted(other)));
         }
+
         let body = parse_body(raw_body)?;
         let line = envelope(&from, &to, raw_body);
         Ok(Self { from, to, body, sent: Duration::ZERO, line })
     }
 
-    /// Frees the parsed content, which takes many times the memory of the line.
+    /// Drops the parsed body except for the fields in [`HEAD`]. A parsed body takes many times the
+    /// memory of its line.
     pub(super) fn keep_only_head(&mut self) {
         let head = |name: &str| self.body.remove_entry(name);
         let is_plain = |(_, value): &(String, Value)| value.is_string() || value.is_number();
         self.body = HEAD.into_iter().filter_map(head).filter(is_plain).collect();
     }
 
-    /// Returns the message as a line, with its end.
+    /// Returns the message as a line, including the newline.
     pub(super) fn line(&self) -> &str {
         &self.line
     }
 
     /// Returns the line that a node reads, which has an `id` beside `src`.
     pub(super) fn numbered_line(&self, id: u64) -> String {
+        // The slice skips the opening brace of the line.
         format!("{{\"id\":{id},{}", &self.line[1..])
     }
 
@@ -94,7 +101,8 @@ fn raw_fields(object: &str) -> serde_json::Result<BTreeMap<String, &RawValue>> {
     serde_json::from_str(object)
 }
 
-/// Parses a body. An identifier in it keeps all its digits.
+/// Parses a body. If parsing may have rounded its `id`, that is kept as the text that the node
+/// wrote, so that distinct identifiers stay distinct.
 fn parse_body(raw: &str) -> Result<Map<String, Value>, String> {
     let parsed =
         serde_json::from_str(raw).map_err(|error| format!("its `body` is no JSON ({error})"))?;
@@ -118,7 +126,7 @@ fn has_float(value: &Value) -> bool {
 
 /// Quotes what a node wrote, for a message to the user.
 pub(super) fn quoted(line: &str) -> String {
-    format!("`{}`", shortened(line.trim(), 200))
+    format!("`{}`", shortened(line.trim(), QUOTED_CHARS_MAX))
 }
 
 #[cfg(test)]

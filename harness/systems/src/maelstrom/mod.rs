@@ -60,11 +60,12 @@ pub struct Maelstrom {
     directory: RunDirectory,
     links: MaelstromLinks,
     outputs: Outputs,
+    /// The tasks that deliver messages. They are aborted when this is dropped.
     _deliveries: [AbortOnDropHandle<()>; 2],
 }
 
 impl Maelstrom {
-    /// Makes sure that the program is there.
+    /// Finds the program, and starts the tasks that deliver messages.
     pub fn open(
         setup: &Setup<'_>,
         program: &Arc<MaelstromProgram>,
@@ -99,15 +100,13 @@ impl Maelstrom {
             return Err(format!("node {node} did not respond to `topology`"));
         };
         schema::check("topology", None, &response).map_err(|why| {
-            format!(
-                "node {node} responded to `topology` with {}: {why}",
-                quoted(&response.to_string())
-            )
+            let response = quoted(&response.to_string());
+            format!("node {node} responded to `topology` with {response}: {why}")
         })
     }
 
     /// Waits for the response to `init`, or for a line that is no message.
-    async fn initialized(&self, node: &str) -> Result<Value, String> {
+    async fn await_init_response(&self, node: &str) -> Result<Value, String> {
         let Start { mut init, mut nonsense } =
             self.outputs.start(node).ok_or("it was not started")?;
         loop {
@@ -147,6 +146,7 @@ impl System for Maelstrom {
         let data = std::path::absolute(self.directory.data(start.node))?;
         std::fs::create_dir_all(&data)
             .with_context(|| format!("cannot write {}", data.display()))?;
+
         // Maelstrom's programs know their neighbours before they get the first broadcast.
         if self.bodies.broadcasts() && start.incarnation > 1 {
             self.links.seclude(start.node);
@@ -154,6 +154,7 @@ impl System for Maelstrom {
         let init = json!({ "type": "init", "node_id": start.node, "node_ids": self.nodes });
         let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
         self.outputs.begin(start.node, init);
+
         let directory = Some(&self.program.directory).filter(|dir| !dir.as_os_str().is_empty());
         let main = Program {
             path: self.path.clone(),
@@ -179,11 +180,11 @@ impl System for Maelstrom {
     }
 
     async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String> {
-        let response = self.initialized(node).await?;
+        let response = self.await_init_response(node).await?;
         if response["type"] != "init_ok" {
             return Err(format!("it responded to `init` with {}", quoted(&response.to_string())));
         }
-        // At the first start, all nodes must be there before.
+        // At the first start, `all_ready` sends the topology, once every node is up.
         if incarnation > 1 {
             self.send_topology(node).await?;
             self.links.is_ready(node);

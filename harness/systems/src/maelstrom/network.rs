@@ -42,11 +42,12 @@ pub(super) struct Network {
     /// The links between nodes, and between them and all clients together. There is none to a
     /// service. A probe has no message.
     mesh: Mesh<Option<Arc<Message>>>,
-    /// Messages by the time at which they arrive, and their number.
+    /// Messages in flight, by arrival time and then in the order in which they were sent.
     travelling: BTreeMap<(Duration, u64), Arc<Message>>,
     travelling_bytes: usize,
     latency: Latency,
     random: Random,
+    /// How many messages were sent. It breaks ties in `travelling`.
     sent: u64,
     counts: MessageCounts,
     /// What faults have dropped since [`Self::take_lost`] was called.
@@ -83,9 +84,10 @@ impl Network {
             message.keep_only_head();
         }
         message.sent = now;
+
         let has_client = is_client(&message.from) || is_client(&message.to);
-        // Clients are beside the nodes: a slow response would hide what is wrong with it.
-        let travels = if has_client { Duration::ZERO } else { self.latency.draw(&mut self.random) };
+        // Messages of clients have no latency, because a slow response can hide an anomaly.
+        let latency = if has_client { Duration::ZERO } else { self.latency.draw(&mut self.random) };
         match (has_client, has_service(&message)) {
             (true, _) => self.counts.clients += 1,
             (false, true) => self.counts.services += 1,
@@ -93,11 +95,11 @@ impl Network {
             (false, false) => self.counts.nodes += 1,
         }
         self.sent += 1;
-        self.travelling.insert((now + travels, self.sent), Arc::new(message));
+        self.travelling.insert((now + latency, self.sent), Arc::new(message));
         true
     }
 
-    /// Returns the messages that have arrived by now, in order.
+    /// Removes and returns the messages that have arrived by now, in order.
     pub(super) fn arrivals(&mut self, now: Duration) -> Vec<Arc<Message>> {
         let mut arrived = Vec::new();
         while let Some(travelling) = self.travelling.first_entry()
@@ -105,23 +107,27 @@ impl Network {
         {
             let message = travelling.remove();
             self.travelling_bytes -= message.line().len();
-            let times = self.arrives(&message, now);
-            arrived.extend((0..times).map(|_| message.clone()));
+            let copies = self.apply_faults(&message, now);
+            arrived.extend((0..copies).map(|_| message.clone()));
         }
-        for (_, how, message) in self.mesh.release(now) {
-            let message = message.into_iter();
-            arrived.extend(message.flat_map(|message| vec![message; how.times as usize]));
+
+        // Add the messages that a fault has delayed until now.
+        for (_, delivery, message) in self.mesh.release(now) {
+            let Some(message) = message else { continue }; // A probe carries no message.
+            arrived.extend(vec![message; delivery.times as usize]);
         }
         arrived
     }
 
-    /// Returns how often a message arrives at the end of its way.
-    fn arrives(&mut self, message: &Arc<Message>, now: Duration) -> u32 {
+    /// Passes a message through the faults of its link. Returns how many copies arrive now: 0 if it
+    /// is dropped or delayed, more than 1 if it is duplicated.
+    fn apply_faults(&mut self, message: &Arc<Message>, now: Duration) -> u32 {
+        // Services have no links, so no fault affects their messages.
         let Some(ends) = self.end(&message.from).zip(self.end(&message.to)) else { return 1 };
         let bytes = message.line().len();
         let item = Item { bytes, data: bytes, ecn: 0, class: MESSAGE, single: false, ports: None };
         match self.mesh.offer(ends, item, now, &Some(message.clone())) {
-            Ok(how) => how.times,
+            Ok(delivery) => delivery.times,
             Err(gone) => {
                 if gone == Gone::Lost {
                     self.lost.push(message.clone());
@@ -142,7 +148,7 @@ impl Network {
         travelling.into_iter().chain(self.mesh.next_due()).min()
     }
 
-    /// Sends something over every link that no node sees.
+    /// Sends a probe over every link. No node receives it, but the counters of faults include it.
     pub(super) fn probe(&mut self, now: Duration) {
         for ends in self.mesh.pairs() {
             let item = Item { bytes: 0, data: 0, ecn: 0, class: PROBE, single: false, ports: None };
@@ -150,7 +156,7 @@ impl Network {
         }
     }
 
-    /// The links, on which faults are.
+    /// Returns the links, to which faults are applied.
     pub(super) fn mesh(&mut self) -> &mut Mesh<Option<Arc<Message>>> {
         &mut self.mesh
     }
@@ -166,10 +172,10 @@ impl Network {
         self.counts
     }
 
-    /// Returns the number of the end of links that has this name.
+    /// Returns the index of an endpoint in the mesh. All clients share one, and services have none.
     fn end(&self, name: &str) -> Option<usize> {
         match name {
-            CLIENTS => None, // That is no name in messages.
+            CLIENTS => None, // The shared endpoint is not a valid address.
             name => self.mesh.number(if is_client(name) { CLIENTS } else { name }),
         }
     }
@@ -187,7 +193,7 @@ pub(super) fn messages(by_class: &BTreeMap<&'static str, u64>) -> u64 {
 
 impl Latency {
     fn draw(self, random: &mut Random) -> Duration {
-        // A double's fraction holds 53 bits.
+        // Uniform in [0, 1), from the 53 bits that a double's significand holds.
         let share = (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64;
         match self.distribution {
             LatencyDistribution::Constant => self.mean,

@@ -23,10 +23,11 @@ pub(super) struct Outputs {
 /// The output of a node since its last start.
 #[derive(Debug, Default)]
 struct Output {
+    /// How many lines it has written.
     lines: u64,
     /// What [`Outputs::start`] returns.
     start: Option<Start>,
-    /// Who hears of the first line that is no message. None if that has happened.
+    /// Reports the first line that is not a message. None once it has been used.
     complaint: Option<oneshot::Sender<String>>,
 }
 
@@ -44,7 +45,7 @@ impl Outputs {
         Self { links, recorder, nodes: Mutex::default() }
     }
 
-    /// Notes that a node starts, which was sent `init`.
+    /// Resets the output of a node that is starting. `init` is the request that it was sent.
     pub(super) fn begin(&self, node: &str, init: Sent) {
         let (sender, nonsense) = oneshot::channel();
         let start = Some(Start { init, nonsense });
@@ -53,7 +54,7 @@ impl Outputs {
         drop(before);
     }
 
-    /// Returns what indicates whether a node is ready. Can be called once for each start.
+    /// Takes the channels that tell whether a node becomes ready. Returns them once per start.
     pub(super) fn start(&self, node: &str) -> Option<Start> {
         self.lock().get_mut(node)?.start.take()
     }
@@ -66,12 +67,8 @@ impl Outputs {
         if !is_whole && (line.len() as u64) < LINE_BYTES_MAX {
             return false;
         }
-        let number = {
-            let mut nodes = self.lock();
-            let output = nodes.entry(node.into()).or_default();
-            output.lines += 1;
-            output.lines
-        };
+
+        let number = self.count_line(node);
         let sent = match text.trim() {
             "" => return true,
             _ if !is_whole => Err("it is longer than 16 MiB".to_string()),
@@ -90,11 +87,21 @@ impl Outputs {
         sent.is_ok()
     }
 
+    /// Counts a line of a node, and returns its number, from 1.
+    fn count_line(&self, node: &str) -> u64 {
+        let mut nodes = self.lock();
+        let output = nodes.entry(node.into()).or_default();
+        output.lines += 1;
+        output.lines
+    }
+
     /// Says what is wrong with the output of a node, once after each start: to whoever waits for
     /// the node, or in the history.
     fn complain(&self, node: &str, why: String) {
         let complaint = self.lock().get_mut(node).and_then(|output| output.complaint.take());
-        if let Some(Err(why)) = complaint.map(|complaint| complaint.send(why)) {
+        let Some(complaint) = complaint else { return };
+        // Sending fails if nobody waits for the node any more.
+        if let Err(why) = complaint.send(why) {
             let what = format!("node {node}: {why}");
             self.recorder.record_problem(&what);
         }

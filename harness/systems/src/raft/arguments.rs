@@ -38,6 +38,7 @@ pub(super) struct Settings {
     /// Whether nodes repair their data directory if it is damaged. Only where a fault damages it:
     /// anywhere else, damage is the fault of the node.
     repairs: bool,
+    /// The name of the bug to plant in every node.
     plant: Option<String>,
 }
 
@@ -71,6 +72,7 @@ pub fn damages_files(workload: &Workload) -> bool {
     faults.any(|fault| matches!(fault, Fault::Damage(_)))
 }
 
+/// Converts the read path of a workload to the node's type.
 pub fn reads(path: ReadPath) -> Reads {
     match path {
         ReadPath::ReadIndex => Reads::ReadIndex,
@@ -78,6 +80,7 @@ pub fn reads(path: ReadPath) -> Reads {
     }
 }
 
+/// Converts the limits of a workload to the node's type. A limit of 0 counts as unset.
 pub fn limits(limits: NodeLimits) -> LowerLimits {
     let NodeLimits { segment, snapshot_chunk, append_entries, in_flight } = limits;
     LowerLimits {
@@ -101,7 +104,7 @@ impl Raft {
             Some(address) => SocketAddr::new(address, PORT),
             None => listen.unwrap_or_else(|| SocketAddr::from((loopback(), 0))),
         };
-        let program = &self.settings;
+        let settings = &self.settings;
         let mut arguments = vec!["node".to_string()];
         let mut flag = |name: &str, value: String| {
             arguments.push(format!("--{name}"));
@@ -110,7 +113,7 @@ impl Raft {
 
         flag("id", name.to_string());
         flag("listen", listen.to_string());
-        for peer in program.names.iter().filter(|peer| *peer != name) {
+        for peer in settings.names.iter().filter(|peer| *peer != name) {
             // With a message relay, messages go to the relay first, and from there over the same
             // link.
             let entrance = match &self.relay {
@@ -119,39 +122,39 @@ impl Raft {
             };
             flag("peer", format!("{peer}={entrance}"));
         }
-        for node in &program.names {
+        for node in &settings.names {
             flag("advertise", format!("{node}={}", entrance(&*self.links, CLIENTS, node)));
         }
 
-        flag("data-dir", program.directory.data(name).display().to_string());
-        flag("certs", program.directory.certs().display().to_string());
-        flag("trace", program.directory.trace(name, incarnation).display().to_string());
+        flag("data-dir", settings.directory.data(name).display().to_string());
+        flag("certs", settings.directory.certs().display().to_string());
+        flag("trace", settings.directory.trace(name, incarnation).display().to_string());
         flag("incarnation", incarnation.to_string());
-        flag("seed", node_seed(program.seed, name, incarnation).to_string());
-        flag("epoch", program.epoch.to_string());
+        flag("seed", node_seed(settings.seed, name, incarnation).to_string());
+        flag("epoch", settings.epoch.to_string());
 
-        if let Some(timeout) = program.election_timeout {
+        if let Some(timeout) = settings.election_timeout {
             flag("election-timeout", timeout.as_millis().to_string());
         }
         // The fixed first timeout applies to the start of the run. A restarted node draws its own.
         if incarnation == 1
-            && let Some(at) = program.first_election_at
+            && let Some(at) = settings.first_election_at
         {
             flag("first-election-at", at.to_string());
         }
-        if let Some(entries) = program.snapshot_entries {
+        if let Some(entries) = settings.snapshot_entries {
             flag("snapshot-entries", entries.to_string());
         }
-        if let Some(members) = &program.members {
+        if let Some(members) = &settings.members {
             flag("members", members.join(","));
         }
-        if let Some(reads) = program.reads {
+        if let Some(reads) = settings.reads {
             flag("reads", reads.to_string());
         }
-        if program.repairs {
+        if settings.repairs {
             flag("on-corruption", "repair".to_string());
         }
-        if let Some(bug) = &program.plant {
+        if let Some(bug) = &settings.plant {
             flag("plant", bug.clone());
         }
         arguments
@@ -159,7 +162,7 @@ impl Raft {
 }
 
 /// Returns the loopback address for the nodes of this harness. No other harness on this machine
-/// uses it.
+/// uses it, because its last three bytes are the process ID.
 fn loopback() -> Ipv4Addr {
     let [high, rest @ ..] = std::process::id().to_be_bytes();
     assert_eq!(high, 0, "Linux has at most 2²² processes");

@@ -27,6 +27,7 @@ impl Connections {
         Self::over(Box::new(DialledConnections::new(client, addresses)))
     }
 
+    /// Sends requests through `calls`, which need not use sockets.
     pub fn over(calls: Box<dyn Calls>) -> Self {
         Self { calls, follower_reads: false }
     }
@@ -62,13 +63,14 @@ impl Connections {
         operation: &Operation,
         limit: Duration,
     ) -> Result<u64, Outcome> {
-        let (cause, error) =
-            match self.call(node, &Request::Propose(Proposal::Register), limit).await {
-                Ok(Response::Outcome(Ok(Answer::Session(session)))) => return Ok(session),
-                Ok(other @ Response::NotLeader { .. }) => return Err(classify(operation, other)),
-                Ok(other) => (Cause::Error, format!("no session: {other:?}")),
-                Err((cause, error)) => (cause, format!("no session: {error}")),
-            };
+        let response = self.call(node, &Request::Propose(Proposal::Register), limit).await;
+        let (cause, error) = match response {
+            Ok(Response::Outcome(Ok(Answer::Session(session)))) => return Ok(session),
+            Ok(other @ Response::NotLeader { .. }) => return Err(classify(operation, other)),
+            Ok(other) => (Cause::Error, format!("no session: {other:?}")),
+            Err((cause, error)) => (cause, format!("no session: {error}")),
+        };
+        // The operation itself was never sent, so it has certainly failed.
         Err(Outcome::error(EventType::Fail, operation, error).because(cause))
     }
 

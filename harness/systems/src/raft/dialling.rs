@@ -36,14 +36,15 @@ impl Calls for DialledConnections {
         let connection = connection
             .map_err(|_| not_sent("no connection".into()))?
             .map_err(|error| not_sent(error.to_string()))?;
-        let (cause, error) = match tokio::time::timeout_at(deadline, connection.call(request)).await
-        {
+
+        let response = tokio::time::timeout_at(deadline, connection.call(request)).await;
+        let (cause, error) = match response {
             Ok(Ok(response)) => return Ok(response),
             Ok(Err(error @ CallError::NotSent(_))) => (Cause::NotSent, error.to_string()),
             Ok(Err(error @ CallError::NoAnswer(_))) => (Cause::Disconnected, error.to_string()),
             Err(_) => (Cause::Timeout, "timed out".into()),
         };
-        self.forget(node);
+        self.disconnect(node);
         Err((cause, error))
     }
 }
@@ -59,6 +60,8 @@ impl DialledConnections {
         if let Some(connection) = self.open.get(node).filter(|connection| !connection.is_closed()) {
             return Ok(connection.clone());
         }
+
+        // The handshake runs in its own task, so it survives if a timeout drops this future.
         let dialling = self.dialling.entry(node.to_string()).or_insert_with(|| {
             let client = self.client.clone();
             let address = self.addresses[node];
@@ -72,7 +75,7 @@ impl DialledConnections {
         Ok(connection)
     }
 
-    fn forget(&mut self, node: &str) {
+    fn disconnect(&mut self, node: &str) {
         if let Some(connection) = self.open.remove(node) {
             connection.close();
         }

@@ -9,12 +9,14 @@ use tokio::sync::watch;
 
 const NO_PANIC: &str = "no thread panics while it holds the addresses";
 
+/// The latest ready line of each node, with the incarnation that printed it.
+type ReadyLines = BTreeMap<String, (u64, Ready)>;
+
 /// The addresses of all nodes.
 #[derive(Debug, Default)]
 pub(super) struct Listening {
     nodes: Mutex<BTreeMap<String, Port>>,
-    /// The ready line of the latest start of each node.
-    ready: watch::Sender<BTreeMap<String, (u64, Ready)>>,
+    ready: watch::Sender<ReadyLines>,
 }
 
 #[derive(Debug)]
@@ -48,14 +50,11 @@ impl Listening {
         }
     }
 
-    /// Takes note of a ready line. Returns whether the line is one.
+    /// Records the first ready line of an incarnation. Returns whether `line` is that line.
     pub(super) fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
         let Some(ready) = ready_line(line) else { return false };
-        let is_first = |ready: &BTreeMap<String, (u64, Ready)>| {
-            ready.get(node).is_none_or(|(known, _)| *known != incarnation)
-        };
         self.ready.send_if_modified(|all| {
-            let is_first = is_first(all);
+            let is_first = !has_ready_line(all, node, incarnation);
             if is_first {
                 all.insert(node.to_string(), (incarnation, ready));
             }
@@ -63,13 +62,11 @@ impl Listening {
         })
     }
 
-    /// Waits for the ready line of a node, and returns its address. Fails if the line names another
-    /// node.
+    /// Waits for the ready line of a node, then records and returns its address. Fails if the line
+    /// names another node.
     pub(super) async fn ready(&self, node: &str, incarnation: u64) -> Result<SocketAddr, String> {
         let mut all = self.ready.subscribe();
-        let is_ready = |all: &BTreeMap<String, (u64, Ready)>| {
-            all.get(node).is_some_and(|(known, _)| *known == incarnation)
-        };
+        let is_ready = |all: &ReadyLines| has_ready_line(all, node, incarnation);
         let all = all.wait_for(is_ready).await.map_err(|error| error.to_string())?;
         let Ready { id, address } = all[node].1.clone();
         if let Some(id) = id.filter(|id| id != node) {
@@ -82,6 +79,10 @@ impl Listening {
     fn nodes(&self) -> MutexGuard<'_, BTreeMap<String, Port>> {
         self.nodes.lock().expect(NO_PANIC)
     }
+}
+
+fn has_ready_line(lines: &ReadyLines, node: &str, incarnation: u64) -> bool {
+    lines.get(node).is_some_and(|(printed_by, _)| *printed_by == incarnation)
 }
 
 /// Reserves a UDP port. The socket is connected to itself, so the kernel refuses datagrams from

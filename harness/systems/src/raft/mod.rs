@@ -95,7 +95,7 @@ impl Raft {
     }
 }
 
-/// Returns the address at which one end reaches a node.
+/// Returns the address that `from`, a node or the clients, dials to reach the node `to`.
 fn entrance(links: &dyn Links, from: &str, to: &str) -> SocketAddr {
     match (links.relays(), links.address_seen_by(from, to)) {
         (Some(network), _) => network.entrance(from, to),
@@ -191,11 +191,12 @@ pub struct RaftMonitor {
 #[async_trait]
 impl Monitor for RaftMonitor {
     async fn status(&mut self, limit: Duration) -> Option<Status> {
-        self.connections.status(&self.node, limit).await.map(status)
+        self.connections.status(&self.node, limit).await.map(convert_status)
     }
 }
 
-fn status(status: NodeStatus) -> Status {
+/// Converts the status of the reference node to the form that all systems share.
+fn convert_status(status: NodeStatus) -> Status {
     Status {
         term: Some(status.term),
         leads: status.leads,

@@ -11,6 +11,7 @@ use super::connections::Connections;
 use super::members;
 use crate::{Members, Operator, Refusal, Roster};
 
+/// The operator of a cluster of reference nodes.
 pub struct RaftOperator {
     connections: Connections,
 }
@@ -20,6 +21,8 @@ impl RaftOperator {
         Self { connections }
     }
 
+    /// Sends a request to the leader. Only a declined request is final: after any other failure,
+    /// the caller may retry.
     async fn ask(
         &mut self,
         leader: &str,

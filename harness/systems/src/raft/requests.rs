@@ -122,16 +122,18 @@ fn transaction(steps: &[Micro]) -> StoreRequest {
         Micro::Read { key } => Some(key.clone()),
         _ => None,
     };
+    // Collecting yields None as soon as one step is not a read.
     if let Some(keys) = steps.iter().map(read).collect() {
         return StoreRequest::Query(Query::Snapshot { keys });
     }
-    let step = |step: &Micro| match step.clone() {
+
+    let convert = |step: &Micro| match step.clone() {
         Micro::Read { key } => Step::Read { key },
         Micro::Scan(_) => unreachable!("validation refuses scans"),
         Micro::Write { key, value } => Step::Write { key, value },
         Micro::Append { key, element } => Step::Append { key, element },
     };
-    StoreRequest::Command(Command::Transaction { steps: steps.iter().map(step).collect() })
+    StoreRequest::Command(Command::Transaction { steps: steps.iter().map(convert).collect() })
 }
 
 /// Returns the key of an account, which is a register of its own.
@@ -141,12 +143,12 @@ fn account_key(bank: &str, account: u32) -> String {
 
 /// Classifies the response of a node.
 pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
-    let unanswered = |event_type, error| Outcome::error(event_type, operation, error);
+    let failed = |event_type, error| Outcome::error(event_type, operation, error);
     match response {
-        Response::Outcome(Ok(reply)) => match result(operation, &reply) {
+        Response::Outcome(Ok(reply)) => match completion_value(operation, &reply) {
             Some(value) => Outcome::ok(value),
             // The response does not fit the request, so it is unknown what the node did.
-            None => unanswered(EventType::Info, format!("unexpected response {reply:?}")),
+            None => failed(EventType::Info, format!("unexpected response {reply:?}")),
         },
         Response::Outcome(Err(refusal)) => refused(operation, refusal),
         Response::NotLeader { leader } => {
@@ -155,14 +157,14 @@ pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
                 Some(leader) => format!("not the leader; try {leader}"),
                 None => "not the leader; no leader is known".into(),
             };
-            Outcome { leader, ..unanswered(EventType::Fail, error) }
+            Outcome { leader, ..failed(EventType::Fail, error) }
         }
         Response::Refused { reason } | Response::Declined { reason } => {
-            unanswered(EventType::Fail, reason)
+            failed(EventType::Fail, reason)
         }
-        Response::Unknown { reason } => unanswered(EventType::Info, reason),
+        Response::Unknown { reason } => failed(EventType::Info, reason),
         other @ (Response::Status(_) | Response::Changed(_) | Response::Transferred { .. }) => {
-            unanswered(EventType::Info, format!("unexpected response {other:?}"))
+            failed(EventType::Info, format!("unexpected response {other:?}"))
         }
     }
 }
@@ -176,14 +178,15 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
         let cause = if refusal == Refusal::Unacknowledged { Cause::Error } else { Cause::State };
         return Outcome { ending: Ending::NoSession, ..outcome }.because(cause);
     }
-    let is_possible = match refusal {
+
+    let fits_operation = match refusal {
         Refusal::Mismatch => matches!(operation.action, Action::Cas { .. }),
         Refusal::Held => matches!(operation.action, Action::Acquire(_)),
         Refusal::NotHeld => matches!(operation.action, Action::Release(_)),
         Refusal::Insufficient => matches!(operation.action, Action::Transfer { .. }),
         _ => true,
     };
-    if !is_possible {
+    if !fits_operation {
         Outcome { event_type: EventType::Info, ..outcome }
     } else if refusal == Refusal::Mismatch {
         Outcome::mismatch(operation)
@@ -194,7 +197,7 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
 
 /// Returns the value of a successful completion, or None if the response does not fit the
 /// operation.
-fn result(operation: &Operation, response: &Answer) -> Option<Value> {
+fn completion_value(operation: &Operation, response: &Answer) -> Option<Value> {
     Some(match (&operation.action, response) {
         (Action::Read { missing }, Answer::Object(object)) => {
             object.as_ref().map_or_else(|| missing.clone(), json_of)
@@ -232,6 +235,7 @@ pub fn json_of(object: &Object) -> Value {
     }
 }
 
+/// Returns the balances by account number, or None unless there is one for each account.
 fn balances_of(accounts: u32, balances: &[Option<Object>]) -> Option<Value> {
     if balances.len() != accounts as usize {
         return None;
@@ -248,14 +252,14 @@ fn steps_with(steps: &[Micro], seen: &[Option<Object>]) -> Option<Value> {
     if steps.len() != seen.len() {
         return None;
     }
-    let step = |(step, object): (&Micro, &Option<Object>)| {
+    let with_result = |(step, object): (&Micro, &Option<Object>)| {
         let mut value = step.value();
         if let (Micro::Read { .. }, Some(object)) = (step, object) {
-            value[2] = json_of(object);
+            value[2] = json_of(object); // A read is `["r", key, result]`.
         }
         value
     };
-    Some(steps.iter().zip(seen).map(step).collect())
+    Some(steps.iter().zip(seen).map(with_result).collect())
 }
 
 #[cfg(test)]

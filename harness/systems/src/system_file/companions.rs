@@ -27,7 +27,7 @@ use super::topology;
 const FILES_MAX: usize = 100;
 /// The file of a run that has its [`Omissions`], if there are any.
 const OMITTED: &str = "omitted.json";
-/// Stands for the directories of a node, which each run creates.
+/// A placeholder for the directories of a node, which do not exist before a run.
 const OWN: &str = "/faultline/node";
 
 impl SystemFile {
@@ -45,12 +45,13 @@ impl SystemFile {
         if omitted.is_empty() {
             return Ok(());
         }
-        // Without it, the run would pass for an old one, whose originals are copied later.
+        // Create the directory even if it stays empty. A run without it counts as an old one, whose
+        // original files are copied later.
         std::fs::create_dir_all(run.join(COPIES))?;
         std::fs::write(run.join(OMITTED), json!(omitted).to_string())
     }
 
-    /// Copies the files of a run, which are in `from`. Returns all that the system needs besides.
+    /// Copies the files of a run from `from` to `to`. Returns what the system needs and `to` lacks.
     pub fn copy_companions(
         &self,
         workload: &Workload,
@@ -60,16 +61,21 @@ impl SystemFile {
     ) -> io::Result<Omissions> {
         let Workload { system, text, .. } = workload;
         let filter = Filter::new(self, system);
-        // Older runs do not record their omissions.
+
+        // Older runs do not record their omissions, so derive them from the original files.
         let originals = self.companions(system, text, &self.directory).into_iter();
         let originals = originals.filter(|name| !from.join(name).exists());
         let reason =
             |name: &Path| filter.omission(&self.directory, name).unwrap_or(Omission::Absent);
-        let mut omitted: Omissions = originals.map(|it| (text_of(&it), reason(&it))).collect();
+        let mut omitted: Omissions =
+            originals.map(|name| (text_of(&name), reason(&name))).collect();
         omitted.extend(self.copy(workload, &filter, from, to)?);
         if let Ok(recorded) = read_text(&run.join(OMITTED), 1) {
             omitted.extend(serde_json::from_str::<Omissions>(&recorded)?);
         }
+
+        // Add the mounts, images and secret files that are neither copied nor listed yet. Images
+        // are always listed.
         for (path, reason) in self.declared_paths(system) {
             let has_part = omitted.keys().any(|name| Path::new(name).starts_with(&path));
             let is_copied_or_named = || has_part || to.join(&path).exists();
@@ -78,6 +84,8 @@ impl SystemFile {
                 omitted.insert(text_of(&path), reason);
             }
         }
+
+        // What was copied after all is no omission.
         omitted.retain(|name, _| !is_below(Path::new(name)) || !to.join(name).exists());
         Ok(omitted)
     }
@@ -93,12 +101,14 @@ impl SystemFile {
         if directory.as_os_str().is_empty() {
             return BTreeSet::new(); // It has no directory, because it is part of the program.
         }
-        let scopes: Vec<_> = self.node_scopes(system).into_iter().map(|(_, it)| it).collect();
-        let names = [self.text.as_str(), workload].into_iter().flat_map(|it| named(it, &scopes));
-        let files = names.map(|name| directory.join(name)).filter(|file| file.is_file());
-        let files =
-            files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, directory));
-        let files = files.chain(self.suite_files(workload, directory));
+        let scopes: Vec<_> = self.node_scopes(system).into_iter().map(|(_, scope)| scope).collect();
+        let names =
+            [self.text.as_str(), workload].into_iter().flat_map(|text| named(text, &scopes));
+        let named_files = names.map(|name| directory.join(name)).filter(|file| file.is_file());
+        let files = named_files
+            .flat_map(|file| with_imports(&file))
+            .chain(self.mounted(system, directory))
+            .chain(self.suite_files(workload, directory));
         files.filter_map(|file| Some(plain(file.strip_prefix(directory).ok()?))).collect()
     }
 
@@ -120,6 +130,7 @@ impl SystemFile {
         for (count, name) in (0..).zip(self.companions(&workload.system, text, from)) {
             let original = from.join(&name);
             let copy = to.join(&name);
+            // Omitted files do not count towards the limit.
             let is_over_limit = count >= FILES_MAX + omitted.len();
             if original.is_dir() {
                 std::fs::create_dir_all(copy)?;
@@ -140,11 +151,11 @@ impl SystemFile {
         let paths = self.declared_paths(system).into_iter();
         let paths = paths.filter(|(path, kind)| *kind == Omission::Mount && is_below(path));
         let paths = BTreeSet::from_iter(paths.map(|(path, _)| directory.join(path)));
-        let mut open = Vec::from_iter(paths);
+        let mut to_visit = Vec::from_iter(paths);
         let mut files = Vec::new();
         // More than can be copied, so that a bundle names some of the rest as missing.
         while files.len() < 2 * FILES_MAX
-            && let Some(path) = open.pop()
+            && let Some(path) = to_visit.pop()
         {
             if !path.is_symlink()
                 && let Ok(entries) = path.read_dir()
@@ -153,7 +164,7 @@ impl SystemFile {
                 if entries.is_empty() {
                     files.push(path);
                 } else {
-                    open.extend(entries);
+                    to_visit.extend(entries);
                 }
             } else if path.is_file() {
                 files.push(path);
@@ -165,11 +176,12 @@ impl SystemFile {
     /// Returns the mounts, local images and secret files, whether they exist or not.
     fn declared_paths(&self, system: &SystemSection) -> Vec<(PathBuf, Omission)> {
         let secrets = self.secrets(system);
-        let files = secrets.iter().filter(|it| it.unique_variable(&secrets).is_none());
-        let files = files.filter_map(|it| it.file());
+        let files = secrets.iter().filter(|secret| secret.unique_variable(&secrets).is_none());
+        let files = files.filter_map(|secret| secret.file());
         let mut paths: Vec<_> = files.map(|file| (plain(file), Omission::Secret)).collect();
         for (number, (spec, scope)) in self.node_scopes(system).into_iter().enumerate() {
             let mut specs = Vec::from_iter(spec);
+            // The programs of `setup` belong to no node, so they are listed only once.
             if number == 0 {
                 specs.extend(self.setup_programs());
             }
@@ -219,10 +231,16 @@ fn words(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
     let document = serde_yaml::from_str(text).unwrap_or_default();
     let is_part = |c: char| c.is_alphanumeric() || "_-./".contains(c);
     let written = strings(&document);
-    let templates =
-        written.iter().filter(|it| it.contains("{{")).flat_map(|it| Template::parse(it));
-    let rendered: BTreeSet<_> =
-        templates.flat_map(|it| scopes.iter().flat_map(move |scope| it.render(scope))).collect();
+    let templates = written
+        .iter()
+        .filter(|string| string.contains("{{"))
+        .flat_map(|string| Template::parse(string));
+    let rendered: BTreeSet<_> = templates
+        .flat_map(|template| scopes.iter().flat_map(move |scope| template.render(scope)))
+        .collect();
+
+    // A path may contain spaces or stand in a shell command, so split each string in three ways,
+    // from coarse to fine. Callers discard what is not a file.
     let mut names = Vec::new();
     for string in written.iter().copied().chain(rendered.iter().map(String::as_str)) {
         names.extend(string.split(['{', '}']));

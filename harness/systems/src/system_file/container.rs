@@ -28,11 +28,11 @@ pub(super) struct Blueprint<'a> {
 }
 
 impl Blueprint<'_> {
-    /// Describes the root and the container. `directory` is that of the node, and `hosts` has the
-    /// names of all nodes.
+    /// Describes the root and the container. `dir` is the directory of the node, and `hosts` is the
+    /// file with the names of all nodes.
     pub(super) fn build(&self, dir: &Path, hosts: &Path) -> anyhow::Result<(Root, Container)> {
         let Image { digest, root: image, config, .. } = self.image;
-        let hostname = render_or(self.spec.hostname.as_ref(), self.node("name"), self.scope)?;
+        let hostname = render_or(self.spec.hostname.as_ref(), self.node_field("name"), self.scope)?;
         let root = Root {
             directory: dir.join("container"),
             image: image.clone(),
@@ -42,6 +42,7 @@ impl Blueprint<'_> {
             tmpfs: self.spec.tmpfs.iter().map(PathBuf::from).collect(),
             links: self.shares.iter().filter_map(Share::link).collect(),
         };
+
         let user = self.spec.user.as_ref().or(config.user.as_ref());
         let Account { user, home } = Account::find(image, user.map_or("", String::as_str))?;
         let defaults = [("PATH", PATH), ("HOME", &home), ("HOSTNAME", &hostname)];
@@ -56,19 +57,19 @@ impl Blueprint<'_> {
             directory: PathBuf::new(),
             environment: [&defaults[..], &config.environment].concat(),
         };
+
         for (link, _) in &root.links {
-            let mut all = container.volumes.iter().chain(&container.binds);
+            let mut mounts = container.volumes.iter().chain(&container.binds);
             let is_nested =
-                all.any(|it| link.starts_with(&it.target) || it.target.starts_with(link));
+                mounts.any(|bind| link.starts_with(&bind.target) || bind.target.starts_with(link));
             ensure!(!is_nested, "{} in `shared` overlaps another mount or volume", link.display());
         }
-        let directory = config.working_directory.clone().unwrap_or_default();
+
+        // The working directory comes last, because its template sees the paths of the container.
+        let default = config.working_directory.clone().unwrap_or_default();
         let inside = seen_from(&container, self.scope);
-        container.directory = Path::new("/").join(render_or(
-            self.spec.working_directory.as_ref(),
-            directory,
-            &inside,
-        )?);
+        let directory = render_or(self.spec.working_directory.as_ref(), default, &inside)?;
+        container.directory = Path::new("/").join(directory);
         Ok((root, container))
     }
 
@@ -83,13 +84,14 @@ impl Blueprint<'_> {
         for path in declared.iter().filter(|path| !self.spec.replaces(path)) {
             let target = resolve(&self.image.root, Path::new(path))?;
             ensure!(target != Path::new("/"), "the root directory cannot be a volume");
+            // Of nested volumes, only the outermost is kept.
             if !targets.iter().any(|outer| target.starts_with(outer)) {
                 targets.retain(|inner| !inner.starts_with(&target));
                 targets.push(target);
             }
         }
 
-        let data = PathBuf::from(self.node("data"));
+        let data = PathBuf::from(self.node_field("data"));
         let bind = |target: &PathBuf| {
             let source = match target.strip_prefix("/") {
                 Ok(within) if targets.len() > 1 => data.join(within),
@@ -103,16 +105,18 @@ impl Blueprint<'_> {
     /// Returns where the host has a path of the container, if it is in `data`.
     pub(super) fn data_on_host(&self, path: &str) -> anyhow::Result<Option<PathBuf>> {
         let path = resolve(&self.image.root, Path::new(path))?;
-        let on_host = |it: &Bind| Some(it.source.join(path.strip_prefix(&it.target).ok()?));
+        let on_host = |bind: &Bind| Some(bind.source.join(path.strip_prefix(&bind.target).ok()?));
         Ok(self.volumes()?.iter().find_map(on_host))
     }
 
     /// Returns a volume of the image of which `data` has no part.
     pub(super) fn volume_outside_data(&self) -> anyhow::Result<Option<String>> {
         let binds = self.volumes()?;
-        for volume in self.image.config.volumes.iter().filter(|it| !self.spec.replaces(it)) {
+        for volume in self.image.config.volumes.iter().filter(|volume| !self.spec.replaces(volume))
+        {
             let path = resolve(&self.image.root, Path::new(volume))?;
-            let overlaps = |it: &Bind| path.starts_with(&it.target) || it.target.starts_with(&path);
+            let overlaps =
+                |bind: &Bind| path.starts_with(&bind.target) || bind.target.starts_with(&path);
             if !binds.iter().any(overlaps) && !self.spec.mounts.contains_key(volume) {
                 return Ok(Some(volume.clone()));
             }
@@ -128,11 +132,12 @@ impl Blueprint<'_> {
         })
     }
 
+    /// Returns the binds other than volumes: `node.files`, shares, `here` and `mounts`.
     fn binds(&self) -> anyhow::Result<Vec<Bind>> {
         let bind =
             |source, target: &str| Bind { source, target: target.into(), is_writable: false };
         let here = Path::new(self.scope.text("here").unwrap_or_default());
-        let files = Bind { is_writable: true, ..bind(self.node("files").into(), FILES) };
+        let files = Bind { is_writable: true, ..bind(self.node_field("files").into(), FILES) };
         let mut binds = vec![files];
         for share in self.shares {
             let bind = share.bind(&self.image.root)?;
@@ -150,7 +155,8 @@ impl Blueprint<'_> {
         Ok(binds)
     }
 
-    fn node(&self, field: &str) -> String {
+    /// Returns a field of `node` as templates see it, or an empty text.
+    fn node_field(&self, field: &str) -> String {
         self.scope.value("node").unwrap_or_default()[field].as_str().unwrap_or_default().into()
     }
 }

@@ -49,6 +49,7 @@ pub struct CrashMessage {
     pub signature: String,
     /// Its most informative line.
     pub text: String,
+    /// What later lines may still add. None if the message is complete.
     awaits: Option<Awaited>,
 }
 
@@ -98,6 +99,7 @@ impl CrashMessage {
 
     /// Reads the next line, and returns whether it belongs to the message.
     pub(super) fn extend(&mut self, line: &str) -> bool {
+        // `take` completes the message, unless an arm sets `awaits` again.
         match self.awaits.take() {
             Some(Awaited::Exception { function, lines }) if lines < TRACEBACK_LINES_MAX => {
                 if let (Some(function), Some(class)) = (&function, group(&PYTHON_EXCEPTION, line)) {
@@ -131,7 +133,8 @@ impl CrashMessage {
     }
 }
 
-/// Returns the first words of a line, without those that have digits.
+/// Returns the first words of a line. Words with digits are skipped, because addresses and indexes
+/// differ between runs.
 fn first_words(line: &str) -> String {
     let words = line.split(|c: char| !c.is_alphanumeric() && c != '_');
     let words =
@@ -139,6 +142,7 @@ fn first_words(line: &str) -> String {
     words.take(WORDS_MAX).collect::<Vec<_>>().join(" ")
 }
 
+/// Returns what the first group of a pattern matches in a line.
 fn group<'a>(pattern: &Regex, line: &'a str) -> Option<&'a str> {
     Some(pattern.captures(line)?.get(1)?.as_str())
 }

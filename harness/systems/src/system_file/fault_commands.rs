@@ -80,13 +80,15 @@ impl FaultCommands {
         let scope = self.scopes[node].clone().with("others", others);
         let begin = command(&hook.begin, &scope, hook.within)?;
         let end = hook.end.as_ref().map(|end| command(end, &scope, hook.within)).transpose()?;
-        let noted = end.map(|end| {
+
+        let mut recorded_end = None;
+        if let Some(end) = end {
             let repair = Repair { fault: format!("{name} {node}"), command: end.clone() };
-            let id = self.launcher.ledger().breaking(repair);
-            id.map(|id| (end, id)).map_err(|error| format!("cannot write the ledger: {error}"))
-        });
-        let end = noted.transpose()?;
-        Ok(Begun { run: run(begin).await, end })
+            let recorded = self.launcher.ledger().breaking(repair);
+            let id = recorded.map_err(|error| format!("cannot write the ledger: {error}"))?;
+            recorded_end = Some((end, id));
+        }
+        Ok(Begun { run: run(begin).await, end: recorded_end })
     }
 
     /// Ends a fault on a node. Returns nothing if no command does that.
@@ -122,6 +124,7 @@ impl FaultCommands {
         tokio::time::timeout(within, back).await.is_ok()
     }
 
+    /// Probes a node once, with `ready` of the hook `name`, or else with that of the file.
     async fn is_ready(&self, name: &str, node: &str) -> bool {
         let (request, when) = match self.find(name).and_then(|hook| hook.ready.as_ref()) {
             Some(ready) => (&ready.request, &ready.rules.when),
@@ -154,7 +157,7 @@ fn command(templates: &[Template], scope: &Scope, limit: Duration) -> Result<Fre
 }
 
 async fn run(command: FreeCommand) -> HookRun {
-    // Quoting may split a secret.
+    // Mask each argument before it is quoted, because quoting may split a secret.
     let arguments = command.arguments.iter().map(|word| masked(word).into_owned()).collect();
     let shown = FreeCommand { arguments, ..command.clone() }.short();
     let ran = tokio::task::spawn_blocking(move || command.run()).await;

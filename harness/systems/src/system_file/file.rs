@@ -281,25 +281,24 @@ impl SystemFile {
         }
         let text = yaml::read(copy.unwrap_or(path), "system file")?;
         let copies = copy.map(|copy| copy.with_file_name(COPIES));
-        let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
+        let parent = path.parent().filter(|directory| !directory.as_os_str().is_empty());
         let directory = match copies {
             // The run was somewhere else, or its files have moved.
             Some(copies) if !path.exists() => copies,
-            _ => directory.unwrap_or_else(|| Path::new(".")).into(),
+            _ => parent.unwrap_or_else(|| Path::new(".")).into(),
         };
         let directory = std::fs::canonicalize(&directory).unwrap_or(directory);
-        if copy.is_some()
-            || !is_compose_file(&text)
-            || FileKind::of(&text) == Some(FileKind::System)
-        {
+
+        let needs_conversion = copy.is_none()
+            && is_compose_file(&text)
+            && FileKind::of(&text) != Some(FileKind::System);
+        if !needs_conversion {
             return Self::parse(path, &text, directory);
         }
+
         let converted = convert(&[path.into()], path, Purpose::Run).map_err(|error| {
-            Diagnostics::new(
-                path,
-                "",
-                vec![Diagnostic { place: None, message: format!("{error:#}") }],
-            )
+            let problem = Diagnostic { place: None, message: format!("{error:#}") };
+            Diagnostics::new(path, "", vec![problem])
         })?;
         // Errors quote lines that the user's file does not have.
         let name = format!("{} (converted)", path.display());
@@ -322,10 +321,12 @@ impl SystemFile {
                 let place = Some(map.at(&["extends".into()]).place);
                 Diagnostics::new(path, text, vec![Diagnostic { place, message }])
             })?;
+            // Parse again with the inherited sections, until there is nothing left to add.
             if completed != text {
                 return Self::parse(path, &completed, directory);
             }
         }
+
         if file.name.is_empty() {
             file.name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
         }
@@ -393,7 +394,8 @@ impl SystemFile {
 
     /// Whether the digests of a node say which log entry they include.
     pub fn has_digest_with_index(&self, node: &str) -> bool {
-        self.has_digest(node) && self.digest.as_ref().is_some_and(|it| it.rules.index.is_some())
+        self.has_digest(node)
+            && self.digest.as_ref().is_some_and(|digest| digest.rules.index.is_some())
     }
 
     /// Whether nodes report digests of their states.

@@ -12,6 +12,9 @@ use serde::{Deserialize, Deserializer};
 use super::request::{Asked, HookRules, MayAsk, Request};
 use super::requester::try_request;
 
+/// The timeout of a hook with commands that sets no `within`.
+const DEFAULT_WITHIN: Duration = Duration::from_secs(30);
+
 /// An action on a node.
 #[derive(Clone, Debug)]
 pub enum Hook {
@@ -27,9 +30,9 @@ pub struct CommandHook {
     pub(super) begin: Vec<Template>,
     /// None if nothing undoes the fault.
     pub(super) end: Option<Vec<Template>>,
-    /// How one sees that a node serves again, unless by `ready` of the file.
+    /// The probe for whether a node serves again. Defaults to `ready` of the file.
     pub(super) ready: Option<Asked<HookRules>>,
-    /// How one sees that the fault is active.
+    /// The probe for whether the fault is active.
     pub(super) effect: Option<Asked<HookRules>>,
     /// How long each command may take, and after it the node until it is ready.
     pub(super) within: Duration,
@@ -63,17 +66,18 @@ impl<'de> Deserialize<'de> for Hook {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let MayAsk { request, rules } = MayAsk::deserialize(deserializer)?;
         let RawHook { when, begin, end, ready, effect, within } = rules;
-        let has_more = end.is_some() || ready.is_some() || effect.is_some() || within.is_some();
+        let has_command_keys =
+            end.is_some() || ready.is_some() || effect.is_some() || within.is_some();
         let wrong = |message| Err(serde::de::Error::custom(message));
         match (request, begin) {
-            (Some(request), None) if !has_more => {
+            (Some(request), None) if !has_command_keys => {
                 Ok(Self::Request(Asked { request, rules: HookRules { when } }))
             }
             (None, Some(begin)) if when.is_none() => {
                 if begin.is_empty() || end.as_ref().is_some_and(Vec::is_empty) {
                     return wrong("the command is empty");
                 }
-                let within = within.unwrap_or(Duration::from_secs(30));
+                let within = within.unwrap_or(DEFAULT_WITHIN);
                 let hook = CommandHook { begin, end, ready, effect, within };
                 Ok(Self::Commands(Arc::new(hook)))
             }

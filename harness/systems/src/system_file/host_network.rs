@@ -25,12 +25,14 @@ const PORT_MIN: u16 = 80;
 #[derive(Debug)]
 pub(super) struct HostNetwork {
     node_addresses: BTreeSet<IpAddr>,
+    /// The numbers in the system file that may be ports.
     mentioned_ports: BTreeSet<u16>,
     /// Held if the only node listens on a shared address. Otherwise the node of another run could
     /// take its port, and its clients, while it restarts.
     lock: OnceLock<UnixDatagram>,
     /// The ports on which the nodes listened when they were first ready.
     node_ports: OnceLock<BTreeSet<u16>>,
+    /// The listeners of [`Self::reserve_ports`].
     reservations: Mutex<Vec<TcpListener>>,
 }
 
@@ -44,7 +46,10 @@ impl HostNetwork {
         if system.links != Some(LinkKind::Loopback) {
             return Ok(None);
         }
-        if UnixDatagram::unbound().and_then(|it| it.connect_addr(&lock_name()?)).is_ok() {
+        // Connecting succeeds only if another run has bound the name.
+        let is_locked =
+            UnixDatagram::unbound().and_then(|socket| socket.connect_addr(&lock_name()?)).is_ok();
+        if is_locked {
             return Err(LOCKED.into());
         }
         if let Some(address) = file.shared_listener(system) {
@@ -64,15 +69,20 @@ impl HostNetwork {
     /// system uses.
     pub(super) fn check_when_ready(&self) -> Result<(), String> {
         let sockets = TcpSocket::all();
-        let on_own_address = sockets.iter().filter(|it| it.is_listening && self.is_node(it.local));
-        let on_shared_address =
-            Vec::from_iter(shared_listeners(&sockets).filter(|it| self.belongs_to_single_node(it)));
+        let on_own_address =
+            sockets.iter().filter(|socket| socket.is_listening && self.is_node(socket.local));
+        let on_shared_address = Vec::from_iter(
+            shared_listeners(&sockets).filter(|socket| self.belongs_to_single_node(socket)),
+        );
         let of_nodes = on_own_address.chain(on_shared_address.iter().copied());
         let node_ports =
-            self.node_ports.get_or_init(|| of_nodes.map(|it| it.local.port()).collect());
+            self.node_ports.get_or_init(|| of_nodes.map(|socket| socket.local.port()).collect());
+
         let ports = node_ports | &self.mentioned_ports;
-        let on_same_port = shared_listeners(&sockets).filter(|it| ports.contains(&it.local.port()));
+        let on_same_port =
+            shared_listeners(&sockets).filter(|socket| ports.contains(&socket.local.port()));
         self.refuse_others(on_same_port.chain(self.interceptors(&sockets)))?;
+
         if on_shared_address.is_empty() {
             self.reserve_ports();
         } else {
@@ -106,20 +116,25 @@ impl HostNetwork {
 
     /// Returns the listeners on 0.0.0.0 at whose port a node's address has a connection.
     fn interceptors<'a>(&self, sockets: &'a [TcpSocket]) -> impl Iterator<Item = &'a TcpSocket> {
-        let ends = sockets.iter().flat_map(|it| [it.local, it.remote]);
-        let ports = BTreeSet::from_iter(ends.filter(|it| self.is_node(*it)).map(|it| it.port()));
-        sockets.iter().filter(move |it| {
-            it.is_listening && it.local.ip().is_unspecified() && ports.contains(&it.local.port())
+        let ends = sockets.iter().flat_map(|socket| [socket.local, socket.remote]);
+        let ports =
+            BTreeSet::from_iter(ends.filter(|end| self.is_node(*end)).map(|end| end.port()));
+        sockets.iter().filter(move |socket| {
+            socket.is_listening
+                && socket.local.ip().is_unspecified()
+                && ports.contains(&socket.local.port())
         })
     }
 
+    /// Fails if one of the listeners belongs to a program other than the only node.
     fn refuse_others<'a>(
         &self,
         mut listeners: impl Iterator<Item = &'a TcpSocket>,
     ) -> Result<(), String> {
         // A node that has just crashed no longer owns its socket. That must not hide the crash.
-        let other = listeners.find(|it| !self.belongs_to_single_node(it) && it.is_still_open());
-        other.map_or(Ok(()), |it| Err(conflict(it.local)))
+        let other =
+            listeners.find(|socket| !self.belongs_to_single_node(socket) && socket.is_still_open());
+        other.map_or(Ok(()), |socket| Err(conflict(socket.local)))
     }
 
     /// A single node may listen anywhere, because it has no peers whose requests it could get.
@@ -142,8 +157,8 @@ impl SystemFile {
         let nodes = self.node_specs().into_iter().map(|(_, node)| node);
         let programs = Vec::from_iter(nodes.chain(self.setup_programs()));
         let keys = [
-            ("image", programs.iter().any(|it| it.image.is_some())),
-            ("aliases", programs.iter().any(|it| !it.aliases.is_empty())),
+            ("image", programs.iter().any(|spec| spec.image.is_some())),
+            ("aliases", programs.iter().any(|spec| !spec.aliases.is_empty())),
             ("tmp: per-node", self.tmp == Tmp::PerNode && system.node_names().len() > 1),
         ];
         keys.into_iter().find_map(|(key, is_used)| is_used.then_some(key))
@@ -152,7 +167,9 @@ impl SystemFile {
     /// Finds a server on 0.0.0.0 or 127.0.0.1 at a port that this file mentions.
     pub fn shared_listener(&self, system: &SystemSection) -> Option<SocketAddr> {
         let ports = self.mentioned_ports(system);
-        shared_listeners(&TcpSocket::all()).map(|it| it.local).find(|it| ports.contains(&it.port()))
+        shared_listeners(&TcpSocket::all())
+            .map(|socket| socket.local)
+            .find(|address| ports.contains(&address.port()))
     }
 
     /// Returns the numbers in this file and its options, and the default ports of its clients. A
@@ -160,7 +177,7 @@ impl SystemFile {
     fn mentioned_ports(&self, system: &SystemSection) -> BTreeSet<u16> {
         let file = serde_yaml::from_str(&self.text).unwrap_or_default();
         let options = serde_yaml::to_value(&system.with).unwrap_or_default();
-        let numbers = [file, options].into_iter().flat_map(|it| numbers_in(&it));
+        let numbers = [file, options].into_iter().flat_map(|value| numbers_in(&value));
         let of_clients = self.clients.values().filter_map(ClientSpec::fixed_port);
         numbers.filter(|number| *number >= PORT_MIN).chain(of_clients).collect()
     }
@@ -183,13 +200,13 @@ fn numbers_in_line(line: &str) -> Vec<u16> {
         return Vec::new();
     }
     let code = line.split_once(" # ").map_or(line, |(code, _)| code);
-    code.split(|it: char| !it.is_alphanumeric()).filter_map(|it| it.parse().ok()).collect()
+    code.split(|c: char| !c.is_alphanumeric()).filter_map(|word| word.parse().ok()).collect()
 }
 
 fn shared_listeners(sockets: &[TcpSocket]) -> impl Iterator<Item = &TcpSocket> {
     let is_shared =
         |ip: IpAddr| ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST;
-    sockets.iter().filter(move |it| it.is_listening && is_shared(it.local.ip()))
+    sockets.iter().filter(move |socket| socket.is_listening && is_shared(socket.local.ip()))
 }
 
 /// An abstract name belongs to the network namespace, as ports do, and is freed by any exit.

@@ -44,9 +44,9 @@ impl Installation<'_> {
         }
         self.host_user()?;
         let commands = self.spec.initialize.iter().chain(&self.spec.before_start);
-        let beside = self.spec.sidecars.values().map(|sidecar| &sidecar.program);
-        for program in commands.filter_map(|it| it.first()).chain(beside).chain(&self.spec.program)
-        {
+        let of_commands = commands.filter_map(|command| command.first());
+        let of_sidecars = self.spec.sidecars.values().map(|sidecar| &sidecar.program);
+        for program in of_commands.chain(of_sidecars).chain(&self.spec.program) {
             program.render(self.scope).and_then(|name| self.find(&name)).map_err(Error::msg)?;
         }
         Ok(())
@@ -54,10 +54,11 @@ impl Installation<'_> {
 
     /// Checks that a power loss would reach all that the image declares as state.
     pub(super) fn check_power_loss(&self) -> anyhow::Result<()> {
-        let missed = self.blueprint().map_or(Ok(None), |it| it.volume_outside_data())?;
-        missed.map_or(Ok(()), |volume| {
-            bail!("a power loss would miss the volume {volume} of the image: add it to `data`")
-        })
+        let Some(blueprint) = self.blueprint() else { return Ok(()) };
+        if let Some(volume) = blueprint.volume_outside_data()? {
+            bail!("a power loss would miss the volume {volume} of the image: add it to `data`");
+        }
+        Ok(())
     }
 
     /// Checks the next version. Another image must find the data, or the system would be blamed for
@@ -65,12 +66,12 @@ impl Installation<'_> {
     pub(super) fn check_upgrade(&self, next: &Installation<'_>) -> anyhow::Result<()> {
         let Some((old, new)) = self.blueprint().zip(next.blueprint()) else { return next.check() };
         let volumes = old.volumes()?;
-        let is_same = old.image.digest == new.image.digest;
+        let is_same_image = old.image.digest == new.image.digest;
         let message = "the images of the two versions have different volumes: set `data`";
         ensure!(volumes == new.volumes()?, message);
         let message = "the image has no volume, so an upgrade would lose its data: set `data` to \
                        where it keeps them, or to `[]` if it has none";
-        ensure!(is_same || !volumes.is_empty() || self.spec.data.is_some(), message);
+        ensure!(is_same_image || !volumes.is_empty() || self.spec.data.is_some(), message);
         Ok(())
     }
 
@@ -86,6 +87,7 @@ impl Installation<'_> {
             std::fs::create_dir_all(path)
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
+
         let mut site = Site { base: Program::default(), namespace, memory };
         match self.blueprint() {
             Some(blueprint) => {
@@ -97,16 +99,18 @@ impl Installation<'_> {
             None => {
                 site.base.user = self.host_user()?;
                 let directory =
-                    self.spec.working_directory.as_ref().map(|it| it.render(self.scope));
+                    self.spec.working_directory.as_ref().map(|path| path.render(self.scope));
                 site.base.directory = directory.transpose().map_err(Error::msg)?.map(PathBuf::from);
             }
         }
+
         let environment = site.environment(&self.spec.environment, self.scope);
         site.base.environment = environment.map_err(Error::msg)?;
-        self.write(&self.spec.files, &site)?;
+        self.write_files(&self.spec.files, &site)?;
         if is_first {
-            self.write(&self.spec.initial_files, &site)?;
+            self.write_files(&self.spec.initial_files, &site)?;
         }
+
         if let Some(user) = site.base.user {
             // The directory around them stays ours, so that no other user can replace them.
             directories.iter().try_for_each(|dir| user.take_over(dir)).context(
@@ -130,9 +134,12 @@ impl Installation<'_> {
             let built = built().map_err(Error::msg::<String>);
             sidecars.push((name.clone(), built.with_context(|| format!("sidecar {name}"))?));
         }
+
         let of_image = self.image.as_ref().and_then(|image| image.config.stop_signal.as_deref());
         let signal = self.spec.stop.signal(of_image).map_err(Error::msg)?;
         let main = self.command(site).and_then(|words| program(&words)).map_err(Error::msg)?;
+
+        // The configuration files, by the paths that the node sees.
         let node = site.scope(self.scope).value("node").unwrap_or_default();
         let directory = Path::new(node["files"].as_str().unwrap_or_default());
         let names = self.spec.files.keys().chain(self.spec.initial_files.keys());
@@ -170,6 +177,7 @@ impl Installation<'_> {
         })
     }
 
+    /// Mounts the root of the container, in the namespace of the node if it has one.
     fn mount(&self, blueprint: Blueprint<'_>, site: &Site) -> anyhow::Result<Container> {
         let hosts = std::path::absolute(self.directory.file("hosts"))?;
         let (root, container) = blueprint.build(&self.node_directory, &hosts)?;
@@ -186,7 +194,7 @@ impl Installation<'_> {
         Ok(container)
     }
 
-    fn write(&self, files: &BTreeMap<String, Template>, site: &Site) -> anyhow::Result<()> {
+    fn write_files(&self, files: &BTreeMap<String, Template>, site: &Site) -> anyhow::Result<()> {
         for (name, content) in files {
             let is_plain = Path::new(name).file_name().is_some_and(|own| own == name.as_str());
             ensure!(is_plain, "`{name}` is not a valid file name");

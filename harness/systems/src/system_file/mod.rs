@@ -79,9 +79,11 @@ const RESPONSE_LIMIT: Duration = Duration::from_secs(1);
 /// How long a command may take to report whether a node is ready. On a busy host, programs need
 /// seconds to start.
 const READY_COMMAND_LIMIT: Duration = Duration::from_secs(10);
+/// How long a hook may take.
+const HOOK_LIMIT: Duration = Duration::from_secs(10);
 /// How long to wait for a restarted node. Other faults wait meanwhile.
 const RESTART_LIMIT: Duration = Duration::from_secs(1);
-/// Pause between two questions whether a node is ready.
+/// The pause between two readiness probes.
 const READY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The system that a system file describes.
@@ -105,7 +107,7 @@ pub struct SystemFromFile {
     runbook: Option<Arc<Runbook>>,
     /// Whether the nodes start from the data of a cluster that is set up already.
     is_prepared: bool,
-    /// What the names of objects end in, where earlier runs have left theirs.
+    /// The suffix of all keys, if the cluster still has the objects of earlier runs.
     own_keys: Option<String>,
     /// The single messages between nodes, if the links read them.
     messages: Option<Arc<MessageLinks>>,
@@ -130,7 +132,7 @@ impl SystemFromFile {
             launcher,
             logs,
             epoch: setup.recorder.epoch(),
-            bounds: <_>::default(),
+            bounds: Default::default(),
             failed_starts: Default::default(),
         };
         if let Some(client) = client {
@@ -357,25 +359,26 @@ impl System for SystemFromFile {
 
     async fn why_no_leader(&self) -> Option<String> {
         let Leadership::Sources(sources) = &self.file.leader else { return None };
-        let mut words = Vec::new();
+        let mut reasons = Vec::new();
         for source in sources {
             if let Request::Log(pattern) = &source.request {
-                words.push(format!("no line matched `{}`", pattern.source()));
+                reasons.push(format!("no line matched `{}`", pattern.source()));
                 continue;
             }
-            for (node, scope) in self.context.scopes.iter().filter(|(it, _)| self.file.may_lead(it))
-            {
+            let candidates =
+                self.context.scopes.iter().filter(|(node, _)| self.file.may_lead(node));
+            for (node, scope) in candidates {
                 let limit =
                     source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
                 let response = self.requester().ask(&source.request, scope, limit).await;
                 let response =
                     response.map_or_else(|error| error.to_string(), |response| response.summary());
-                words.push(format!("{node} responded: {response}"));
+                reasons.push(format!("{node} responded: {response}"));
             }
         }
         Some(format!(
             "no node is the leader according to `leader` in the system file: {}",
-            words.join("; ")
+            reasons.join("; ")
         ))
     }
 
@@ -417,9 +420,7 @@ impl System for SystemFromFile {
     }
 }
 
-/// How long a hook may take.
-const HOOK_LIMIT: Duration = Duration::from_secs(10);
-
+/// Returns how long a probe may take if the system file sets no `timeout`.
 fn default_timeout(request: &Request) -> Duration {
     if matches!(request, Request::Command(_) | Request::Exec(_)) {
         READY_COMMAND_LIMIT

@@ -35,7 +35,7 @@ impl Monitor for SystemFileMonitor {
         let mut has_responded = false;
         for source in sources {
             let mut since = None;
-            let (leads, term, name) = if let Request::Log(_) = source.request {
+            let (leads, term, kind) = if let Request::Log(_) = source.request {
                 let led = self.output.led(&self.node);
                 since = led.map(|led| led.at);
                 (led.is_some(), led.and_then(|led| led.term), "log")
@@ -47,20 +47,20 @@ impl Monitor for SystemFileMonitor {
                 let response =
                     self.requester.ask_for(&source.request, &self.scope, limit, has_term).await;
                 let Ok(response) = response else { continue };
-                let leads = source.rules.leads.as_ref();
-                let leads = leads.is_some_and(|leads| {
-                    response::applies(leads, &response) && leads.holds(&response)
+                let leads = source.rules.leads.as_ref().is_some_and(|rule| {
+                    response::applies(rule, &response) && rule.holds(&response)
                 });
                 let term = source.rules.term.as_ref().and_then(|term| number(term, &response));
                 (leads, term, source.request.kind())
             };
             has_responded = true;
 
+            // If several sources say that the node leads, the one with the highest term counts.
             let is_newest_claim = !status.leads || term > status.term;
             if leads && is_newest_claim {
                 status.leads = true;
                 status.term = term;
-                status.source = Some(name);
+                status.source = Some(kind);
                 status.leads_since = since;
             }
         }
@@ -69,7 +69,9 @@ impl Monitor for SystemFileMonitor {
 
     async fn digest(&mut self, limit: Duration) -> Result<StateDigest, String> {
         let digest = self.file.digest.as_ref().ok_or("the system has no `digest`")?;
-        let response = self.requester.ask_for(&digest.request, &self.scope, limit, true).await;
+        let needs_body = true;
+        let response =
+            self.requester.ask_for(&digest.request, &self.scope, limit, needs_body).await;
         let response = response.map_err(|error| error.to_string())?;
         let lacks = |key| format!("no `{key}` in the response: {}", response.summary());
         let value = match response::evaluate(&digest.rules.value, &response)? {
@@ -86,6 +88,7 @@ impl Monitor for SystemFileMonitor {
     }
 }
 
+/// Evaluates an expression to a number, which the response may have as a string.
 fn number(expression: &Expression, scope: &Scope) -> Option<u64> {
     match expression.evaluate(scope).ok()? {
         Value::String(text) => text.parse().ok(),

@@ -44,6 +44,7 @@ pub(super) struct Nodes {
     own: BTreeMap<String, Scope>,
     /// The values of `with`, by node: those of its version, and of the next one.
     values: BTreeMap<String, [BTreeMap<String, Value>; 2]>,
+    /// The values that steps of `setup` keep for later templates.
     kept: Arc<Kept>,
     /// The keys of the workload, as the system sees them.
     keys: Vec<String>,
@@ -55,7 +56,8 @@ pub(super) struct Nodes {
 }
 
 impl Nodes {
-    /// Makes sure that all programs are there.
+    /// Prepares the names for templates, checks that every node can run, and gives the run its own
+    /// `/tmp` unless the file says otherwise.
     pub(super) fn new(
         setup: &Setup<'_>,
         file: &Arc<SystemFile>,
@@ -66,6 +68,7 @@ impl Nodes {
         let names = system.node_names();
         let here = system_directory(setup, file)?;
         let run = setup.directory.path().file_name().unwrap_or_default().to_string_lossy();
+
         let mut scopes = BTreeMap::new();
         let mut own_scopes = BTreeMap::new();
         let mut values = BTreeMap::new();
@@ -75,6 +78,7 @@ impl Nodes {
             let [current, next] = versions.map(|version| file.revealed_values(system, version));
             let versions = [current?, next?];
             let root = std::path::absolute(setup.directory.data(name))?;
+            // The addresses in a scope depend on who looks: the clients or the node itself.
             let scope = |observer: &str| {
                 let scope = topology::scope(system, file, links, name, observer);
                 let scope = if file.is_existing_cluster() {
@@ -93,6 +97,7 @@ impl Nodes {
             own_scopes.insert(name.clone(), scope(name));
             values.insert(name.clone(), versions);
         }
+
         let namespace = |name: &String| Some((name.clone(), links.namespace_of(name)?));
         let sdk = setup.workload.workload.suite().map(|_| Sdk::open(setup).map(Arc::new));
         let nodes = Self {
@@ -110,6 +115,7 @@ impl Nodes {
             spawner: setup.spawner.clone(),
             namespaces: names.iter().filter_map(namespace).collect(),
         };
+
         let mut faults = setup.workload.faults.iter().flat_map(FaultRule::faults);
         names.iter().try_for_each(|name| nodes.check(name))?;
         if faults.any(|fault| matches!(fault, Fault::PowerLoss(_))) {
@@ -179,14 +185,14 @@ impl Nodes {
         self.sdk.clone()
     }
 
-    /// Returns the files of those among some nodes that have an image.
+    /// Returns the image files of each of these nodes that has an image.
     pub(super) fn images(&self, names: &[String]) -> anyhow::Result<Vec<(String, Files)>> {
         let mut images = Vec::new();
         for (node, spec) in names.iter().filter_map(|node| Some((node, self.spec(node)?))) {
             let scope = self.first_scope(node, false);
-            images.extend(
-                self.installation(node, spec, &scope)?.files()?.map(|it| (node.clone(), it)),
-            );
+            if let Some(files) = self.installation(node, spec, &scope)?.files()? {
+                images.push((node.clone(), files));
+            }
         }
         Ok(images)
     }
@@ -201,6 +207,7 @@ impl Nodes {
         Ok(site)
     }
 
+    /// Returns the names for the templates of a first start, in the next version if `upgraded`.
     fn first_scope(&self, node: &str, upgraded: bool) -> Scope {
         let bootstrap = None;
         let memory = None;
@@ -231,7 +238,9 @@ impl Nodes {
 
     /// Explains a failure that only a node from an image has.
     pub(super) fn image_hint(&self) -> &'static str {
-        let is_root = |site: &Site| site.base.container.as_ref().is_some_and(|it| it.user.id == 0);
+        let is_root = |site: &Site| {
+            site.base.container.as_ref().is_some_and(|container| container.user.id == 0)
+        };
         if self.launcher.sites().values().any(is_root) {
             "\nAn image has only one user here, which is root. If its entrypoint fails in \
                  chown, gosu or su-exec, set `user` to the user that it switches to (docs/images.md)"
@@ -283,13 +292,15 @@ impl Nodes {
     /// Returns the names for the templates of a start.
     fn scope(&self, start: NodeStart<'_>) -> Scope {
         let scope = self.own[start.node].clone();
-        let values = &self.values[start.node][usize::from(start.upgraded)];
+        let [current, next] = &self.values[start.node];
+        let values = if start.upgraded { next } else { current };
         let mut node = scope.value("node").unwrap_or_default();
         node["incarnation"] = start.incarnation.into();
         node["joins"] = start.joins.into();
         node["prepared"] = (self.is_prepared && start.incarnation == 1).into();
         node["bootstraps"] = (start.bootstrap == Some(start.node)).into();
-        node["rejoins"] = start.bootstrap.filter(|it| *it != start.node).unwrap_or_default().into();
+        node["rejoins"] =
+            start.bootstrap.filter(|name| *name != start.node).unwrap_or_default().into();
         scope.with("node", node).with("with", values)
     }
 
@@ -307,11 +318,8 @@ impl Nodes {
             // Released system files expect it outside the node's namespace and environment.
             ("initialize", None) => {
                 let base = Program { user: site.base.user, ..Program::default() };
-                self.launcher.start_at(
-                    &Site { base, namespace: None, ..site.clone() },
-                    &command,
-                    here,
-                )
+                let on_host = Site { base, namespace: None, ..site.clone() };
+                self.launcher.start_at(&on_host, &command, here)
             }
             _ => self.launcher.start_at(site, &command, here),
         };
@@ -327,17 +335,18 @@ impl Nodes {
         Ok(())
     }
 
-    /// Checks before anything starts that a node can run in both of its versions.
+    /// Checks before anything starts that a node can run in both of its versions, and adds its
+    /// names to the hosts file.
     fn check(&self, node: &str) -> anyhow::Result<()> {
         let Some(spec) = self.spec(node) else { return Ok(()) };
         let needs_switch = spec.image.is_some() || !spec.aliases.is_empty();
         ensure!(!needs_switch || self.namespaces.contains_key(node), NEEDS_SWITCH);
-        let original = self.first_scope(node, false);
-        let next = self.first_scope(node, true);
-        let original = self.installation(node, spec, &original)?;
+        let original_scope = self.first_scope(node, false);
+        let next_scope = self.first_scope(node, true);
+        let original = self.installation(node, spec, &original_scope)?;
         original.check()?;
         if self.system.next_version().is_some() {
-            original.check_upgrade(&self.installation(node, spec, &next)?)?;
+            original.check_upgrade(&self.installation(node, spec, &next_scope)?)?;
         }
         hosts::add_names(&self.directory.file("hosts"), spec, &self.own[node])
     }

@@ -34,8 +34,9 @@ struct NodeOutput {
     /// A time before the process started. None after its end.
     started: Option<Duration>,
     is_ready: bool,
+    /// The latest line that says that it leads.
     led: Option<Led>,
-    /// How often it has reported that.
+    /// How many lines have said that it leads.
     leads: u64,
     matches: LogMatches,
 }
@@ -75,23 +76,29 @@ impl Output {
                 && pattern.matches(line)
             {
                 let led = Led { term: pattern.number(line), at: self.recorder.now() };
-                let mut newest = self.newest();
-                *newest = newest.max(Some(led));
-                drop(newest);
-                self.last_leader.send_replace(Some(node.into()));
-                let mut is_news = false;
-                let mut started = None;
-                self.update(node, incarnation, |output| {
-                    is_news = output.led.is_none_or(|before| before.term != led.term);
-                    output.led = Some(led);
-                    output.leads += 1;
-                    started = output.started;
-                    is_news &= output.leads <= LEADERS_MAX;
-                });
-                if is_news {
-                    self.record_leader(node, led, started);
-                }
+                self.handle_leader_line(node, incarnation, led);
             }
+        }
+    }
+
+    /// Notes that a node says that it leads. Records that in the history once for each term.
+    fn handle_leader_line(&self, node: &str, incarnation: u64, led: Led) {
+        let mut newest = self.newest();
+        *newest = newest.max(Some(led));
+        drop(newest);
+        self.last_leader.send_replace(Some(node.into()));
+
+        let mut is_news = false;
+        let mut started = None;
+        self.update(node, incarnation, |output| {
+            let is_new_term = output.led.is_none_or(|before| before.term != led.term);
+            output.led = Some(led);
+            output.leads += 1;
+            started = output.started;
+            is_news = is_new_term && output.leads <= LEADERS_MAX;
+        });
+        if is_news {
+            self.record_leader(node, led, started);
         }
     }
 
@@ -150,6 +157,8 @@ impl Output {
         });
     }
 
+    /// Changes what is known of an incarnation. A newer incarnation replaces the state of an older
+    /// one.
     fn update(&self, node: &str, incarnation: u64, change: impl FnOnce(&mut NodeOutput)) {
         self.nodes.send_modify(|nodes| {
             let output = nodes.entry(node.to_string()).or_default();
@@ -177,6 +186,7 @@ impl Output {
         self.recorder.record(Line { node: Some(node.to_string()), ..line });
     }
 
+    /// Records a line if it shows a violation according to `logs`.
     fn match_patterns(&self, node: &str, incarnation: u64, line: &str) {
         let pattern = self.file.logs.convict.iter().find(|pattern| pattern.matches(line));
         let record = |note: Note, value: NodeLine| {

@@ -1,4 +1,5 @@
-//! Gives a run objects of its own in a system that has those of earlier runs.
+//! Appends a unique suffix to the keys of a run, because an existing cluster still has the objects
+//! of earlier runs.
 
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ pub(super) fn names(setup: &Setup<'_>) -> Vec<String> {
     setup.workload.workload.key_names().into_iter().map(|key| key + &ending).collect()
 }
 
-/// `run` is a text that no other run has.
+/// Derives the suffix from a text that identifies the run.
 fn ending(run: &str) -> String {
     format!("_{}", &sha256(run.as_bytes())[..8])
 }
@@ -61,7 +62,8 @@ impl OwnKeys {
         Operation { key: operation.key.as_ref().map(own), action }
     }
 
-    /// An operation without a key of its own has keys in its result.
+    /// Removes the suffix from an outcome. Only operations without a key of their own, such as
+    /// transactions, have keys in their result.
     fn restored(&self, operation: &Operation, mut outcome: Outcome) -> Outcome {
         if operation.key.is_none() {
             outcome.value = self.without_endings(outcome.value);
@@ -73,9 +75,11 @@ impl OwnKeys {
         let plain = |key: &str| key.strip_suffix(&self.ending).unwrap_or(key).to_string();
         match value {
             Value::String(text) => plain(&text).into(),
-            Value::Array(items) => items.into_iter().map(|it| self.without_endings(it)).collect(),
+            Value::Array(items) => {
+                items.into_iter().map(|item| self.without_endings(item)).collect()
+            }
             Value::Object(by_key) => {
-                by_key.into_iter().map(|(key, it)| (plain(&key), it)).collect()
+                by_key.into_iter().map(|(key, entries)| (plain(&key), entries)).collect()
             }
             other => other,
         }
@@ -115,7 +119,11 @@ impl Client for OwnKeys {
     ) -> Vec<Outcome> {
         let renamed = Vec::from_iter(operations.iter().map(|operation| self.renamed(operation)));
         let outcomes = self.client.attempt_together(node, &renamed, limit).await;
-        operations.iter().zip(outcomes).map(|(it, outcome)| self.restored(it, outcome)).collect()
+        operations
+            .iter()
+            .zip(outcomes)
+            .map(|(operation, outcome)| self.restored(operation, outcome))
+            .collect()
     }
 }
 

@@ -21,6 +21,9 @@ use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 
 use super::site::Site;
 
+/// How much of the output of a failed program an error quotes.
+const QUOTED_CHARS_MAX: usize = 400;
+
 /// Starts programs that end with the harness.
 #[derive(Clone, Debug)]
 pub struct Launcher {
@@ -61,6 +64,7 @@ impl Launcher {
         self.sites.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Starts a command with the user, environment, namespace and image of a site.
     pub(super) fn start_at(
         &self,
         site: &Site,
@@ -135,7 +139,8 @@ impl Running {
         let stdout = child.stdout.take();
         let stderr = child.stderr.take();
         let end = spawn_blocking(move || wait_until_ended(pid));
-        // From here on, an error ends the program.
+        // Create `Running` before the conversions that can fail, so that an error drops it and
+        // kills the program.
         let mut running =
             Self { stdin: None, stdout: None, stderr: None, child: Some(child), end, ledger };
         running.stdin = stdin.map(ChildStdin::from_std).transpose()?;
@@ -146,17 +151,18 @@ impl Running {
 
     /// Waits for the end. Fails with the end of the output if the program does not succeed.
     pub(super) async fn succeeds(mut self, limit: Duration) -> Result<(), String> {
-        self.stdin = None;
+        self.stdin = None; // Closes the pipe.
         let mut output = Vec::new();
         let mut errors = Vec::new();
         let stdout = self.stdout.take();
         let stderr = self.stderr.take();
         let ended = async {
-            let read = tokio::join!(drain(stdout, &mut output), drain(stderr, &mut errors));
-            let _: ((), ()) = read;
+            // Read both at once, because the program blocks if either pipe fills up.
+            let ((), ()) = tokio::join!(drain(stdout, &mut output), drain(stderr, &mut errors));
             self.ended().await
         };
         let status = tokio::time::timeout(limit, ended).await;
+
         let failure = match status {
             Ok(Some(status)) if status.success() => return Ok(()),
             Ok(status) => status.map_or_else(|| "no status".into(), |status| status.to_string()),
@@ -164,7 +170,7 @@ impl Running {
         };
         let printed = if errors.is_empty() { output } else { errors };
         let printed = String::from_utf8_lossy(&printed);
-        Err(format!("{failure}: {}", sanitize::shortened_within(printed.trim(), 400)))
+        Err(format!("{failure}: {}", sanitize::shortened_within(printed.trim(), QUOTED_CHARS_MAX)))
     }
 
     /// Whether the program has ended.

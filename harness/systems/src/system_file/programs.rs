@@ -24,18 +24,19 @@ const VERSION_CHARS_MAX: usize = 500;
 impl SystemFile {
     /// Returns the programs that must be installed: their names on the PATH, or absolute paths.
     pub fn programs(&self, system: &SystemSection) -> BTreeSet<String> {
-        let asked = self.ready_sections().map(|ready| &ready.request);
-        let asked = asked.filter_map(|request| match request {
+        let ready_requests = self.ready_sections().map(|ready| &ready.request);
+        let probes = ready_requests.filter_map(|request| match request {
             Request::Command(command) => command.first(),
             _ => None,
         });
         let specs = self.node_specs();
         let on_host = specs.iter().map(|(_, node)| node).filter(|node| node.image.is_none());
         let own = on_host.clone().flat_map(|node| &node.program);
-        let beside = on_host.flat_map(|node| node.sidecars.values());
-        let beside = beside.map(|sidecar| &sidecar.program);
+        let sidecars =
+            on_host.flat_map(|node| node.sidecars.values()).map(|sidecar| &sidecar.program);
         let clients = self.clients.values().filter_map(ClientSpec::program);
-        let all = own.chain(beside).chain(asked).chain(clients);
+        let all = own.chain(sidecars).chain(probes).chain(clients);
+
         let scopes: Vec<_> = system
             .node_names()
             .iter()
@@ -45,19 +46,22 @@ impl SystemFile {
         names.flatten().filter(|name| !name.contains('/') || name.starts_with('/')).collect()
     }
 
-    /// Asks the program of a node for its version, if the file says how. Starts it.
+    /// Runs the program of a node to ask for its version, if the file says how. Returns None after
+    /// any failure.
     pub fn ask_version(&self, system: &SystemSection, node: &str) -> Option<String> {
-        let asked = self.node_of(system, node)?.version.as_ref()?;
+        let templates = self.node_of(system, node)?.version.as_ref()?;
         let program = program_of(self, system, node, false)?;
-        let asked = arguments(asked, &self.scope(system, node)).ok()?;
-        let place = tempfile::tempdir().ok()?;
-        let printed = place.path().join("version");
-        let output = std::fs::File::create(&printed).ok()?;
+        let version_arguments = arguments(templates, &self.scope(system, node)).ok()?;
+
+        let directory = tempfile::tempdir().ok()?;
+        let output_path = directory.path().join("version");
+        let output = std::fs::File::create(&output_path).ok()?;
         let mut command = Command::new(program);
-        command.args(asked).current_dir(place.path()).stdin(Stdio::null());
+        command.args(version_arguments).current_dir(directory.path()).stdin(Stdio::null());
         command.stderr(output.try_clone().ok()?).stdout(output);
         open_files::restore_limit_at_start(&mut command);
         let mut child = command.spawn().ok()?;
+
         let clock = Instant::now();
         while child.try_wait().ok()?.is_none() {
             if clock.elapsed() > VERSION_LIMIT {
@@ -67,12 +71,12 @@ impl SystemFile {
             }
             std::thread::sleep(Duration::from_millis(10));
         }
-        let printed = std::fs::read(printed).ok()?;
-        let printed: String =
-            String::from_utf8_lossy(&printed).chars().take(VERSION_CHARS_MAX).collect();
-        let printed: Vec<_> =
-            printed.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-        Some(printed.join("; ")).filter(|printed| !printed.is_empty())
+
+        let bytes = std::fs::read(output_path).ok()?;
+        let text: String =
+            String::from_utf8_lossy(&bytes).chars().take(VERSION_CHARS_MAX).collect();
+        let lines: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        Some(lines.join("; ")).filter(|version| !version.is_empty())
     }
 
     /// Returns what the system guarantees for a check, with the place in its documentation.

@@ -61,7 +61,8 @@ impl Readiness {
             if is_restart {
                 prober.repeat_steps(&name, incarnation).await;
             } else if let Some(delay) = prober.file.ready_of(&name).rules.delay {
-                prober.note(&name, format!("no probe for {} (`delay`)", duration_words(delay)));
+                let why = format!("no probe for {} (`delay`)", duration_words(delay));
+                prober.record_obstacle(&name, why);
                 tokio::time::sleep(delay).await;
             }
             signal.cancel();
@@ -91,7 +92,7 @@ impl Readiness {
         lock(&self.starts).get(node).is_some_and(|start| !start.done.is_cancelled())
     }
 
-    /// Probes a node once.
+    /// Probes a node once. A node whose readiness shows in its log cannot be probed, and passes.
     pub(super) async fn holds(&self, node: &str) -> bool {
         let incarnation = lock(&self.starts).get(node).map_or(0, |start| start.incarnation);
         matches!(self.prober.file.ready_of(node).request, Request::Log(_))
@@ -103,6 +104,7 @@ impl Readiness {
         let Some(agree) = &ready.rules.agree else { return };
         let mut requester = self.prober.requester();
         let mut nodes = self.prober.nodes.layout().nodes;
+        // Sections are compared by address: each node has that of its role or that of the file.
         nodes.retain(|node| std::ptr::eq(self.prober.file.ready_of(node), ready));
         loop {
             let mut values: Vec<Option<Value>> = Vec::new();
@@ -126,7 +128,7 @@ impl Readiness {
     }
 }
 
-/// Sends the requests.
+/// Sends the readiness probes, and the steps that follow a restart.
 #[derive(Debug)]
 struct Prober {
     file: Arc<SystemFile>,
@@ -145,7 +147,7 @@ impl Prober {
             loop {
                 self.wait(node, incarnation).await;
                 let Err(why) = step.attempt(&mut self.requester(), &scope).await else { break };
-                self.note(node, format!("step {number} of `setup`: {why}"));
+                self.record_obstacle(node, format!("step {number} of `setup`: {why}"));
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
         }
@@ -159,9 +161,11 @@ impl Prober {
         let mut requester = self.requester();
         let began = Instant::now();
         while let Err(why) = self.probe(&mut requester, node, incarnation).await {
-            self.note(node, why);
-            // A probe may cost a process, which slows the very start that it waits for.
-            tokio::time::sleep((began.elapsed() / 20).clamp(READY_PAUSE, 5 * READY_PAUSE)).await;
+            self.record_obstacle(node, why);
+            // Back off as the wait grows: a probe may cost a process, which slows the very start
+            // that it waits for.
+            let pause = (began.elapsed() / 20).clamp(READY_PAUSE, 5 * READY_PAUSE);
+            tokio::time::sleep(pause).await;
         }
     }
 
@@ -175,14 +179,17 @@ impl Prober {
         let ready = self.file.ready_of(node);
         let scope = self.nodes.ready_scope(node, incarnation);
         let why = match send(requester, ready, &scope).await {
-            Ok(it) if response::is_ready(ready.rules.when.as_ref(), &it) => return Ok(it),
+            Ok(response) if response::is_ready(ready.rules.when.as_ref(), &response) => {
+                return Ok(response);
+            }
             Ok(response) => response.summary(),
             Err(error) => error.to_string(),
         };
         Err(format!("{}: {why}", asked(&ready.request, &scope)))
     }
 
-    fn note(&self, node: &str, why: String) {
+    /// Records why a node is not ready.
+    fn record_obstacle(&self, node: &str, why: String) {
         lock(&self.obstacles).insert(node.into(), (Instant::now(), why));
     }
 

@@ -22,7 +22,7 @@ pub enum Request {
     Http(Box<HttpRequest>),
     /// A program and its arguments. No shell is involved.
     Command(Vec<Template>),
-    /// The same, where the node runs: in its network namespace and its image.
+    /// A program and its arguments, run in the network namespace and the image of the node.
     Exec(Vec<Template>),
     Tcp(TcpRequest),
     /// No request: a line that the node prints.
@@ -122,7 +122,8 @@ pub(super) fn port(template: &Template, scope: &Scope) -> Result<u16, String> {
         .ok_or_else(|| format!("`port: {port}` is not a valid port: expected a number up to 65535"))
 }
 
-/// A request, and what its place in the file says about the response. Both stand in one mapping.
+/// A request with the rules `R` that interpret its response. The file has both in one mapping, as
+/// in `{ http: { url: URL }, when: status == 200 }`.
 #[derive(Clone, Debug)]
 pub struct Asked<R> {
     pub request: Request,

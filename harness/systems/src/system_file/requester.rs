@@ -1,5 +1,5 @@
-//! Sends requests to a system, and distinguishes those that were never sent from those without an
-//! answer.
+//! Sends requests to a system, and distinguishes those that were never sent from those without a
+//! response.
 
 use std::time::Duration;
 
@@ -51,8 +51,8 @@ impl Requester {
         Ok(self.receive(request, scope, Instant::now() + limit, false).await?.scope)
     }
 
-    /// The same for a request without effect. If the caller `needs_body`, it gets the longest of
-    /// several unframed responses, which is truncated only if all are.
+    /// Sends a request that has no effect, and so may be repeated. If the caller `needs_body`, it
+    /// gets the longest of several unframed responses, which is truncated only if all are.
     pub(crate) async fn ask_for(
         &mut self,
         request: &Request,
@@ -65,6 +65,7 @@ impl Requester {
             return Ok(longest.scope);
         }
 
+        // Repeat until a response is framed, or equals the body that the previous poll settled on.
         for repetition in 0..=REPETITIONS_MAX {
             let Some(body) = &longest.unframed else { break };
             let bytes = body.len();
@@ -112,13 +113,15 @@ async fn outcome(
     deadline: Instant,
 ) -> Result<Received, NoResponse> {
     running.stdin = None;
-    let outputs = (running.stdout.take(), running.stderr.take());
+    let stdout = running.stdout.take();
+    let stderr = running.stderr.take();
     let ended = async {
-        let (output, errors) = tokio::try_join!(read(outputs.0), read(outputs.1))?;
+        let (output, errors) = tokio::try_join!(read(stdout), read(stderr))?;
         Ok::<_, String>((output, errors, running.ended().await))
     };
     let ended = timeout_at(deadline, ended).await.map_err(|_| TimedOut)?;
     let (output, errors, status) = ended.map_err(Disconnected)?;
+    // If the container could not be entered, the command has never run.
     if errors.starts_with(ENTER_FAILED) {
         return Err(NotSent(errors.trim().into()));
     }
@@ -151,7 +154,7 @@ pub(super) fn shown(request: &Request, scope: &Scope) -> Option<String> {
     }
 }
 
-/// Says whom a request asks for what, for messages.
+/// Describes a request for messages: its URL, command, address or pattern.
 pub(super) fn asked(request: &Request, scope: &Scope) -> String {
     let words = match request {
         Request::Http(http) => http.url.render(scope).map(|url| format!("{} {url}", http.method)),
@@ -179,6 +182,7 @@ async fn exchange(
     let address = format!("{address}:{port}");
     let connected = within(deadline, TcpStream::connect(&address)).await?;
     let mut stream = connected.map_err(|error| NotSent(error.to_string()))?;
+
     let Some(send) = send else { return Ok(Received::complete(scope.clone().with("output", ""))) };
     let response = async {
         stream.write_all(send.as_bytes()).await.map_err(|error| error.to_string())?;

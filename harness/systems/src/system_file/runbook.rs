@@ -136,14 +136,16 @@ impl Runbook {
         false
     }
 
-    /// Asks how advanced a node is. Positions compare like their lists.
+    /// Asks how advanced a node is. Positions compare lexicographically, such as `[term, index]`.
     pub async fn position(&self, node: &str) -> Result<Vec<i64>, String> {
         let Asked { request, rules } = &self.rules.position;
         let read = |response: &Scope| {
             let position = response::evaluate(&rules.value, response).and_then(integers);
             position.map_err(|why| format!("{why} ({})", response.summary()))
         };
-        retry(&self.launcher, request, &self.scopes[node], self.rules.within, true, read).await
+        let needs_body = true;
+        retry(&self.launcher, request, &self.scopes[node], self.rules.within, needs_body, read)
+            .await
     }
 
     /// Sends the request `bootstrap`, once. Returns the response.
@@ -164,7 +166,8 @@ impl Runbook {
     }
 }
 
-/// Refuses texts, because "9" would count as more advanced than "10".
+/// Converts an integer or a list of integers to a position. Refuses strings, because "9" would
+/// count as more advanced than "10".
 fn integers(value: Value) -> Result<Vec<i64>, String> {
     let parts = value.as_array().map_or_else(|| std::slice::from_ref(&value), Vec::as_slice);
     let parts: Option<Vec<_>> = parts.iter().map(Value::as_i64).collect();

@@ -50,19 +50,22 @@ impl Secret {
     /// the secrets that cannot be masked.
     pub fn hide_all(workload: &Workload) -> anyhow::Result<Vec<Self>> {
         let file = SystemFile::of(&workload.system);
-        let text = format!("{}\n{}", file.map_or("", |it| &it.text), workload.text);
+        let text = format!("{}\n{}", file.map_or("", |file| &file.text), workload.text);
         let configuration = without_literals(&text);
         let hide = |value: &str| secrets::hide(value, &configuration);
         let hide_literals = |text: &str| {
             let values = literals(text).into_iter().map(|range| &text[range]);
-            for value in values.filter(|value| !file.is_some_and(|it| it.is_kept_expression(value)))
-            {
-                hide(value);
+            for value in values {
+                let is_expression = file.is_some_and(|file| file.is_kept_expression(value));
+                if !is_expression {
+                    hide(value);
+                }
             }
         };
         hide_literals(&text);
+
         let mut visible = Vec::new();
-        let directory = file.map(|it| it.directory.clone()).unwrap_or_default();
+        let directory = file.map(|file| file.directory.clone()).unwrap_or_default();
         for secret in Self::all(&workload.system) {
             let value = secret.read(&directory)?.unwrap_or_default();
             secrets::declare(&value);
@@ -108,7 +111,8 @@ impl Secret {
 
     /// Finds malformed references in a value of `with`.
     pub(super) fn check(value: &Value) -> Result<(), String> {
-        let is_valid = references(&mut value.clone()).iter().all(|it| Self::parse(it).is_some());
+        let is_valid =
+            references(&mut value.clone()).iter().all(|reference| Self::parse(reference).is_some());
         if is_valid { Ok(()) } else { Err(SHAPE.into()) }
     }
 
@@ -123,6 +127,7 @@ impl Secret {
         }
     }
 
+    /// Returns the secrets that stand for values of `--set`.
     fn of_settings(system: &SystemSection) -> impl Iterator<Item = Self> {
         system.set_secrets.iter().map(|name| Self::Variable {
             secret_env: name.clone(),
@@ -155,13 +160,15 @@ impl SystemFile {
         let names = system.node_names();
         let versions = names.iter().map(|node| system.version_of(node));
         let versions = versions.chain([system.next_version()]);
-        let mut all =
-            secrets_in(versions.flat_map(|it| self.written_values(&system.with, it).into_values()));
+        let mut all = secrets_in(
+            versions.flat_map(|version| self.written_values(&system.with, version).into_values()),
+        );
         all.extend(Secret::of_settings(system));
         all
     }
 
-    /// Keeps them out of all output from now on. A run reports one that cannot be read.
+    /// Keeps the secrets of a workload out of all output from now on. One that cannot be read is
+    /// skipped here, and reported by the run.
     pub(crate) fn declare_secrets(&self, system: &SystemSection) {
         self.secrets(system).iter().for_each(|secret| secret.declare(&self.directory));
     }
@@ -185,7 +192,7 @@ impl SystemFile {
         let configuration = without_literals(&self.text);
         found
             .retain(|(_, value)| Pattern::whole(value).is_some() && !configuration.contains(value));
-        // One may contain another.
+        // Replace the longest first, because one secret may contain another.
         found.shared_sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
         replace_by_references(word, &found)
     }
@@ -210,7 +217,7 @@ impl SystemFile {
         values
     }
 
-    /// The same with the secrets.
+    /// Returns the values of `with` for a version, with each secret read from its source.
     pub(super) fn revealed_values(
         &self,
         system: &SystemSection,
@@ -252,7 +259,8 @@ fn leaves<'a>(name: &str, value: &'a Value) -> Vec<(String, &'a Value)> {
     inner.into_iter().flat_map(|(name, item)| leaves(&name, item)).collect()
 }
 
-/// Replaces the values of secrets, each of which has its name.
+/// Replaces each secret, given as name and value, with a reference. Later secrets are searched only
+/// between the references, so that no reference is rewritten.
 fn replace_by_references(text: &str, secrets: &[(String, String)]) -> String {
     let Some(((name, value), others)) = secrets.split_first() else { return text.into() };
     let parts = text.split(value.as_str()).map(|part| replace_by_references(part, others));
@@ -264,7 +272,10 @@ fn reference_to(name: &str) -> String {
 }
 
 fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
-    references(&mut values.collect()).iter().filter_map(|it| Secret::parse(it)).collect()
+    references(&mut values.collect())
+        .iter()
+        .filter_map(|reference| Secret::parse(reference))
+        .collect()
 }
 
 /// Returns the mappings within a value that stand for a secret.
@@ -289,6 +300,7 @@ fn read_file(file: &Path) -> anyhow::Result<Option<String>> {
     Ok(text.map(|text| text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).into()))
 }
 
+/// Reads a variable from the environment, or else from `env_file`.
 fn read_variable(name: &str, env_file: Option<&Path>, directory: &Path) -> anyhow::Result<String> {
     let set = secrets::variable(name);
     let value = match (set, env_file) {

@@ -84,7 +84,8 @@ impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let MayAsk { request, rules } = MayAsk::deserialize(deserializer)?;
         let StepRules { run, on, every, keep, when, within } = rules;
-        if [run.is_some(), every.is_some(), !keep.is_empty()].iter().filter(|it| **it).count() > 1 {
+        let exclusive_keys = [run.is_some(), every.is_some(), !keep.is_empty()];
+        if exclusive_keys.iter().filter(|is_set| **is_set).count() > 1 {
             let message = "a step can have only one of `run`, `every` and `keep`";
             return Err(serde::de::Error::custom(message));
         }
@@ -168,7 +169,8 @@ impl Step {
                         Err("`when` does not hold for the response, which may be secret".into())
                     }
                 };
-                retry(nodes.launcher(), request, scope, self.within, false, accept).await
+                let needs_body = false; // A step has effects, so a response is never fetched twice.
+                retry(nodes.launcher(), request, scope, self.within, needs_body, accept).await
             }
             Action::Run(spec) => {
                 let directory = format!("setup+{number}");
@@ -205,7 +207,7 @@ impl SystemFile {
     /// Returns the steps that follow a restart of a node, with their numbers.
     pub(super) fn restart_steps(&self, node: &str, layout: &Layout) -> Vec<(usize, &Step)> {
         let steps = (1..).zip(&self.setup).filter(|(_, step)| step.follows_every_start());
-        steps.filter(|(_, step)| step.targets(layout).iter().any(|it| it == node)).collect()
+        steps.filter(|(_, step)| step.targets(layout).iter().any(|target| target == node)).collect()
     }
 
     /// Whether `setup` depends on the keys of the workload, which no other section sees.
@@ -224,14 +226,17 @@ impl SystemFile {
 
     /// Whether a text begins an expression of `keep`. `token: output` only looks like a password.
     pub(super) fn is_kept_expression(&self, text: &str) -> bool {
-        self.setup.iter().flat_map(|step| step.keep.sources()).any(|it| it.starts_with(text))
+        self.setup
+            .iter()
+            .flat_map(|step| step.keep.sources())
+            .any(|source| source.starts_with(text))
     }
 
     /// Finds the errors in the steps. Each sees only what earlier ones keep.
     pub(super) fn try_steps(&self, scope: &Scope) -> Vec<Result<(), String>> {
         let try_step = |(index, step): (usize, &Step)| {
             let earlier = || self.setup[..index].iter().flat_map(|step| step.keep.names());
-            if let Some(name) = step.keep.names().find(|name| earlier().any(|it| it == *name)) {
+            if let Some(name) = step.keep.names().find(|name| earlier().any(|kept| kept == *name)) {
                 return Err(format!("two steps keep `{name}`: rename one"));
             }
             if !step.keep.is_empty() && self.prepare.is_some() {
@@ -299,13 +304,14 @@ pub(super) async fn retry<T>(
     while errors.is_empty() || Instant::now() < deadline {
         let left = deadline.saturating_duration_since(Instant::now());
         let response = requester.ask_for(request, scope, left, needs_body).await;
-        let error = match response.map(|it| accept(&it)) {
+        let error = match response.map(|response| accept(&response)) {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => error,
             // The deadline cut this attempt short, so the one before says more.
             Err(_) if Instant::now() >= deadline && !errors.is_empty() => break,
             Err(error) => error.to_string(),
         };
+        // Keep only the first error and the latest.
         errors.truncate(1);
         errors.push(error);
         tokio::time::sleep(RETRY_PAUSE).await;

@@ -1,6 +1,7 @@
 //! The services that programs can use: key-value stores of three kinds, and a source of timestamps.
 //!
-//! Each is as weak as its guarantee allows, by chance. Pure: the seed decides what a client sees.
+//! Each store randomly shows the anomalies that its consistency model allows. The module is pure:
+//! the seed decides what a client sees.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -39,7 +40,7 @@ impl Services {
         }
     }
 
-    /// Returns the body with which a service responds to a request of `client`.
+    /// Executes a request of `client` on a service, and returns the body of the response.
     pub(super) fn response(
         &mut self,
         service: &str,

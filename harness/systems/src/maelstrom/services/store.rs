@@ -2,6 +2,11 @@
 
 use serde_json::{Map, Value, json};
 
+// Maelstrom's error codes.
+const NOT_SUPPORTED: u32 = 10;
+const KEY_DOES_NOT_EXIST: u32 = 20;
+const PRECONDITION_FAILED: u32 = 22;
+
 /// A request for one key.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Request {
@@ -27,7 +32,7 @@ pub(super) struct Refusal {
 impl Refusal {
     pub(super) fn not_supported(body: &Map<String, Value>) -> Self {
         let kind = body.get("type").cloned().unwrap_or_default();
-        Self { code: 10, text: format!("this service knows no request of type {kind}") }
+        Self { code: NOT_SUPPORTED, text: format!("this service knows no request of type {kind}") }
     }
 
     pub(super) fn body(self) -> Value {
@@ -36,6 +41,7 @@ impl Refusal {
 }
 
 impl Request {
+    /// Parses the body of a message.
     pub(super) fn read(body: &Map<String, Value>) -> Result<Self, Refusal> {
         // As in Maelstrom, a missing field is null. JavaScript leaves out what is undefined.
         let field = |name: &str| body.get(name).cloned().unwrap_or_default();
@@ -58,16 +64,18 @@ impl Request {
 
     /// Executes the request on the value of its key. Returns the value that the key has then.
     pub(super) fn apply(&self, value: Option<&Value>) -> Result<Value, Refusal> {
-        let missing = || Refusal { code: 20, text: format!("there is no key {}", self.key) };
+        let missing =
+            || Refusal { code: KEY_DOES_NOT_EXIST, text: format!("there is no key {}", self.key) };
         match (&self.action, value) {
             (Action::Write(new), _) | (Action::Cas { to: new, creates: true, .. }, None) => {
                 Ok(new.clone())
             }
             (Action::Read, Some(value)) => Ok(value.clone()),
             (Action::Cas { from, to, .. }, Some(value)) if from == value => Ok(to.clone()),
-            (Action::Cas { from, .. }, Some(value)) => {
-                Err(Refusal { code: 22, text: format!("the value is {value}, not {from}") })
-            }
+            (Action::Cas { from, .. }, Some(value)) => Err(Refusal {
+                code: PRECONDITION_FAILED,
+                text: format!("the value is {value}, not {from}"),
+            }),
             (Action::Read | Action::Cas { .. }, None) => Err(missing()),
         }
     }

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use super::described;
 
-/// The time without a dial of the sender after which it is taken to have given up.
+/// A sender that has not dialled for this long is assumed to have given up.
 const SENDER_SILENCE: Duration = Duration::from_secs(1);
 
 /// The sockets of one directed link.
@@ -31,6 +31,7 @@ pub(super) struct Pump {
     /// The endpoint from which the relay dials the receiver, posing as the sender.
     pub(super) dialer: Endpoint,
     pub(super) config: ClientConfig,
+    /// The address at which the relay reaches the receiver.
     pub(super) onward: SocketAddr,
 }
 
@@ -92,6 +93,8 @@ impl Pump {
         type Read = Pin<Box<dyn Future<Output = Option<Vec<u8>>> + Send>>;
         let Ok(sender) = incoming.await else { return };
         let sender = Closing(sender);
+
+        // Each frame has a stream of its own. Polling older streams first preserves their order.
         let mut reading: Vec<Read> = Vec::new();
         loop {
             let frame = tokio::select! {
@@ -104,16 +107,17 @@ impl Pump {
                 }
             };
             let Some(frame) = frame else { continue };
-            if self.passes(&frame) && send(&onward, &frame).await.is_err() {
+            if self.offer(&frame) && send(&onward, &frame).await.is_err() {
                 return;
             }
         }
     }
 
-    /// Whether a frame passes now. One that cannot be decoded always does.
-    fn passes(&self, frame: &[u8]) -> bool {
-        let message = decode::<Message>(frame);
-        message.map_or(true, |message| self.messages.offer(&self.name, &described(&message), frame))
+    /// Offers a frame to the faults of the link, which may drop it or keep it for later. Returns
+    /// whether to forward it now. A frame that cannot be decoded is always forwarded.
+    fn offer(&self, frame: &[u8]) -> bool {
+        let Ok(message) = decode::<Message>(frame) else { return true };
+        self.messages.offer(&self.name, &described(&message), frame)
     }
 
     /// Sends the late messages that are due now.

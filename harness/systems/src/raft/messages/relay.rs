@@ -19,6 +19,7 @@ use super::pump::Pump;
 #[derive(Debug)]
 pub struct MessageRelay {
     messages: Arc<MessageLinks>,
+    /// The address that the sender of each link dials.
     entrances: BTreeMap<LinkName, SocketAddr>,
     /// The endpoints from which the relay dials on behalf of each node.
     dialers: BTreeMap<String, Endpoint>,
@@ -36,20 +37,24 @@ impl MessageRelay {
     ) -> anyhow::Result<Self> {
         let mut entrances = BTreeMap::new();
         let mut dialers = BTreeMap::new();
-        let mut late = BTreeMap::new();
+        let mut late_queues = BTreeMap::new();
         let mut tasks = JoinSet::new();
+
         for from in nodes {
+            // Towards receivers, the relay poses as `from`.
             let identity = load(certificates, from, None)?;
             let dialer = dialing()?;
             let config = client_config(&identity, PEER_ALPN)?;
             dialers.insert(from.clone(), dialer.clone());
             for to in nodes.iter().filter(|to| *to != from) {
+                // Towards the sender, it poses as `to`.
                 let name = (from.clone(), to.clone());
                 let identity = load(certificates, to, Some(from))?;
                 let endpoint = listening(SocketAddr::from(([127, 0, 0, 1], 0)), &identity)?;
                 entrances.insert(name.clone(), endpoint.local_addr()?);
+
                 let (sender, due) = mpsc::unbounded_channel();
-                late.insert(name.clone(), sender);
+                late_queues.insert(name.clone(), sender);
                 let pump = Pump {
                     name,
                     messages: messages.clone(),
@@ -63,9 +68,11 @@ impl MessageRelay {
                 tasks.spawn(pump.accept());
             }
         }
+
+        // When a delayed message is due, pass it to the pump of its link.
         let links = messages.clone();
         tasks.spawn(async move {
-            links.deliver(|link, frame| drop(late[&link].send(frame))).await;
+            links.deliver(|link, frame| drop(late_queues[&link].send(frame))).await;
         });
         Ok(Self { messages, entrances, dialers, _tasks: tasks })
     }
@@ -86,6 +93,7 @@ impl MessageRelay {
     }
 }
 
+/// Loads the identity of the node `name`, with `peer` as its only peer.
 fn load(certificates: &Path, name: &str, peer: Option<&str>) -> anyhow::Result<Identity> {
     let peers: Vec<NodeId> = peer.and_then(|peer| peer.parse().ok()).into_iter().collect();
     Identity::load(certificates, name, peers)

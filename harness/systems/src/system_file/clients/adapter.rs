@@ -66,6 +66,7 @@ pub(super) struct AdapterClient {
     /// With `all_nodes`, the node whose address its only adapter gets.
     first_node: Option<String>,
     context: ClientContext,
+    /// The idle adapters, by node. An adapter is removed while it handles a request.
     open: BTreeMap<String, Adapter>,
     /// Adapters that have not responded to `init` yet. One that starts slowly outlasts an attempt.
     starting: BTreeMap<String, AbortOnDropHandle<Result<Adapter, String>>>,
@@ -80,7 +81,8 @@ impl AdapterClient {
         Self { spec, name, first_node: None, context, open, starting }
     }
 
-    /// Returns the node whose adapter gets the requests for a node.
+    /// Returns the node whose adapter gets the requests for `node`. With `all_nodes`, the first
+    /// call decides that for later ones.
     fn target(&mut self, node: &str) -> String {
         if self.spec.all_nodes {
             self.first_node.get_or_insert_with(|| node.into()).clone()
@@ -100,17 +102,22 @@ impl AdapterClient {
     ) -> Result<(), (Cause, String)> {
         let not_sent = |error| (Cause::NotSent, format!("not sent: {error}"));
         let node = self.target(node);
-        let started = timeout_at(deadline, self.adapter(&node)).await;
+        let started = timeout_at(deadline, self.take_adapter(&node)).await;
         let started = started.map_err(|_| not_sent("the adapter is still starting".into()))?;
-        // If this adapter fails, its successor may begin with another node.
+
+        // `first_node` is restored only on success, so that the successor of a failed adapter may
+        // begin with another node.
         let first_node = self.first_node.take();
         let mut adapter = started.map_err(not_sent)?;
+
         // Without a response the adapter is dropped, which kills it: a late response is never
         // received.
-        timeout_at(deadline, adapter.call(operations.iter().map(request).collect(), responses))
+        let bodies = operations.iter().map(request).collect();
+        timeout_at(deadline, adapter.call(bodies, responses))
             .await
             .map_err(|_| (Cause::Timeout, "timed out".into()))?
             .map_err(|error| (Cause::Disconnected, error))?;
+
         self.first_node = first_node;
         self.open.insert(node, adapter);
         Ok(())
@@ -132,11 +139,13 @@ impl AdapterClient {
     }
 
     /// Takes the adapter to a node, and starts one if there is none.
-    async fn adapter(&mut self, node: &str) -> Result<Adapter, String> {
+    async fn take_adapter(&mut self, node: &str) -> Result<Adapter, String> {
         if let Some(adapter) = self.open.remove(node).filter(|adapter| !adapter.program.has_ended())
         {
             return Ok(adapter);
         }
+
+        // The start runs in its own task, so it survives if a timeout drops this future.
         let starting = self.starting.entry(node.to_string()).or_insert_with(|| {
             let spec = self.spec.clone();
             let context = self.context.clone();
@@ -169,7 +178,7 @@ impl Client for AdapterClient {
     async fn connect(&mut self, node: &str) {
         let node = self.target(node);
         // The first operation meets the error again.
-        if let Ok(adapter) = self.adapter(&node).await {
+        if let Ok(adapter) = self.take_adapter(&node).await {
             self.open.insert(node, adapter);
         }
     }
@@ -214,7 +223,9 @@ struct Adapter {
     input: ChildStdin,
     output: BufReader<ChildStdout>,
     ends: Ends,
+    /// The `msg_id` of the latest request.
     last_id: u64,
+    /// The task that copies its standard error into a log.
     log: AbortOnDropHandle<()>,
     /// The last line that it printed to its standard error.
     last_words: Arc<Mutex<String>>,
@@ -258,13 +269,9 @@ impl Adapter {
             return Err("the adapter has no pipes".into());
         };
         let last_words = Arc::new(Mutex::new(String::new()));
-        let log = context.logs.join(format!("bridge-{}-{}.log", ends.client, ends.node));
-        let log = AbortOnDropHandle::new(tokio::spawn(follow(
-            errors,
-            log,
-            context.epoch,
-            last_words.clone(),
-        )));
+        let log_path = context.logs.join(format!("bridge-{}-{}.log", ends.client, ends.node));
+        let logging = follow(errors, log_path, context.epoch, last_words.clone());
+        let log = AbortOnDropHandle::new(tokio::spawn(logging));
         let output = BufReader::new(output);
         Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
     }
@@ -276,22 +283,24 @@ impl Adapter {
         bodies: Vec<Value>,
         responses: &mut [Option<Value>],
     ) -> Result<(), String> {
-        let mut open = BTreeMap::new();
+        // The slot for each outstanding response, by the `msg_id` of its request.
+        let mut pending = BTreeMap::new();
         let mut lines = String::new();
         for (mut body, response) in bodies.into_iter().zip(responses) {
             self.last_id += 1;
             body["msg_id"] = json!(self.last_id);
             let message = json!({ "src": self.ends.client, "dest": self.ends.node, "body": body });
             lines += &format!("{message}\n");
-            open.insert(self.last_id, response);
+            pending.insert(self.last_id, response);
         }
         if self.input.write_all(lines.as_bytes()).await.is_err() {
             return Err(self.describe_exit().await);
         }
-        while let Some(&oldest) = open.keys().next() {
+
+        while let Some(&oldest) = pending.keys().next() {
             let (line, mut message) = self.receive().await?;
             let id = message["body"]["in_reply_to"].as_u64();
-            let response = id.and_then(|id| open.remove(&id)).ok_or_else(|| {
+            let response = id.and_then(|id| pending.remove(&id)).ok_or_else(|| {
                 format!(
                     "the adapter printed {}, which is not a response: its body must have \
                      \"in_reply_to\": {oldest}",
@@ -323,6 +332,7 @@ impl Adapter {
     /// Says how the adapter ended.
     async fn describe_exit(&mut self) -> String {
         let status = self.program.ended().await;
+        // The last line is known only once its standard error has been read to the end.
         let _ = (&mut self.log).await;
         let status = status.map_or_else(String::new, |status| format!(" ({status})"));
         let last_words = self.last_words.lock().expect("no thread panics with it");
@@ -351,7 +361,9 @@ async fn follow(errors: ChildStderr, log: PathBuf, epoch: u64, last_words: Arc<M
         }
         // Earlier adapters wrote to the same log.
         file = file.or_else(|| LogWriter::append(&log, epoch, LOG_BYTES_MAX).ok());
-        file.iter_mut().for_each(|file| file.write(&line));
+        if let Some(file) = &mut file {
+            file.write(&line);
+        }
         line.clear();
     }
 }

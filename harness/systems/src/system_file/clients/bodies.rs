@@ -9,6 +9,20 @@ use serde_json::{Value, json};
 use super::response::{forbidden, succeeded};
 use crate::Outcome;
 
+// Maelstrom's definite errors: the operation certainly had no effect.
+const NODE_NOT_FOUND: i64 = 1;
+const NOT_SUPPORTED: i64 = 10;
+const TEMPORARILY_UNAVAILABLE: i64 = 11;
+const MALFORMED_REQUEST: i64 = 12;
+const ABORTED: i64 = 14;
+const KEY_DOES_NOT_EXIST: i64 = 20;
+const KEY_ALREADY_EXISTS: i64 = 21;
+const PRECONDITION_FAILED: i64 = 22;
+const TRANSACTION_CONFLICT: i64 = 30;
+
+/// How much of a response an error quotes.
+const QUOTED_CHARS_MAX: usize = 200;
+
 /// Returns the body of the message for an operation.
 pub(crate) fn request(operation: &Operation) -> Value {
     let f = message_type(operation);
@@ -79,10 +93,12 @@ pub(crate) fn classify(operation: &Operation, response: &Value) -> Outcome {
         return refused(operation, response);
     }
     if response["type"] != format!("{}_ok", message_type(operation)) {
-        let error = format!("the response was `{}`", shortened(&response.to_string(), 200));
+        let error =
+            format!("the response was `{}`", shortened(&response.to_string(), QUOTED_CHARS_MAX));
         return Outcome::not_understood(operation, error);
     }
-    let field = match operation.action {
+
+    let result_field = match operation.action {
         Action::Acquire(_) | Action::Lease(_) => "token",
         Action::Generate => "id",
         Action::Echo(_) => "echo",
@@ -106,7 +122,7 @@ pub(crate) fn classify(operation: &Operation, response: &Value) -> Outcome {
         Action::Transaction(_) | Action::Session(SessionAction::Transaction { .. }) => "txn",
         _ => "value",
     };
-    succeeded(operation, response[field].clone())
+    succeeded(operation, response[result_field].clone())
 }
 
 /// A transaction that its client has aborted had no effect, but its polls still show entries.
@@ -122,21 +138,31 @@ fn aborted(operation: &Operation, executed: Outcome) -> Outcome {
 /// Classifies an error by Maelstrom's table. Codes that it does not have are indefinite.
 fn refused(operation: &Operation, response: &Value) -> Outcome {
     let text = response["text"].as_str().unwrap_or_default();
-    let error = format!("error {}: {}", response["code"], shortened(text, 200));
+    let error = format!("error {}: {}", response["code"], shortened(text, QUOTED_CHARS_MAX));
     let failed = |event_type| Outcome::error(event_type, operation, error.clone());
     match (response["code"].as_i64(), &operation.action) {
-        // The key does not exist.
-        (Some(20), Action::Read { .. } | Action::Dequeue | Action::Receive(_)) => {
+        // A missing key reads as empty.
+        (Some(KEY_DOES_NOT_EXIST), Action::Read { .. } | Action::Dequeue | Action::Receive(_)) => {
             succeeded(operation, Value::Null)
         }
-        (Some(20), Action::Poll { .. }) => succeeded(operation, json!([])),
+        (Some(KEY_DOES_NOT_EXIST), Action::Poll { .. }) => succeeded(operation, json!([])),
         // A precondition failed, which a missing or an existing key can be as well.
-        (Some(22), _)
-        | (Some(20), Action::Cas { old: Some(_), .. } | Action::Lease(_))
-        | (Some(21), Action::Cas { old: None, .. }) => forbidden(operation, error),
-        // Node not found, not supported, temporarily unavailable, malformed request, aborted, key
-        // does not exist, key exists, conflict between transactions.
-        (Some(1 | 10..=12 | 14 | 20 | 21 | 30), _) => failed(EventType::Fail),
+        (Some(PRECONDITION_FAILED), _)
+        | (Some(KEY_DOES_NOT_EXIST), Action::Cas { old: Some(_), .. } | Action::Lease(_))
+        | (Some(KEY_ALREADY_EXISTS), Action::Cas { old: None, .. }) => forbidden(operation, error),
+        (
+            Some(
+                NODE_NOT_FOUND
+                | NOT_SUPPORTED
+                | TEMPORARILY_UNAVAILABLE
+                | MALFORMED_REQUEST
+                | ABORTED
+                | KEY_DOES_NOT_EXIST
+                | KEY_ALREADY_EXISTS
+                | TRANSACTION_CONFLICT,
+            ),
+            _,
+        ) => failed(EventType::Fail),
         // Timeout, crash, and codes that the adapter made up.
         _ => failed(EventType::Info),
     }

@@ -72,6 +72,7 @@ pub struct ClientContext {
     pub logs: PathBuf,
     /// The start of the run on the monotonic clock.
     pub epoch: u64,
+    /// The largest value that each key can hold, to tell whether an unframed one is complete.
     pub bounds: ValueBounds,
     pub failed_starts: failed_starts::FailedStarts,
 }
@@ -137,7 +138,8 @@ impl ClientSpec {
         }
     }
 
-    /// Checks whether objects of this kind can be had at all.
+    /// Checks that this client supports a kind of object, and that each of its requests names an
+    /// operation of that kind.
     pub(crate) fn offers(&self, kind: ObjectKind) -> Result<(), String> {
         let is_custom = kind.is_custom();
         let operations = match self {
@@ -157,6 +159,7 @@ impl ClientSpec {
             Self::Requests(operations) => operations,
             Self::Adapter(_) | Self::Redis(_) | Self::Postgres(_) | Self::Mysql(_) => return Ok(()),
         };
+
         let mut of_kind: Vec<_> = kind.examples().iter().map(Operation::f).collect();
         of_kind.dedup();
         let Some(name) = operations.keys().find(|name| !of_kind.contains(name)) else {
@@ -195,11 +198,11 @@ impl ClientSpec {
     /// Returns the first operation of a custom object whose result is needed and not provided.
     pub fn missing_result(&self, object: &ObjectFile) -> Option<String> {
         let Self::Requests(requests) = self else { return None };
-        let is_silent = |f: &&str| {
+        let lacks_result = |f: &&str| {
             let rules = asked(requests, f).map(|asked| &asked.rules);
             object.needs_result(f) && rules.is_some_and(|rules| !rules.reports_value())
         };
-        let f = object.operations().find(is_silent)?;
+        let f = object.operations().find(lacks_result)?;
         Some(format!("`{f}` needs `value`, its result"))
     }
 
@@ -253,7 +256,7 @@ impl ClientSpec {
     /// Returns examples of the requests that clients send, by the operation, as far as they are
     /// known.
     pub fn requests(&self, kind: ObjectKind, scope: &Scope) -> Vec<(&'static str, String)> {
-        let shown = |example: &Operation| match self {
+        let show = |example: &Operation| match self {
             Self::Requests(operations) => {
                 let scope = example_scope(operations, scope, example);
                 shown(&operations.get(example.f())?.request, &scope)
@@ -263,10 +266,10 @@ impl ClientSpec {
         };
         let examples = kind.examples();
         let performed = examples.iter().filter(|example| self.performs(example.f()));
-        performed.filter_map(|example| Some((example.f(), shown(example)?))).collect()
+        performed.filter_map(|example| Some((example.f(), show(example)?))).collect()
     }
 
-    /// Creates the client of one client process, which is `number` from 0.
+    /// Creates the client of one client process. `number` counts from 0.
     pub fn client(&self, number: usize, context: &ClientContext) -> Box<dyn Client> {
         match self {
             Self::Requests(operations) => {
@@ -335,8 +338,8 @@ impl<'de> Visitor<'de> for KindsVisitor {
     }
 }
 
-/// Returns the built-in kind that a name almost is, if all requests are of its operations. Any
-/// other name is that of an object that a file describes.
+/// Returns the built-in kind that `name` misspells, such as `register` for `regster`. A name counts
+/// as a typo only if every request is an operation of that kind. Otherwise it is a custom object.
 fn misspelt_kind(name: &str, spec: &ClientSpec) -> Option<String> {
     // A built-in name is nearest to itself, and so contains the intended name.
     let intended = nearest(name, ObjectKind::BUILT_IN.iter().map(|kind| kind.name()))?;

@@ -41,9 +41,11 @@ pub struct RedisSpec {
     tls: Option<Box<TlsSpec>>,
 }
 
+const DEFAULT_PORT: u16 = 6379;
+
 impl RedisSpec {
     pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(6379), |template| port(template, scope))
+        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
     }
 
     pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
@@ -98,13 +100,17 @@ const CAS: &str = "if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 
 /// Takes the lock and returns the next fencing token.
 const ACQUIRE: &str = "if redis.call('SET', KEYS[1], ARGV[1], 'NX') then \
     return redis.call('INCR', KEYS[2]) end return false";
+/// Deletes the lock if `ARGV[1]` owns it.
 const RELEASE: &str =
     "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
+/// Makes the lease expire in `ARGV[2]` milliseconds if `ARGV[1]` owns it.
 const RENEW: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
     return redis.call('PEXPIRE', KEYS[1], ARGV[2])";
+/// Moves `ARGV[1]` from the first account to the second, if the first has that much.
 const TRANSFER: &str = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then \
     return 0 end redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1]) \
     return 1";
+
 // A queue of a broker is a stream with a group of consumers.
 
 /// Receives a message that its consumer has had for `ARGV[1]` milliseconds, or else the next one.
@@ -130,6 +136,7 @@ const POLL_MAX: u32 = 100;
 /// A connection to Redis.
 pub(super) struct RedisSession {
     wire: Wire,
+    /// How many replicas must acknowledge a change. With 0, no `WAIT` is sent.
     wait: u32,
     /// Whether the next operation follows an `ASK`.
     is_asking: bool,
@@ -175,9 +182,11 @@ impl Session for RedisSession {
         if self.wait == 0 || outcome.event_type != EventType::Ok || !is_change(operation) {
             return Ok(outcome);
         }
-        // Redis gives up before the client does, and 0 would be forever.
-        let limit = (deadline - Instant::now()).as_millis() as u64 * 3 / 4;
-        let reply = self.call(&Command::new("WAIT").arg(self.wait).arg(limit.max(1))).await?;
+
+        // WAIT gets three quarters of the remaining time, so that Redis gives up before the client
+        // does. A timeout of 0 would mean forever.
+        let timeout_ms = (deadline - Instant::now()).as_millis() as u64 * 3 / 4;
+        let reply = self.call(&Command::new("WAIT").arg(self.wait).arg(timeout_ms.max(1))).await?;
         Ok(match reply {
             Reply::Int(replicas) if replicas >= i64::from(self.wait) => outcome,
             // It is done on this node, and may be lost with it.
@@ -302,6 +311,7 @@ fn transaction(steps: &[Micro]) -> Command {
     script(TRANSACTION, &keys, &values)
 }
 
+/// Classifies a reply, and converts it to the value of the completion.
 fn classify(operation: &Operation, reply: Reply) -> Outcome {
     if let Reply::Error(error) = reply {
         let is_refused = is_refusal(&operation.action, &error);
@@ -312,6 +322,7 @@ fn classify(operation: &Operation, reply: Reply) -> Outcome {
         let error = format!("an unexpected reply: {reply:?}");
         return Outcome::not_understood(operation, error);
     }
+
     let reply = json_of(reply);
     match (&operation.action, reply.as_i64()) {
         (
@@ -345,7 +356,7 @@ fn classify(operation: &Operation, reply: Reply) -> Outcome {
             let with_result = |(step, seen): (&Micro, Value)| {
                 let mut value = step.value();
                 if matches!(step, Micro::Read { .. }) {
-                    value[2] = seen;
+                    value[2] = seen; // A read is `["r", key, result]`.
                 }
                 value
             };
@@ -363,7 +374,8 @@ fn is_refusal(action: &Action, error: &str) -> bool {
         action,
         Action::Transaction(_) | Action::Transfer { .. } | Action::Acquire(_) | Action::Receive(_)
     );
-    REFUSALS.contains(&code) && !(has_several_writes && ["OOM", "NOPERM"].contains(&code))
+    let may_follow_a_write = has_several_writes && ["OOM", "NOPERM"].contains(&code);
+    REFUSALS.contains(&code) && !may_follow_a_write
 }
 
 /// Whether a reply has the type that Redis documents for the command. Other servers and proxies

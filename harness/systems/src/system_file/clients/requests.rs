@@ -1,4 +1,5 @@
-//! A client that performs each operation by one request, and a `cas` by revision by two.
+//! A client that performs each operation with one request from the system file. If the system
+//! compares revisions instead of values, a `cas` takes two: a read of the revision, then the write.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,7 +49,8 @@ impl Rules {
 
     pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
         let has_cas = kind.has_action(|action| matches!(action, Action::Cas { .. }));
-        if self.revision.is_some() && !(operation == "read" && has_cas) {
+        let is_register_read = operation == "read" && has_cas;
+        if self.revision.is_some() && !is_register_read {
             return Err(format!(
                 "`{operation}` cannot return a `revision`: only the `read` of a `register` can"
             ));
@@ -65,20 +67,25 @@ impl Rules {
     fn needs_body(&self) -> bool {
         let rules = [&self.value, &self.revision, &self.mismatch, &self.fail];
         let mut rules = rules.into_iter().flatten().chain([&self.ok]);
-        let uses_body = |rule: &Expression| BODY.iter().any(|it| rule.uses(it));
+        let uses_body = |rule: &Expression| BODY.iter().any(|name| rule.uses(name));
         rules.any(uses_body)
     }
 
     /// Classifies a response, and marks an outcome that truncation may have changed.
     fn outcome(&self, operation: &Operation, response: &Received, bounds: &ValueBounds) -> Outcome {
         let outcome = self.classify(operation, &response.scope);
+
+        // A body without framing may have been cut off. That is harmless if it is a word that a
+        // rule expects, if its value is complete, or if the rules do not look at it.
         let is_certain = response.unframed.as_ref().is_none_or(|body| {
             self.expects(body.trim())
                 || bounds.is_complete(operation, &outcome, body)
                 || !self.reads_body(&response.scope)
         });
-        let may_continue =
-            response.first_value.as_ref().is_some_and(|it| self.takes_lines(it, &response.scope));
+        let may_continue = response
+            .first_value
+            .as_ref()
+            .is_some_and(|line| self.takes_lines(line, &response.scope));
         if is_certain && !may_continue { outcome } else { unframed::marked(outcome) }
     }
 
@@ -88,17 +95,17 @@ impl Rules {
         let accepts = |value: &Expression, name| {
             value.uses(name) && value.evaluate(&scope.clone().with(name, &lines)).is_ok()
         };
-        let value = self.value.as_ref().filter(|it| !it.uses("body") && self.ok.holds(scope));
+        let value = self.value.as_ref().filter(|rule| !rule.uses("body") && self.ok.holds(scope));
         value.is_some_and(|value| accepts(value, "text") || accepts(value, "output"))
     }
 
     /// Whether a rule compares with this very word, as `text == 'OK'` does.
     fn expects(&self, body: &str) -> bool {
-        let tests = [format!("= '{body}'"), format!("'{body}' in ")];
+        let comparisons = [format!("= '{body}'"), format!("'{body}' in ")];
         let rules = [&self.value, &self.mismatch, &self.fail].into_iter().flatten();
-        let mut sources = rules.chain([&self.ok]).map(|it| it.source().replace('"', "'"));
+        let mut sources = rules.chain([&self.ok]).map(|rule| rule.source().replace('"', "'"));
         body.ends_with(char::is_alphabetic)
-            && sources.any(|source| tests.iter().any(|it| source.contains(it)))
+            && sources.any(|source| comparisons.iter().any(|text| source.contains(text)))
     }
 
     /// Whether the rules reach the body of this response. Its status may decide alone.
@@ -108,6 +115,7 @@ impl Rules {
         } else {
             [&self.mismatch, &self.fail]
         };
+        // A rule reads the body if it cannot be evaluated without it.
         let head = unframed::without_body(scope);
         rules.into_iter().flatten().chain([&self.ok]).any(|rule| rule.evaluate(&head).is_err())
     }
@@ -137,16 +145,21 @@ impl Rules {
 
     /// Whether `value` found none only because of a 0, as `text | int or none` does.
     fn takes_zero_for_none(&self, scope: &Scope) -> bool {
-        let mut other = scope.clone();
+        // Replace every 0 in the body with 1. If the rule then finds 1, it has hidden a 0.
+        let mut with_ones = scope.clone();
         for name in BODY {
-            let json = scope.value(name).map(|it| it.to_string()).filter(|it| it.contains('0'));
-            if let Some(Ok(body)) = json.map(|it| it.replace('0', "1").parse::<Value>()) {
-                other = other.with(name, body);
+            let Some(json) = scope.value(name).map(|body| body.to_string()) else { continue };
+            if json.contains('0')
+                && let Ok(body) = json.replace('0', "1").parse::<Value>()
+            {
+                with_ones = with_ones.with(name, body);
             }
         }
-        self.value.as_ref().is_some_and(|it| it.evaluate(&other).is_ok_and(|value| value == 1))
+        let Some(rule) = &self.value else { return false };
+        rule.evaluate(&with_ones).is_ok_and(|value| value == 1)
     }
 
+    /// Returns the result of the `error` rule, or a summary of the response if there is none.
     fn error(&self, scope: &Scope) -> String {
         let reported = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
         let reported =
@@ -293,7 +306,9 @@ impl Client for RequestClient {
         let Some(read) = RevisionRead::before(operation, &operations) else {
             return self.send(asked, operation, &scope, deadline).await;
         };
-        // Only an old revision shows whether the system compares revisions at all.
+
+        // Reuse the revision that the last `cas` replaced, if it had the expected value. Only a
+        // stale revision shows whether the system compares revisions at all.
         let (revision, is_unframed) = match self.replaced.remove(&operation.key) {
             Some((value, old)) if value == read.expected => (old, false),
             _ => match read.perform(self, &scope, deadline).await {

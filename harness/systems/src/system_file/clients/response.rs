@@ -1,4 +1,5 @@
-//! Operations as system files see them, and what they returned as histories record it.
+//! Translates between operations and system files: the names that templates see of an operation,
+//! and the value that a history records for its response.
 
 use std::collections::BTreeMap;
 
@@ -95,7 +96,7 @@ pub(super) fn forbidden(operation: &Operation, error: impl Into<String>) -> Outc
         Action::Acquire(_) | Action::Release(_) | Action::Transfer { .. } => {
             Outcome::refused(operation, error).because(Cause::State)
         }
-        // No state forbids the others for long, so their refusal does not show that the system
+        // No state blocks other operations for long, so refusing one does not show that the system
         // works.
         _ => Outcome::refused(operation, error),
     }
@@ -122,7 +123,7 @@ fn completion(operation: &Operation, returned: &Value) -> Option<Value> {
         | Action::Release(_)
         | Action::Transfer { .. }
         | Action::FillAccounts { .. } => Some(operation.value()),
-        // Without a word on whether it changed anything, the element stands alone.
+        // The system does not report whether the set changed, so only the element is recorded.
         Action::Insert { element, .. } | Action::Remove(element) if returned.is_null() => {
             Some(json!(element))
         }
@@ -168,7 +169,9 @@ fn is_integer_or_null(value: &Value) -> bool {
 fn is_offset(value: &Value) -> bool {
     let is_id = |id: &str| {
         let parts = id.split_once('-');
-        parts.is_some_and(|(a, b)| a.parse::<u64>().is_ok() && b.parse::<u64>().is_ok())
+        parts.is_some_and(|(time, sequence)| {
+            time.parse::<u64>().is_ok() && sequence.parse::<u64>().is_ok()
+        })
     };
     value.is_i64() || value.as_str().is_some_and(is_id)
 }
@@ -201,6 +204,7 @@ fn stream_steps(steps: &[StreamStep], returned: &Value) -> Option<Value> {
 fn stream_step(step: &StreamStep, returned: &Value) -> Option<Value> {
     match step {
         StreamStep::Send { key, value } => {
+            // The step is `["send", key, [offset, value]]`.
             let offset = &returned[2][0];
             let sent = json!(["send", key, [offset, value]]);
             let is_same_step = is_offset(offset) && sent == *returned;
@@ -243,6 +247,7 @@ fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
 
 /// Returns one step with the result of its read, or None if another step was returned.
 fn transaction_step(step: &Micro, returned: &Value) -> Option<Value> {
+    // A step is `[f, key, value]`. Only reads and scans take their value from the response.
     let mut value = step.value();
     let returned = returned.as_array()?;
     let [f, key, result] = returned.as_slice() else { return None };

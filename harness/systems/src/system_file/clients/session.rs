@@ -40,6 +40,7 @@ pub(super) trait Session: Sized + Send + Sync {
 pub(super) struct SessionClient<S: Session> {
     spec: Arc<S::Spec>,
     scopes: Arc<BTreeMap<String, Scope>>,
+    /// The idle sessions, by node. A session is put back only after it has delivered an outcome.
     open: BTreeMap<String, S>,
 }
 
@@ -58,11 +59,12 @@ impl<S: Session> SessionClient<S> {
     ) -> Outcome {
         let not_sent =
             |error| Outcome::no_response(operation, Cause::NotSent, format!("not sent: {error}"));
-        let mut session = match timeout_at(deadline, self.session(node)).await {
+        let mut session = match timeout_at(deadline, self.take_session(node)).await {
             Ok(Ok(session)) => session,
             Ok(Err(error)) => return not_sent(error),
             Err(_) => return not_sent("no connection in time".into()),
         };
+
         adjust(&mut session);
         let performed = timeout_at(deadline, session.perform(operation, deadline)).await;
         let cause = if Instant::now() < deadline { Cause::Disconnected } else { Cause::Timeout };
@@ -73,13 +75,14 @@ impl<S: Session> SessionClient<S> {
             }
             Err(error) => error,
         };
+
         // The session is dropped here, so that a late response is never received.
         let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
         Outcome::error(event_type, operation, error).because(cause)
     }
 
     /// Takes the session with a node, or opens one.
-    async fn session(&mut self, node: &str) -> Result<S, String> {
+    async fn take_session(&mut self, node: &str) -> Result<S, String> {
         match self.open.remove(node).filter(Session::is_usable) {
             Some(session) => Ok(session),
             None => S::open(&self.spec, &self.scopes[node]).await,

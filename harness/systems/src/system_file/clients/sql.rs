@@ -36,9 +36,9 @@ impl Failure {
     }
 }
 
-/// What became of the statements of an operation, before the COMMIT.
+/// The result of the statements of an operation, before the COMMIT.
 pub(super) enum Done {
-    /// They returned this.
+    /// They succeeded with this value.
     Returned(Value),
     /// The state of the object forbids the operation.
     Forbidden(&'static str),
@@ -62,6 +62,7 @@ pub(super) trait Dialect: Send {
     /// Returns the statement that sets the owner and the fencing token of a lock.
     fn acquire(key: &str, owner: &str, token: i64) -> String;
 
+    /// Executes a statement, and returns the rows that it selects.
     async fn rows(&mut self, statement: &str) -> Result<Vec<Row>, Failure>;
 
     /// Executes a statement, and returns whether it changed anything.
@@ -154,6 +155,7 @@ impl<'a, D: Dialect> Transaction<'a, D> {
         format!("where {} = {}", D::KEY, literal(key))
     }
 
+    /// Returns the FROM and WHERE clauses that select one element of a set.
     fn of_element(key: &str, element: i64) -> String {
         format!("from faultline_elements {} and element = {element}", Self::where_key(key))
     }
@@ -189,16 +191,19 @@ impl<'a, D: Dialect> Transaction<'a, D> {
         Ok(json!(elements.collect::<Result<Vec<_>, _>>()?))
     }
 
-    /// Executes the steps of a transaction one by one, so that others come in between.
+    /// Executes the steps of a transaction one by one, so that other transactions can interleave.
     async fn steps(&mut self, steps: &[Micro]) -> Result<Value, Failure> {
         let mut results = Vec::new();
         for step in steps {
+            // A step is `[f, key, value]`. Reads and scans fill in the value.
             let mut result = step.value();
             match step {
                 Micro::Read { key } if self.has_lists => result[2] = self.list(key).await?,
                 Micro::Read { key } => result[2] = json!(self.register(key).await?),
                 Micro::Scan(scan) => result[2] = self.scan(scan).await?,
-                Micro::Write { key, value } => drop(self.write(key, *value).await?),
+                Micro::Write { key, value } => {
+                    self.write(key, *value).await?;
+                }
                 Micro::Append { key, element } => {
                     self.change(&D::append(key, *element)).await?;
                 }
@@ -236,9 +241,9 @@ impl<'a, D: Dialect> Transaction<'a, D> {
         if balance < amount {
             return Ok(Forbidden("too little in the account"));
         }
-        let other = self.register(to).await?.unwrap_or(0);
+        let to_balance = self.register(to).await?.unwrap_or(0);
         self.write(from, balance - amount).await?;
-        self.write(to, other + amount).await.map(Returned)
+        self.write(to, to_balance + amount).await.map(Returned)
     }
 
     async fn balances(&mut self, bank: &str, accounts: u32) -> Result<Value, Failure> {
@@ -317,13 +322,18 @@ impl<'a, D: Dialect> Transaction<'a, D> {
     }
 
     async fn acquire(&mut self, key: &str, owner: &str) -> Result<Done, Failure> {
-        let (None, last) = self.lock(key).await? else { return Ok(Forbidden("held")) };
-        self.change(&D::acquire(key, owner, last + 1)).await?;
-        Ok(Returned(json!(last + 1)))
+        let (holder, last_token) = self.lock(key).await?;
+        if holder.is_some() {
+            return Ok(Forbidden("held"));
+        }
+        let token = last_token + 1;
+        self.change(&D::acquire(key, owner, token)).await?;
+        Ok(Returned(json!(token)))
     }
 
     async fn release(&mut self, key: &str, owner: &str) -> Result<Done, Failure> {
-        if self.lock(key).await?.0.as_deref() != Some(owner) {
+        let (holder, _) = self.lock(key).await?;
+        if holder.as_deref() != Some(owner) {
             return Ok(Forbidden("not held by this owner"));
         }
         let update = format!("update faultline_locks set owner = null {}", Self::where_key(key));

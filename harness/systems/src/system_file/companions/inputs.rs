@@ -26,7 +26,8 @@ impl SystemFile {
             let render = |template: &Template| template.render(scope).ok();
             let specs = node.iter().copied().chain(self.setup_programs());
             for spec in specs.filter(|spec| spec.image.is_none()) {
-                let sidecars = spec.sidecars.values().map(|it| (&it.program, &it.arguments));
+                let sidecars =
+                    spec.sidecars.values().map(|sidecar| (&sidecar.program, &sidecar.arguments));
                 let main = spec.program.iter().map(|program| (program, &spec.arguments));
                 for (program, arguments) in main.chain(sidecars) {
                     let arguments = Vec::from_iter(arguments.iter().filter_map(render));
@@ -35,8 +36,10 @@ impl SystemFile {
                 }
             }
         }
+
+        // `companions` finds only files below the directory, so add those that `./..` leads to.
         let scopes = Vec::from_iter(scopes.into_iter().map(|(_, scope)| scope));
-        let above = words(&self.text, &scopes).into_iter().filter(|it| it.starts_with("./.."));
+        let above = words(&self.text, &scopes).into_iter().filter(|word| word.starts_with("./.."));
         let above = above.flat_map(|name| with_imports(&directory.join(name)));
         // Each machine may have its own secrets, and the hash of a password can be guessed.
         let filter = Filter::new(self, system);
@@ -60,22 +63,25 @@ impl SystemFile {
             let names = self.companions(&workload.system, &workload.text, base).into_iter();
             names.map(move |name| base.join(name))
         });
-        &BTreeSet::from_iter(named.filter(|file| is_program(file))) - &self.inputs(&workload.system)
+        let programs = BTreeSet::from_iter(named.filter(|file| is_program(file)));
+        &programs - &self.inputs(&workload.system)
     }
 }
 
 /// Returns the program of a command, the programs and scripts among its arguments, and what these
 /// import from beside them.
 pub fn command_inputs(program: &str, arguments: &[String], directory: &Path) -> BTreeSet<PathBuf> {
-    let parts = arguments.iter().flat_map(|it| it.split([' ', '\n', '=', ':', '"', '\'', ';']));
-    let named = arguments.iter().map(String::as_str).chain(parts).map(|it| directory.join(it));
+    // A path may be part of an argument, as in `--script=a.py` or `sh -c "python3 a.py"`.
+    let parts =
+        arguments.iter().flat_map(|argument| argument.split([' ', '\n', '=', ':', '"', '\'', ';']));
+    let named = arguments.iter().map(String::as_str).chain(parts).map(|word| directory.join(word));
     let files = find_program(program, Some(directory)).into_iter().chain(named);
     let programs = BTreeSet::from_iter(files.filter(|file| is_program(file)));
     programs.iter().flat_map(|program| with_imports(program)).collect()
 }
 
 fn is_program(path: &Path) -> bool {
-    let is_script = path.extension().is_some_and(|end| SCRIPTS.iter().any(|it| end == *it));
+    let is_script = path.extension().is_some_and(|end| SCRIPTS.iter().any(|script| end == *script));
     let Ok(file) = path.metadata() else { return false };
     let is_executable = file.permissions().mode() & 0o111 != 0;
     let can_run = is_script || is_executable;

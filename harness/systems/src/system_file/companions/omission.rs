@@ -57,11 +57,13 @@ pub fn is_private(path: &Path, content: &[u8]) -> Option<Omission> {
     holds_credentials.then_some(Omission::Secret)
 }
 
-/// Knows the secrets of a system.
+/// Decides which files must not be copied, given the secrets of a system.
 pub(super) struct Filter {
     /// Every run has the system file, whatever is in it.
     system_file: String,
+    /// The files from which secrets are read.
     files: Vec<PathBuf>,
+    /// The values of the secrets. Empty unless [`Self::with_values`] has read them.
     values: Vec<Pattern>,
 }
 
@@ -73,8 +75,10 @@ impl Filter {
 
     /// Reads the secrets, to find them in other files too.
     pub(super) fn with_values(self, file: &SystemFile, system: &SystemSection) -> Self {
-        let values =
-            file.secrets(system).into_iter().filter_map(|it| it.read(&file.directory).ok()?);
+        let values = file
+            .secrets(system)
+            .into_iter()
+            .filter_map(|secret| secret.read(&file.directory).ok()?);
         let values = values.filter(|value| is_distinctive(value));
         Self { values: values.filter_map(|value| Pattern::whole(&value)).collect(), ..self }
     }

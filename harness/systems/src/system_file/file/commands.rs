@@ -20,9 +20,10 @@ impl SystemFile {
     /// Returns the errors of a suite for this system, each with its key.
     pub(crate) fn suite_errors(&self, suite: &Suite) -> Vec<(&'static str, String)> {
         let scope = dry_run::scope(self);
-        let words = suite.listed().flat_map(|(key, words)| words.iter().map(move |it| (key, it)));
+        let words =
+            suite.listed().flat_map(|(key, words)| words.iter().map(move |word| (key, word)));
         let values = suite.environment.iter().flatten().map(|(_, value)| ("environment", value));
-        let all = words.chain(values).chain(suite.template.iter().map(|it| ("template", it)));
+        let all = words.chain(values).chain(suite.template.iter().map(|path| ("template", path)));
         let errors = all.filter_map(|(key, template)| Some((key, template.render(&scope).err()?)));
         errors.chain(suite.problems()).collect()
     }
@@ -34,20 +35,21 @@ impl SystemFile {
             |text, key| serde_yaml::from_str::<Value>(text).unwrap_or_default()[key].clone();
         let sections = [section(&self.text, "commands"), section(workload, "workload")];
         let keys = ["template", "first", "drivers", "eventually", "test"];
-        let words = sections.iter().flat_map(|it| keys.map(|key| &it[key])).flat_map(words);
+        let words =
+            sections.iter().flat_map(|section| keys.map(|key| &section[key])).flat_map(words);
         // pytest names a test as `FILE::NAME`.
         let words = words.filter_map(|word| word.split("::").next());
         let names = words
-            .map(|it| Path::new(it.trim_start_matches("{{ here }}/").trim_start_matches("./")));
+            .map(|word| Path::new(word.trim_start_matches("{{ here }}/").trim_start_matches("./")));
         let is_below = |name: &&Path| {
             name.file_name().is_some()
-                && name.components().all(|it| matches!(it, Component::Normal(_)))
+                && name.components().all(|part| matches!(part, Component::Normal(_)))
         };
 
-        let mut open: Vec<_> = names.filter(is_below).map(|name| base.join(name)).collect();
+        let mut to_visit: Vec<_> = names.filter(is_below).map(|name| base.join(name)).collect();
         let mut files = Vec::new();
         while files.len() < FILES_MAX
-            && let Some(path) = open.pop()
+            && let Some(path) = to_visit.pop()
         {
             if is_hidden(&path) {
                 continue;
@@ -55,7 +57,9 @@ impl SystemFile {
             if path.is_file() {
                 files.push(path);
             } else if !path.is_symlink() {
-                open.extend(path.read_dir().into_iter().flatten().flatten().map(|it| it.path()));
+                to_visit.extend(
+                    path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()),
+                );
             }
         }
         files
@@ -70,20 +74,23 @@ impl SystemFile {
         run: &Path,
     ) -> Vec<PathBuf> {
         let run = run.canonicalize().unwrap_or_default();
+        // A run stores the system file and the workload themselves, apart from the copies.
         let is_stored = |path: &Path| {
-            let is_yaml = path.extension().is_some_and(|it| it == "yaml" || it == "yml");
+            let is_yaml =
+                path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
             let is_own_text = |text: String| text == self.text || text == workload.text;
             is_yaml && path.is_file() && read_text(path, 1).is_ok_and(is_own_text)
         };
 
-        let mut open = vec![PathBuf::new()];
+        let mut to_visit = vec![PathBuf::new()];
         let mut unnamed = Vec::new();
-        while let Some(directory) = open.pop() {
+        while let Some(directory) = to_visit.pop() {
             for entry in base.join(&directory).read_dir().into_iter().flatten().flatten() {
                 let path = entry.path();
                 let name = directory.join(entry.file_name());
+                // A directory that has a copy may be copied only in part, so look inside.
                 if run.join(COPIES).join(&name).exists() {
-                    open.push(name);
+                    to_visit.push(name);
                 } else if !is_hidden(&path) && !run.starts_with(&path) && !is_stored(&path) {
                     unnamed.push(name);
                 }
@@ -99,6 +106,7 @@ fn is_hidden(path: &Path) -> bool {
     name.starts_with('.') || name == "__pycache__"
 }
 
+/// Returns the strings in a value and in its nested lists.
 fn words(value: &Value) -> Vec<&str> {
     let nested = value.as_sequence().into_iter().flatten().flat_map(words);
     nested.chain(value.as_str()).collect()

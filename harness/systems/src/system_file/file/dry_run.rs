@@ -24,7 +24,9 @@ pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
 
     let mut tried = Vec::new();
     for (path, node) in file.node_specs() {
-        let own = before_setup(&scope_of(file, path.get(1).copied()));
+        // The path is `node` or `roles.ROLE.node`.
+        let role = path.get(1).copied();
+        let own = before_setup(&scope_of(file, role));
         let try_start = |bootstraps| node.try_out(&with_fields(&own, start(bootstraps)));
         tried.push((path, try_start(false).and_then(|()| try_start(true))));
     }
@@ -50,12 +52,13 @@ pub(super) fn errors(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
         members.requests().for_each(|request| ask("members", request, &[], &scope));
     }
 
-    let of_steps = with_fields(&scope, json!({ "incarnation": 1 })).with("keys", ["k0"]);
-    let of_steps = file.try_steps(&of_steps);
-    tried.extend(of_steps.into_iter().map(|result| (vec!["setup"], result)));
+    let step_scope = with_fields(&scope, json!({ "incarnation": 1 })).with("keys", ["k0"]);
+    let step_results = file.try_steps(&step_scope);
+    tried.extend(step_results.into_iter().map(|result| (vec!["setup"], result)));
     tried.extend(file.recover.iter().map(|rules| (vec!["recover"], rules.try_out(&scope))));
     tried.push((vec!["prepare"], file.try_prepare()));
-    let status = file.status.iter().flat_map(|it| it.errors(&scope, !file.is_existing_cluster()));
+    let status =
+        file.status.iter().flat_map(|status| status.errors(&scope, !file.is_existing_cluster()));
     tried.extend(status.map(|(path, error)| (path, Err(error))));
     for (name, hook) in &file.hooks {
         tried.push((vec!["hooks", name], hook.try_out(&scope)));
@@ -102,6 +105,7 @@ fn try_ready(ready: &Asked<ReadyRules>, scope: &Scope) -> Result<(), String> {
         .map_err(|why| format!("{why}; the first probe precedes `setup`, so add `| default('')`"))
 }
 
+/// Returns the scope without the values that steps of `setup` keep.
 fn before_setup(scope: &Scope) -> Scope {
     keep::made_up(scope, std::iter::empty())
 }
@@ -124,12 +128,13 @@ fn with_fields(scope: &Scope, fields: Value) -> Scope {
     scope.clone().with("node", node)
 }
 
-/// Every name that does not depend on an operation.
+/// Returns made-up values for every name that does not depend on an operation.
 pub(super) fn scope(file: &SystemFile) -> Scope {
     scope_of(file, None)
 }
 
-/// The same for the first node of a role. Without a role, for the first node that serves clients.
+/// Returns the made-up names for the first node of a role. Without a role, they are for the first
+/// node that serves clients.
 fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let layout = layout(file);
     let described = |(number, node): (usize, &ExistingNode)| node.described(number);
@@ -142,6 +147,7 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let role = role.or_else(|| layout.roles.iter().find(|role| role.serves));
     let own = role.and_then(|role| nodes.iter().position(|node| node["role"] == role.name));
     let scope = topology::scope_among(&nodes, own.unwrap_or_default(), &layout);
+
     // What has no default is up to the workload. A digit can stand for a port as well.
     let known = |value: &Value| if value.is_null() { json!("1") } else { value.clone() };
     let with = file.values(&BTreeMap::new(), None);

@@ -93,8 +93,8 @@ impl SystemFile {
         self.nodes.len() as u32 * longest.unwrap_or_default()
     }
 
-    /// Returns what is wrong with `nodes`, and what cannot be had of nodes that the harness did not
-    /// start, each with the path of the key that it stands under.
+    /// Returns the problems with how nodes are run, each with the path of its key. For an existing
+    /// cluster, these are invalid `nodes` and keys that need nodes that the harness starts.
     pub(super) fn problems_with_running(&self) -> Vec<(Vec<&str>, String)> {
         if !self.is_existing_cluster() {
             return self.problems_with_started();
@@ -115,11 +115,13 @@ impl SystemFile {
         if names.len() < self.nodes.len() {
             refuse("nodes", "two nodes have the same name");
         }
-        self.nodes.iter().filter_map(ExistingNode::problem).for_each(|why| refuse("nodes", &why));
+        for why in self.nodes.iter().filter_map(ExistingNode::problem) {
+            refuse("nodes", &why);
+        }
 
-        let unread = "cannot read the logs of an existing cluster: use http, tcp or command";
+        let no_logs = "cannot read the logs of an existing cluster: use http, tcp or command";
         if self.ready_sections().any(|ready| matches!(ready.request, Request::Log(_))) {
-            refuse("ready", unread);
+            refuse("ready", no_logs);
         }
         if self.ready_sections().any(|ready| ready.rules.delay.is_some()) {
             refuse("ready", "`delay` applies only to nodes that Faultline starts");
@@ -127,7 +129,7 @@ impl SystemFile {
         if let Leadership::Sources(sources) = &self.leader
             && sources.iter().any(|source| matches!(source.request, Request::Log(_)))
         {
-            refuse("leader", unread);
+            refuse("leader", no_logs);
         }
         if !self.logs.convict.is_empty() {
             refuse("logs", "cannot read the logs of an existing cluster");
@@ -147,7 +149,7 @@ impl SystemFile {
         found
     }
 
-    /// The same for nodes that the harness starts.
+    /// Returns the problems of a file whose nodes the harness starts.
     fn problems_with_started(&self) -> Vec<(Vec<&str>, String)> {
         let mut found: Vec<(Vec<&str>, String)> = Vec::new();
         for (name, hook) in &self.hooks {

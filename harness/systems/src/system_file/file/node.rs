@@ -159,7 +159,8 @@ impl NodeSpec {
     pub(crate) fn templates(&self) -> impl Iterator<Item = &Template> {
         let single = [&self.program, &self.working_directory, &self.hostname].into_iter().flatten();
         let sidecars = self.sidecars.values();
-        let sidecars = sidecars.flat_map(|it| [&it.program].into_iter().chain(&it.arguments));
+        let sidecars =
+            sidecars.flat_map(|sidecar| [&sidecar.program].into_iter().chain(&sidecar.arguments));
         let named =
             [&self.environment, &self.files, &self.initial_files, &self.mounts, &self.shared];
         let lists = self.initialize.iter().chain(&self.before_start).chain(&self.version);
@@ -213,7 +214,8 @@ impl Default for StopSpec {
 }
 
 impl StopSpec {
-    /// Returns the signal, for an image that asks for this one by name or number.
+    /// Returns the stop signal: that of the file, else that of the image, else `TERM`. An image
+    /// gives a name or a number.
     pub(crate) fn signal(&self, of_image: Option<&str>) -> Result<Signal, String> {
         if let Some(signal) = self.signal {
             return Ok(signal);

@@ -23,6 +23,7 @@ impl SystemFile {
         let sections =
             [self.problems_with_running(), self.problems_with_roles(), self.problems_with_names()];
         let mut problems: Vec<_> = sections.concat().into_iter().map(placed).collect();
+
         // Templates see the nodes of the roles, so these must be valid first.
         if self.roles.is_empty() || self.problems_with_roles().is_empty() {
             for (path, message) in dry_run::errors(self) {
@@ -30,15 +31,20 @@ impl SystemFile {
                 problems.push(Diagnostic { place, message });
             }
         }
+
         // A version would repeat the problems of the defaults.
         if problems.is_empty() {
             problems.extend(self.problems_with_versions().into_iter().map(placed));
             problems.extend(self.search_errors().into_iter().map(placed));
         }
-        let rest = self.problems_with_nodes().into_iter().chain(self.problem_with_leader());
-        let of_keys = self.key_leader.as_ref().and_then(|rules| rules.error());
-        let rest = rest.chain(of_keys.map(|message| (vec!["key_leader", "log"], message)));
-        problems.extend(rest.chain(self.problems_with_shards()).map(placed));
+
+        let mut rest = self.problems_with_nodes();
+        rest.extend(self.problem_with_leader());
+        if let Some(message) = self.key_leader.as_ref().and_then(|rules| rules.error()) {
+            rest.push((vec!["key_leader", "log"], message));
+        }
+        rest.extend(self.problems_with_shards());
+        problems.extend(rest.into_iter().map(placed));
         problems
     }
 

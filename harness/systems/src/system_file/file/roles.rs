@@ -60,7 +60,8 @@ impl SystemFile {
 
     /// Returns every section that starts nodes, with the path of its key.
     pub(crate) fn node_specs(&self) -> Vec<(Vec<&str>, &NodeSpec)> {
-        let of_roles = self.roles.iter().map(|it| (vec!["roles", &*it.name, "node"], &it.node));
+        let of_roles =
+            self.roles.iter().map(|role| (vec!["roles", &*role.name, "node"], &role.node));
         self.node.iter().map(|node| (vec!["node"], node)).chain(of_roles).collect()
     }
 
@@ -114,14 +115,15 @@ impl SystemFile {
             in_turn * within + nodes * commands * INITIALIZE_LIMIT
         };
         // At worst each role waits for the one before it.
-        let roles = self.roles.iter().map(|it| limit(&it.node, it.fixed_count().unwrap_or(count)));
+        let roles =
+            self.roles.iter().map(|role| limit(&role.node, role.fixed_count().unwrap_or(count)));
         let starts: Duration = self.node.iter().map(|node| limit(node, count)).chain(roles).sum();
         let agreements = self.ready_sections().filter(|ready| ready.rules.agree.is_some()).count();
         starts.max(within) + agreements.max(1) as u32 * within
     }
 
-    /// Returns the nodes to start, each after those that must be ready before its first start, and
-    /// with their names.
+    /// Returns the nodes in start order, each with the nodes that must be ready before its first
+    /// start.
     pub(in super::super) fn start_order(
         &self,
         system: &SystemSection,
@@ -197,13 +199,15 @@ impl RoleSpec {
         self.names.clone().unwrap_or_else(numbered)
     }
 
-    /// Whether a node belongs to the role with some workload.
+    /// Whether a node can belong to the role. Without `count`, any `ROLE-NUMBER` can, because the
+    /// workload decides the size.
     fn has(&self, node: &str) -> bool {
         if let Some(names) = &self.names {
             return names.iter().any(|name| name == node);
         }
         let number = node.strip_prefix(&self.name).and_then(|rest| rest.strip_prefix('-'));
-        let number = number.filter(|it| !it.starts_with('0')).and_then(|it| it.parse().ok());
+        let number =
+            number.filter(|digits| !digits.starts_with('0')).and_then(|digits| digits.parse().ok());
         number.is_some_and(|number: u32| self.count.is_none_or(|count| number <= count))
     }
 

@@ -32,6 +32,8 @@ impl SystemFile {
     /// Returns the values of `system.nodes` with which the nodes form one cluster. Nodes that do
     /// not know of each other would be independent servers.
     pub fn cluster_sizes(&self) -> Vec<u32> {
+        // Unless `search.nodes` is set, this is a guess from the text of the file, without its
+        // comments.
         let lines = self.text.lines().filter(|line| !line.trim_start().starts_with('#'));
         let lines = lines.map(|line| line.split_once(" #").map_or(line, |(code, _)| code));
         // Commands may run in the only node.
@@ -39,18 +41,23 @@ impl SystemFile {
         let has_word = |text: &str, words: &[&str]| {
             text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| words.contains(&word))
         };
+
+        // Each tag is the text from the start of a template tag on.
         let mut tags = text.split("{{").skip(1).chain(text.split("{%").skip(1));
         let lists_peers = |tag: &str| {
             let end = ["}}", "%}"].into_iter().filter_map(|end| tag.find(end)).min();
             has_word(&tag[..end.unwrap_or(tag.len())], &["nodes", "peers"])
         };
+
         if !self.search.nodes.is_empty() {
             self.search.nodes.clone()
         } else if self.has_fixed_roles() {
             vec![3]
         } else if !self.roles.is_empty() || tags.any(lists_peers) {
+            // The nodes learn their peers from a list, so the size can vary.
             vec![3, 5]
         } else if has_word(&text, &["n1", "n2"]) {
+            // The file names the peers itself.
             vec![3]
         } else {
             vec![1]
@@ -71,12 +78,12 @@ impl SystemFile {
         let is_program = |client: &ClientSpec| match client {
             ClientSpec::Adapter(_) => true,
             ClientSpec::Requests(all) => {
-                all.values().any(|it| matches!(it.request, Request::Command(_)))
+                all.values().any(|operation| matches!(operation.request, Request::Command(_)))
             }
             ClientSpec::Redis(_) | ClientSpec::Postgres(_) | ClientSpec::Mysql(_) => false,
         };
         name == "commands"
-            || self.clients.iter().any(|(kind, it)| kind.name() == name && is_program(it))
+            || self.clients.iter().any(|(kind, client)| kind.name() == name && is_program(client))
     }
 
     /// Returns the errors in `search`, each with the path of its key.
@@ -88,9 +95,10 @@ impl SystemFile {
         }
         for (name, values) in with {
             found.extend(
-                self.setting_error(name, values).map(|it| (vec!["search", "with", name], it)),
+                self.setting_error(name, values).map(|why| (vec!["search", "with", name], why)),
             );
         }
+
         let clients = self.client_names();
         let own = self.hooks.keys().chain(self.versions.keys()).map(String::as_str);
         let known: Vec<_> = own.chain(Fault::KINDS).chain(clients.clone()).collect();
@@ -103,6 +111,7 @@ impl SystemFile {
             let message = format!("there is no client `{name}`{}", suggest(name, &clients));
             found.push((vec!["search", "workloads", name], message));
         }
+
         for version in upgrades.iter().filter(|version| !self.versions.contains_key(*version)) {
             found.push((vec!["search", "upgrades"], format!("`{version}` is not in `versions`")));
         }

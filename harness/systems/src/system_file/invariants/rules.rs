@@ -56,7 +56,8 @@ pub(super) enum Rule {
 }
 
 impl Asked<StatusRules> {
-    /// Returns the errors of the section, each with the path of its key.
+    /// Returns the errors of the section, each with the path of its key. `sees_restarts` is whether
+    /// the harness starts the nodes, and so knows of every restart.
     pub(in super::super) fn errors(
         &self,
         scope: &Scope,
@@ -94,6 +95,7 @@ impl Asked<StatusRules> {
 }
 
 impl Invariant {
+    /// Returns the rule with its expression. Fails unless exactly one is set.
     pub(super) fn rule(&self) -> Result<(Rule, &Expression), String> {
         match (&self.holds, &self.never_decreases, &self.agree) {
             (Some(value), None, None) => Ok((Rule::Holds, value)),
@@ -123,12 +125,16 @@ impl Invariant {
                      must know of every restart"
                     .into())
             }
-            _ => self.expressions().find_map(|it| it.problem(scope)).map_or(Ok(()), Err),
+            _ => self
+                .expressions()
+                .find_map(|expression| expression.problem(scope))
+                .map_or(Ok(()), Err),
         }
     }
 }
 
-/// Fingerprints mask words with digits, so two such names would share one.
+/// Checks the name of an invariant. It must have no digits: fingerprints mask words with digits, so
+/// two such names would share a fingerprint.
 fn validate_name(name: &str) -> Result<(), String> {
     let is_valid = name.starts_with(char::is_alphabetic)
         && name.chars().all(|c| c.is_alphabetic() || "-_".contains(c))

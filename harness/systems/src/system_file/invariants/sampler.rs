@@ -47,7 +47,8 @@ impl Sampler {
         least_pause: Duration,
     ) -> Option<Self> {
         let status = file.status.clone()?;
-        let trackers = status.rules.invariants.iter().map(|(name, it)| Tracker::new(name, it));
+        let trackers =
+            status.rules.invariants.iter().map(|(name, invariant)| Tracker::new(name, invariant));
         let trackers = Mutex::new(trackers.collect());
         let output = if file.is_existing_cluster() { None } else { Some(output.clone()) };
         let pause = status.pause(least_pause);
@@ -59,13 +60,8 @@ impl Sampler {
             let peers = nodes().filter(|(peer, _)| *peer != node);
             let peers = peers.filter_map(|(_, scope)| scope.value("node")).collect();
             let requester = Requester::new(context.launcher.clone());
-            shared.clone().poll(
-                node.clone(),
-                scope.clone(),
-                peers,
-                requester,
-                StatusLog::create(context, node),
-            )
+            let log = StatusLog::create(context, node);
+            shared.clone().poll(node.clone(), scope.clone(), peers, requester, log)
         });
         Some(Self { polls: polls.collect(), shared })
     }
@@ -74,7 +70,8 @@ impl Sampler {
     pub async fn finish(mut self) {
         self.polls.shutdown().await;
         let trackers = self.shared.trackers();
-        let totals: BTreeMap<_, _> = trackers.iter().map(|it| (&it.name, &it.totals)).collect();
+        let totals: BTreeMap<_, _> =
+            trackers.iter().map(|tracker| (&tracker.name, &tracker.totals)).collect();
         self.shared.recorder.record(Line::note(Note::Invariants, json!(totals)));
     }
 }
@@ -90,12 +87,18 @@ impl Shared {
         mut requester: Requester,
         mut log: StatusLog,
     ) {
-        let running = || self.output.as_ref().map_or(Some(1), |it| it.ready_incarnation(&node));
+        // Returns the incarnation that is ready. Nodes of an existing cluster are always in their
+        // first.
+        let running =
+            || self.output.as_ref().map_or(Some(1), |output| output.ready_incarnation(&node));
         loop {
             if let Some(incarnation) = running() {
                 let request = &self.status.request;
-                match requester.ask_for(request, &scope, default_timeout(request), true).await {
-                    // Either process may have responded.
+                let needs_body = true;
+                match requester.ask_for(request, &scope, default_timeout(request), needs_body).await
+                {
+                    // The node stopped or restarted meanwhile, so either process may have
+                    // responded.
                     _ if running() != Some(incarnation) => requester.disconnect(),
                     Ok(scope) => {
                         log.responded(&scope);
@@ -106,7 +109,9 @@ impl Shared {
                     }
                     Err(error) => {
                         log.failed(&error.to_string());
-                        self.trackers().iter_mut().for_each(|it| it.unanswered(&error.to_string()));
+                        for tracker in self.trackers().iter_mut() {
+                            tracker.unanswered(&error.to_string());
+                        }
                     }
                 }
             }
@@ -116,7 +121,7 @@ impl Shared {
 
     fn observe(&self, response: &Response<'_>) {
         let found: Vec<_> =
-            self.trackers().iter_mut().flat_map(|it| it.observe(response)).collect();
+            self.trackers().iter_mut().flat_map(|tracker| tracker.observe(response)).collect();
         for counterexample in found {
             let line = Line::note(Note::InvariantViolated, json!(counterexample));
             self.recorder.record(Line { node: Some(response.node.into()), ..line });

@@ -46,7 +46,7 @@ pub(super) struct Tracker {
 
 impl Tracker {
     pub(super) fn new(name: &str, invariant: &Invariant) -> Self {
-        let uses_peer = invariant.expressions().any(|it| it.uses("peer"));
+        let uses_peer = invariant.expressions().any(|expression| expression.uses("peer"));
         Self {
             name: name.into(),
             totals: Totals::default(),
@@ -62,6 +62,7 @@ impl Tracker {
     /// Returns the new counterexamples. The responses of a node must come in the order in which it
     /// produced them.
     pub(super) fn observe(&mut self, response: &Response<'_>) -> Vec<Counterexample> {
+        // An error counts as no response, unless `when` is written for errors.
         let is_expected = |when| !response::is_unexpected_error(when, &response.scope);
         if response::is_error(&response.scope) && !self.invariant.when.iter().any(is_expected) {
             self.unanswered(&response.scope.summary());
@@ -150,6 +151,7 @@ impl Tracker {
         if let Some(when) = &self.invariant.when
             && !when.holds(scope)
         {
+            // `holds` is also false if `when` cannot be evaluated, which must be an error.
             return when.evaluate(scope).map(|_| None);
         }
         let (rule, expression) = self.invariant.rule()?;
@@ -163,11 +165,15 @@ impl Tracker {
         Ok(Some((rule, sample)))
     }
 
+    /// Stores a sample as the last of its node. Returns the previous one if the two can be
+    /// compared: they have the same incarnation and the same `per`.
     fn replace_last(&mut self, sample: &Sample, peer: &Peer) -> Option<Sample> {
         let last = self.last.insert((sample.node.clone(), peer.clone()), sample.clone());
         last.filter(|last| last.incarnation == sample.incarnation && last.per == sample.per)
     }
 
+    /// Returns the first sample with the same `per`. If there is none, stores this one as the
+    /// first, and forgets the oldest group beyond the limit.
     fn first_of_group(&mut self, sample: &Sample, peer: &Peer) -> Option<Sample> {
         let group = (sample.per.as_ref().map(Value::to_string).unwrap_or_default(), peer.clone());
         if let Some(first) = self.first.get(&group) {
@@ -214,9 +220,11 @@ fn is_incomplete(value: &Value) -> bool {
 
 /// Whether a condition is false only because "10" is less than "9", and none less than anything.
 fn orders_other_types(condition: &Expression, scope: &Scope) -> bool {
-    let Ok(body) = Expression::parse("body").and_then(|it| it.evaluate(scope)) else {
+    let Ok(body) = Expression::parse("body").and_then(|body| body.evaluate(scope)) else {
         return false;
     };
+    // Evaluate it again with strings as numbers, and with none as the least and as the greatest
+    // number. A real violation stays false in both cases.
     let is_false = |none: i64| {
         condition.evaluate(&scope.clone().with("body", as_numbers(&body, none))) == Ok(false.into())
     };
@@ -228,18 +236,20 @@ fn orders_other_types(condition: &Expression, scope: &Scope) -> bool {
     !stays_false
 }
 
+/// Converts the numeric strings in a value to numbers, and replaces null with `none`.
 fn as_numbers(value: &Value, none: i64) -> Value {
     match value {
         Value::Null => none.into(),
         Value::String(text) if let Ok(number) = text.parse::<Number>() => number.into(),
-        Value::Array(items) => items.iter().map(|it| as_numbers(it, none)).collect(),
+        Value::Array(items) => items.iter().map(|item| as_numbers(item, none)).collect(),
         Value::Object(fields) => {
-            fields.iter().map(|(key, it)| (key, as_numbers(it, none))).collect()
+            fields.iter().map(|(key, field)| (key, as_numbers(field, none))).collect()
         }
         other => other.clone(),
     }
 }
 
+/// Compares two values, such that 1 equals 1.0.
 fn is_same(one: &Value, other: &Value) -> bool {
     if one == other {
         return true;

@@ -23,8 +23,10 @@ pub struct Command {
     pub(super) origin: Origin,
 }
 
+/// Where a command is defined.
 #[derive(Clone, Debug)]
 pub(super) enum Origin {
+    /// In a list of the workload or the system file, with these words.
     List(Vec<Template>),
     /// A template in this directory of the host.
     Host(PathBuf),
@@ -36,8 +38,8 @@ pub(super) enum Origin {
 pub(super) fn listed(suite: &Suite, on: &[String]) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
     for (key, words) in suite.listed() {
-        let text = Vec::from_iter(words.iter().flat_map(|word| word.source().split_whitespace()));
-        let text = if words.is_empty() { "faultline up".into() } else { text.join(" ") };
+        let parts = Vec::from_iter(words.iter().flat_map(|word| word.source().split_whitespace()));
+        let text = if words.is_empty() { "faultline up".into() } else { parts.join(" ") };
         let mut name: String = masked(&text).chars().take(NAME_MAX).collect();
         if commands.iter().any(|other| other.name == name) {
             name += &format!(" #{}", commands.len() + 1);
@@ -81,14 +83,15 @@ pub(super) fn templates(
             path.display()
         ));
     }
-    match all.iter().find(|(_, commands)| !commands.iter().any(|it| it.prefix.meets_faults())) {
-        Some((name, _)) => {
-            Err(format!("the template `{name}` has no driver and no `anytime_` command"))
+    for (name, commands) in &all {
+        if !commands.iter().any(|command| command.prefix.meets_faults()) {
+            return Err(format!("the template `{name}` has no driver and no `anytime_` command"));
         }
-        None => Ok(all),
     }
+    Ok(all)
 }
 
+/// Adds the templates at a path to `all`. A command that is known already gains `nodes`.
 fn add(
     all: &mut BTreeMap<String, Vec<Command>>,
     files: &Files,

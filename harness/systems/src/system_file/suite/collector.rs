@@ -20,6 +20,7 @@ const TEXT_MIB_MAX: usize = 128;
 const WRITERS_MAX: usize = 64;
 const PROBLEMS_MAX: usize = 10;
 
+/// Receives the bytes that processes write to their record files.
 pub(super) struct Collector {
     recorder: Arc<Recorder>,
     collected: Mutex<Collected>,
@@ -33,8 +34,11 @@ pub(super) struct Collector {
 struct Collected {
     /// By the number of their file.
     sources: BTreeMap<u64, Source>,
+    /// The messages that are in the history already, by state.
     seen: BTreeMap<State, BTreeSet<String>>,
+    /// The reasons against a pass that are in the history already.
     problems: BTreeSet<String>,
+    /// How much text the records have added so far.
     text_bytes: usize,
     is_closed: bool,
 }
@@ -45,6 +49,7 @@ struct Source {
     name: String,
     /// With what its records have reported so far.
     execution: Option<Execution>,
+    /// The parser of each writer that is in the middle of a record.
     writers: BTreeMap<u64, Parser>,
 }
 
@@ -77,12 +82,12 @@ impl Collector {
         let mut collected = self.lock();
         let writers = std::mem::take(&mut collected.source(file).writers);
         for record in writers.into_values().flat_map(Parser::finish) {
-            self.note(&mut collected, file, record);
+            self.handle_record(&mut collected, file, record);
         }
         collected.sources.remove(&file);
     }
 
-    fn note(&self, collected: &mut Collected, file: u64, record: Record) {
+    fn handle_record(&self, collected: &mut Collected, file: u64, record: Record) {
         let is_full = collected.text_bytes > TEXT_MIB_MAX << 20;
         let is_first_violation =
             |state: State| state == State::Violated && !self.violated.is_cancelled();
@@ -96,22 +101,21 @@ impl Collector {
                 self.prevent_pass(collected, problem);
             }
             // The first violation is always recorded.
-            Record::Assertion(it) if is_full && !is_first_violation(it.state) => {
-                self.prevent_pass(
-                    collected,
-                    format!("assertions have over {TEXT_MIB_MAX} MiB of text"),
-                );
+            Record::Assertion(assertion) if is_full && !is_first_violation(assertion.state) => {
+                let problem = format!("assertions have over {TEXT_MIB_MAX} MiB of text");
+                self.prevent_pass(collected, problem);
             }
             Record::Assertion(mut assertion) => {
                 collected.text_bytes += source.attribute(&mut assertion);
                 if !collected.is_closed {
-                    self.note_assertion(collected, &assertion);
+                    self.record_assertion(collected, &assertion);
                 }
             }
         }
     }
 
-    fn note_assertion(&self, collected: &mut Collected, assertion: &Assertion) {
+    /// Writes an assertion into the history, once for each message and state.
+    fn record_assertion(&self, collected: &mut Collected, assertion: &Assertion) {
         let seen = collected.seen.entry(assertion.state).or_default();
         if seen.len() > MESSAGES_MAX {
             let problem = format!("assertions have more than {MESSAGES_MAX} different messages");
@@ -128,6 +132,7 @@ impl Collector {
         }
     }
 
+    /// Records that assertions may have been missed, so that the run cannot pass.
     fn prevent_pass(&self, collected: &mut Collected, problem: String) {
         let has_room = !collected.is_closed && collected.problems.len() < PROBLEMS_MAX;
         if has_room && collected.problems.insert(problem.clone()) {
@@ -151,7 +156,9 @@ impl Receiver for Collector {
         } else {
             writers.insert(writer, parser);
         }
-        records.into_iter().for_each(|record| self.note(&mut collected, file, record));
+        for record in records {
+            self.handle_record(&mut collected, file, record);
+        }
     }
 
     fn lost(&self, file: u64) {
@@ -174,7 +181,8 @@ impl Collected {
 }
 
 impl Source {
-    /// Returns the number of bytes that this adds to the execution.
+    /// Marks an assertion as coming from this source, and adds its message to the execution.
+    /// Returns the number of bytes that this adds.
     fn attribute(&mut self, assertion: &mut Assertion) -> usize {
         assertion.source.clone_from(&self.name);
         let Some(execution) = &mut self.execution else { return 0 };

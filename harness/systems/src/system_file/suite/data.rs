@@ -1,4 +1,5 @@
-//! The data of nodes in a suite's control: which files changed, and a copy to corrupt.
+//! The data of nodes during the control of a suite: lists the files that have changed, and mounts a
+//! copy over the data, so that it can be corrupted without harm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -39,8 +40,9 @@ impl Sidecars {
     }
 
     fn stand_for(&self, file: &Path) -> bool {
+        // In sorted order, the names that begin with `name` come right at or after it.
         let name = without_numbers(file);
-        self.0.range(name.clone()..).next().is_some_and(|it| it.starts_with(&name))
+        self.0.range(name.clone()..).next().is_some_and(|sidecar| sidecar.starts_with(&name))
     }
 }
 
@@ -51,15 +53,15 @@ fn without_numbers(file: &Path) -> String {
 
 impl Data {
     pub fn list(&self) -> Listing {
-        let mut open = self.directories.clone();
+        let mut to_visit = self.directories.clone();
         self.spawner.call(move || {
             let mut files = Listing::new();
-            while let Some(directory) = open.pop() {
+            while let Some(directory) = to_visit.pop() {
                 for entry in directory.read_dir().into_iter().flatten().flatten() {
                     match entry.metadata() {
-                        Ok(it) if it.is_dir() => open.push(entry.path()),
-                        Ok(it) if it.is_file() => {
-                            files.insert(entry.path(), (it.modified().ok(), it.len()));
+                        Ok(metadata) if metadata.is_dir() => to_visit.push(entry.path()),
+                        Ok(metadata) if metadata.is_file() => {
+                            files.insert(entry.path(), (metadata.modified().ok(), metadata.len()));
                         }
                         _ => {}
                     }
@@ -72,13 +74,17 @@ impl Data {
     /// Lists the files that are new or have changed since a listing.
     pub fn changed_since(&self, earlier: &Listing) -> Vec<PathBuf> {
         let files = self.list().into_iter();
-        files.filter(|(path, it)| earlier.get(path) != Some(it)).map(|(path, _)| path).collect()
+        files
+            .filter(|(path, stamp)| earlier.get(path) != Some(stamp))
+            .map(|(path, _)| path)
+            .collect()
     }
 
     /// Covers the data of stopped nodes with a copy. None without a mount namespace.
     pub fn cover(&self) -> anyhow::Result<Option<DataCopy<'_>>> {
         let Some(copies) = &self.copies else { return Ok(None) };
         fs::create_dir_all(copies)?;
+        // The guard comes first, so that an error unmounts the copies made so far.
         let cover = DataCopy(self);
         for (number, directory) in self.covered().into_iter().enumerate() {
             let copy = copies.join(number.to_string());
@@ -109,6 +115,7 @@ impl Drop for DataCopy<'_> {
         let directories = self.0.covered();
         self.0.spawner.call(move || {
             for (number, directory) in directories.iter().enumerate() {
+                // Unmount only our copy. If it was never mounted, this may be the disk of a node.
                 if is_same_file(directory, &copies.join(number.to_string())) {
                     let _ = unmount(directory, UnmountFlags::DETACH);
                 }
@@ -130,6 +137,6 @@ fn cover_with_copy(directory: &Path, copy: &Path) -> anyhow::Result<()> {
 }
 
 fn is_same_file(one: &Path, other: &Path) -> bool {
-    let id = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+    let id = |path: &Path| path.metadata().ok().map(|metadata| (metadata.dev(), metadata.ino()));
     id(one).is_some() && id(one) == id(other)
 }

@@ -110,7 +110,7 @@ impl InstalledSuite {
 
     /// Whether any command may run in a node.
     pub fn runs_in(&self, node: &str) -> bool {
-        self.commands.iter().flat_map(|command| &command.nodes).any(|it| it == node)
+        self.commands.iter().flat_map(|command| &command.nodes).any(|name| name == node)
     }
 
     /// Returns the node that a client tests with a command beside the cluster. None if the command
@@ -129,7 +129,7 @@ impl InstalledSuite {
         outline.is_singleton = !self.with(&[Prefix::Singleton]).is_empty();
         outline.is_test = self.spec.test.is_some();
         outline.is_detached = self.spec.is_detached();
-        outline.has_drivers = self.commands.iter().any(|it| it.prefix.f() == "driver");
+        outline.has_drivers = self.commands.iter().any(|command| command.prefix.f() == "driver");
         outline.has_final = !self.with(&[Prefix::Eventually, Prefix::Finally]).is_empty();
         outline.has_ok_output = self.spec.ok_output.is_some();
         outline.requires_all =
@@ -150,9 +150,9 @@ impl InstalledSuite {
     pub fn data(&self, nodes: &[String]) -> Data {
         let mut directories: Vec<PathBuf> = Vec::new();
         for node in nodes {
-            match self.launcher.sites().get(node).and_then(|it| it.base.container.as_ref()) {
+            match self.launcher.sites().get(node).and_then(|site| site.base.container.as_ref()) {
                 Some(container) => {
-                    directories.extend(container.volumes.iter().map(|it| it.source.clone()))
+                    directories.extend(container.volumes.iter().map(|volume| volume.source.clone()))
                 }
                 None => directories.push(field(&self.scopes[node], "data").into()),
             }
@@ -212,28 +212,35 @@ impl InstalledSuite {
     /// Returns a file of the suite that a failed program did not find where it started.
     pub fn misplaced<'a>(&self, program: &'a Program, output: &str) -> Option<&'a str> {
         // pytest names a test as `FILE::NAME`.
-        let whole = program.arguments.iter().filter_map(|it| it.split("::").next());
-        let words = whole.clone().flat_map(|it| it.split([' ', '=', ';', '\n']));
-        let paths = whole.filter(|it| it.contains(['.', '/']) && output.contains(*it));
+        let arguments = program.arguments.iter().filter_map(|argument| argument.split("::").next());
+        let words = arguments.clone().flat_map(|argument| argument.split([' ', '=', ';', '\n']));
+        let paths = arguments.filter(|path| path.contains(['.', '/']) && output.contains(*path));
         let missed = paths.chain(words.filter(|word| is_called_missing(word, output)));
+
+        // The files that the program sees, and its working directory.
         let (files, start) = match &program.container {
-            Some(it) => {
-                let binds = [&it.volumes[..], &it.binds].concat();
-                (Arc::new(Files { image: Some(it.root.clone()), binds }), &it.directory)
+            Some(container) => {
+                let binds = [&container.volumes[..], &container.binds].concat();
+                (
+                    Arc::new(Files { image: Some(container.root.clone()), binds }),
+                    &container.directory,
+                )
             }
             None => (Arc::default(), program.directory.as_ref()?),
         };
+
         let is_of_suite =
-            |it: &&str| !it.starts_with('/') && self.spec.directory().join(it).exists();
+            |path: &&str| !path.starts_with('/') && self.spec.directory().join(path).exists();
         missed.filter(is_of_suite).find(|word| {
             let files = files.clone();
             let path = start.join(word);
-            // Only that thread sees the disks and images of nodes.
+            // Only the spawner's thread sees the disks and images of nodes.
             !self.spawner.call(move || files.on_host(&path).exists())
         })
     }
 
-    /// Beside the cluster, `node` is the one that the client is pinned to.
+    /// Returns the names for the templates of a command. If it runs beside the cluster, they
+    /// describe the node that the client is pinned to.
     fn scope(&self, site: &Site, node: Option<&str>, client: usize) -> Scope {
         let pinned = self.serving[client % self.serving.len()].as_str();
         let here = if site.base.container.is_some() {

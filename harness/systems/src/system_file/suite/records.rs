@@ -58,7 +58,7 @@ impl Parser {
         let continues_long_record = rest.len() > LONG_RECORD_BYTES && is_inner;
         let has_terminator = bytes.contains(&b'\n') || bytes.contains(&b'}');
         if has_terminator && !continues_long_record {
-            while let Some((record, length)) = first(rest) {
+            while let Some((record, length)) = parse_first(rest) {
                 records.push(record);
                 rest = rest[length..].trim_ascii_start();
             }
@@ -78,7 +78,11 @@ impl Parser {
 
     /// Returns what is left when the writer is gone.
     pub(super) fn finish(self) -> Vec<Record> {
-        self.pending.trim_ascii().split_inclusive(|byte| *byte == b'\n').map(lenient).collect()
+        self.pending
+            .trim_ascii()
+            .split_inclusive(|byte| *byte == b'\n')
+            .map(parse_leniently)
+            .collect()
     }
 }
 
@@ -88,21 +92,23 @@ pub(super) fn message(text: &str) -> String {
 }
 
 /// Returns the first record and its length, if it is complete.
-fn first(bytes: &[u8]) -> Option<(Record, usize)> {
+fn parse_first(bytes: &[u8]) -> Option<(Record, usize)> {
     let mut values = Deserializer::from_slice(bytes).into_iter();
     match values.next()? {
         Ok(value) => Some((record(&value), values.byte_offset())),
         Err(error) if error.is_eof() => None,
         Err(_) => {
             let end = bytes.iter().position(|byte| *byte == b'\n')?;
-            Some((lenient(&bytes[..end]), end))
+            Some((parse_leniently(&bytes[..end]), end))
         }
     }
 }
 
-/// Reads a line that is not valid JSON.
-fn lenient(line: &[u8]) -> Record {
+/// Reads a line that is not valid JSON, after quoting numbers such as NaN and replacing surrogates.
+/// What stays unreadable is ignored only if it is clearly not an assertion.
+fn parse_leniently(line: &[u8]) -> Record {
     let line = String::from_utf8_lossy(line);
+    // The pattern also matches whole strings, so that a NaN inside one stays as it is.
     let quote = |found: &Captures<'_>| match found.get(1) {
         Some(number) => format!("\"{}\"", number.as_str()),
         None => found[0].to_string(),
@@ -131,7 +137,9 @@ fn record(value: &Value) -> Record {
 /// Reads the fields of an assertion. Returns None if they are malformed.
 fn assertion(fields: &Value) -> Option<Record> {
     let must_hit = fields["must_hit"].as_bool();
-    let by_condition = |yes, no| fields["condition"].as_bool().map(|it| if it { yes } else { no });
+    let by_condition = |if_true, if_false| {
+        fields["condition"].as_bool().map(|holds| if holds { if_true } else { if_false })
+    };
     let (kind, when_hit) = match (fields["assert_type"].as_str()?, must_hit) {
         ("always", Some(false)) => {
             ("AlwaysOrUnreachable", by_condition(State::Held, State::Violated))

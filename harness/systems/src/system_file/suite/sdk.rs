@@ -34,6 +34,8 @@ const RECORDS: &str = "/usr/lib/faultline-sdk";
 const REPLACEMENT: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libvoidstar.so"));
 /// The most that is read of a file that was moved over the link, in MiB.
 const MOVED_MIB_MAX: u64 = 64;
+/// The number of the writer to which the content of such a file is attributed.
+const MOVED_WRITER: u64 = u64::MAX;
 
 /// The SDK records of a run.
 pub struct Sdk {
@@ -83,9 +85,12 @@ impl Sdk {
         self.sink.create(file)?;
         create_for_all_users(&self.directory.join(&output))?;
         symlink(format!("../../{records}"), self.directory.join(&output).join("sdk.jsonl"))?;
-        let number = execution.as_ref().map(|it| ("FAULTLINE_EXECUTION".into(), it.id.to_string()));
-        program.environment.extend(number);
+
+        if let Some(execution) = &execution {
+            program.environment.push(("FAULTLINE_EXECUTION".into(), execution.id.to_string()));
+        }
         self.collector.add(file, name, execution);
+
         let base = if program.container.is_some() { Path::new(IN_IMAGE) } else { &self.directory };
         let paths = [
             // For the library, because scripts may redirect the next one.
@@ -94,9 +99,9 @@ impl Sdk {
             ("ANTITHESIS_OUTPUT_DIR", output),
             ("FAULTLINE_SHARED", "shared".into()),
         ];
-        program
-            .environment
-            .extend(paths.map(|(name, path)| (name.into(), base.join(path).display().to_string())));
+        for (variable, path) in paths {
+            program.environment.push((variable.into(), base.join(path).display().to_string()));
+        }
         Ok(file)
     }
 
@@ -111,9 +116,10 @@ impl Sdk {
         self.sink.remove(file);
         let output = self.directory.join(format!("output/{file}"));
         let link = output.join("sdk.jsonl");
+        // A script may have moved a file over the link. The sink has not seen those records.
         if link.symlink_metadata().is_ok_and(|found| found.is_file()) {
             match read_bytes(&link, MOVED_MIB_MAX) {
-                Ok(bytes) => self.collector.written(file, u64::MAX, &bytes),
+                Ok(bytes) => self.collector.written(file, MOVED_WRITER, &bytes),
                 Err(_) => self.collector.lost(file),
             }
         }
@@ -125,7 +131,9 @@ impl Sdk {
     /// Reads the rest of all files, when the nodes have stopped. Later records are no verdicts.
     pub fn finish(&self) {
         self.sink.flush();
-        self.collector.files().into_iter().for_each(|file| self.detach(file));
+        for file in self.collector.files() {
+            self.detach(file);
+        }
         self.collector.close();
     }
 
@@ -168,7 +176,8 @@ fn install_library(records: &Path) -> anyhow::Result<bool> {
     Ok(true)
 }
 
-/// Creates a directory that nodes can write to. Only those of root run as other users.
+/// Creates a directory that nodes can write to. They run as other users only if the harness is
+/// root.
 fn create_for_all_users(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     let mode = if rustix::process::geteuid().is_root() { 0o1777 } else { 0o755 };

@@ -90,16 +90,21 @@ impl Files {
             Some((&bind.target, PathBuf::from_iter(bind.source.iter().chain(rest.ok()?))))
         });
         let in_image = || image.join(resolved.strip_prefix("/").unwrap_or(&resolved));
+        // Of nested mounts, the innermost has the greatest target, and hides the others.
         mounted.max().map_or_else(in_image, |(_, source)| source)
     }
 
+    /// Lists the commands of a template. Fails if a file looks like a command but would never run.
     fn commands(&self, template: &Path) -> Result<Vec<(Prefix, String)>, String> {
         let mut commands = Vec::new();
-        for name in self.names(template).into_iter().filter(|it| !self.is_dir(&template.join(it))) {
+        for name in
+            self.names(template).into_iter().filter(|name| !self.is_dir(&template.join(name)))
+        {
             let path = template.join(&name);
             let found = self.on_host(&path).metadata();
             // A link in a mount may lead somewhere only within the image.
-            let is_executable = found.ok().is_none_or(|it| it.permissions().mode() & 0o111 != 0);
+            let is_executable =
+                found.ok().is_none_or(|file| file.permissions().mode() & 0o111 != 0);
             match (Prefix::of(&name), is_executable) {
                 (Some(prefix), true) => commands.push((prefix, name)),
                 (Some(_), false) => return Err(format!("{} is not executable", path.display())),
@@ -126,7 +131,7 @@ impl Files {
         let mounted = self
             .binds
             .iter()
-            .filter_map(|it| it.target.strip_prefix(directory).ok()?.iter().next());
+            .filter_map(|bind| bind.target.strip_prefix(directory).ok()?.iter().next());
         let names = entries.map(|entry| entry.file_name()).chain(mounted.map(Into::into));
         let names = names.map(|name| name.to_string_lossy().into_owned());
         names.filter(|name| !name.starts_with("helper_") && !name.starts_with('.')).collect()

@@ -27,6 +27,10 @@ const END: u8 = 0xfe;
 const ERROR: u8 = 0xff;
 /// The first and only byte of a column that is null.
 const NULL: u8 = 0xfb;
+/// The length and sequence number that precede each packet.
+const HEADER_BYTES: usize = 4;
+/// The longest packet that ends a list of columns or rows.
+const END_BYTES_MAX: usize = 8;
 
 /// A connection on which one statement at a time is in progress.
 #[derive(Debug)]
@@ -65,11 +69,14 @@ impl Connection {
         if first.first() == Some(&OK) {
             return completion::<CommonOkPacket>(&first);
         }
+
+        // A result set consists of the number of columns, their descriptions, and the rows.
         let columns = ParseBuf(&first).checked_eat_lenenc_int().unwrap_or(0);
-        if self.until_end().await?.len() as u64 != columns {
+        let descriptions = self.receive_until_end().await?;
+        if descriptions.len() as u64 != columns {
             return Err(malformed("a wrong number of columns"));
         }
-        let packets = self.until_end().await?;
+        let packets = self.receive_until_end().await?;
         let rows = packets.iter().map(|packet| row(packet, columns)).collect::<Result<_, _>>()?;
         Ok(Response { rows, ..Response::default() })
     }
@@ -97,16 +104,16 @@ impl Connection {
     }
 
     /// Reads the descriptions of the columns, or the rows.
-    async fn until_end(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
+    async fn receive_until_end(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
         let mut packets = Vec::new();
         let mut bytes = 0;
         while bytes <= RESPONSE_BYTES_MAX {
             let packet = self.receive().await?;
             // A row with a huge first column begins with the same byte.
-            if packet.first() == Some(&END) && packet.len() < 9 {
+            if packet.first() == Some(&END) && packet.len() <= END_BYTES_MAX {
                 return completion::<OldEofPacket>(&packet).map(|_| packets);
             }
-            bytes += packet.len() + 4; // With its header, so that empty packets count.
+            bytes += packet.len() + HEADER_BYTES; // Empty packets must count as well.
             packets.push(packet);
         }
         Err(Failure::Lost(format!("the response is longer than {RESPONSE_BYTES_MAX} bytes")))
@@ -117,6 +124,7 @@ pub(super) fn malformed(error: impl Display) -> Failure {
     Failure::Lost(format!("not a response of MySQL: {error}"))
 }
 
+/// Parses the packet that ends a response.
 fn completion<Kind: OkPacketKind>(packet: &[u8]) -> Result<Response, Failure> {
     let parsed = ParseBuf(packet).parse::<OkPacketDeserializer<'_, Kind>>(CAPABILITIES);
     let done = parsed.map_err(malformed)?.into_inner();
@@ -128,10 +136,12 @@ fn completion<Kind: OkPacketKind>(packet: &[u8]) -> Result<Response, Failure> {
     Ok(Response { rows: Vec::new(), changed_rows: done.affected_rows(), generated_id })
 }
 
+/// Parses an error packet.
 fn refusal(packet: &[u8]) -> Failure {
     // An error in place of the greeting has no SQL state.
     let has_state = packet.get(3) == Some(&b'#');
-    match ParseBuf(packet).parse(if has_state { CAPABILITIES } else { CapabilityFlags::empty() }) {
+    let capabilities = if has_state { CAPABILITIES } else { CapabilityFlags::empty() };
+    match ParseBuf(packet).parse(capabilities) {
         Ok(ErrPacket::Error(error)) => Failure::Refused {
             code: error.error_code().to_string(),
             message: error.message_str().into_owned(),
@@ -141,6 +151,7 @@ fn refusal(packet: &[u8]) -> Failure {
     }
 }
 
+/// Parses a row, in which each column is null or a string with a length prefix.
 fn row(packet: &[u8], columns: u64) -> Result<Row, Failure> {
     let mut rest = ParseBuf(packet);
     let column = |_| {

@@ -60,13 +60,14 @@ impl Dialect for Connection {
     }
 
     async fn receive(&mut self, key: &str) -> Result<Option<Row>, Failure> {
-        let free = format!(
+        // MySQL has no UPDATE ... RETURNING, so this selects a message and then holds it.
+        let select_free = format!(
             "select delivery, message from faultline_messages \
              where `key` = {} and (free is null or free <= utc_timestamp(6)) \
              order by delivery limit 1 for update skip locked",
             literal(key)
         );
-        let row = self.rows(&free).await?.pop();
+        let row = self.rows(&select_free).await?.pop();
         if let Some([Some(delivery), _]) = row.as_deref() {
             let hold = format!(
                 "update faultline_messages set free = utc_timestamp(6) + interval 1 second \

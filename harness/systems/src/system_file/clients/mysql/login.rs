@@ -47,15 +47,19 @@ pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connectio
         connection = connection.start_tls(tls).await?;
     }
     connection.send(&response).await?;
+
+    // The server sends challenges, or switches the plugin, until it accepts the login.
     for _ in 0..ROUNDS_MAX {
         let packet = connection.receive().await?;
         let response = match packet.split_first() {
             Some((&OK, _)) => return Ok(connection),
             Some((&MORE_DATA, challenge)) => exchange.respond(challenge)?,
             Some((&SWITCH, _)) => {
-                let to: AuthSwitchRequest<'_> = ParseBuf(&packet).parse(()).map_err(malformed)?;
-                exchange = Exchange::new(&to.auth_plugin(), account, to.plugin_data().to_vec())?;
-                exchange.respond(to.plugin_data())?
+                let switch: AuthSwitchRequest<'_> =
+                    ParseBuf(&packet).parse(()).map_err(malformed)?;
+                exchange =
+                    Exchange::new(&switch.auth_plugin(), account, switch.plugin_data().to_vec())?;
+                exchange.respond(switch.plugin_data())?
             }
             _ => break,
         };
@@ -66,7 +70,7 @@ pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connectio
     Err(malformed("an unexpected step of the authentication"))
 }
 
-/// Returns the response to the greeting of the server.
+/// Starts the authentication. Returns its state, and the response to the greeting of the server.
 fn greet<'a>(greeting: &[u8], account: &'a Account) -> Result<(Exchange<'a>, Vec<u8>), Failure> {
     let greeting: HandshakePacket<'_> = ParseBuf(greeting).parse(()).map_err(malformed)?;
     // This is only the default of the server. It switches to the plugin of the account.

@@ -62,6 +62,8 @@ struct Settings {
     session: Vec<String>,
 }
 
+const DEFAULT_PORT: u16 = 3306;
+
 const ISOLATION_LEVELS: [&str; 4] =
     ["read-uncommitted", "read-committed", "repeatable-read", "serializable"];
 
@@ -76,7 +78,7 @@ const DEADLOCK: &str = "1213";
 
 impl MysqlSpec {
     pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(3306), |template| port(template, scope))
+        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
     }
 
     pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
@@ -84,7 +86,7 @@ impl MysqlSpec {
     }
 
     fn settings(&self, scope: &Scope) -> Result<Settings, String> {
-        let text = |template: &Option<Template>, default: &str| {
+        let render_or = |template: &Option<Template>, default: &str| {
             template.as_ref().map_or_else(|| Ok(default.into()), |template| template.render(scope))
         };
         let isolation = self.isolation.render(scope)?;
@@ -92,13 +94,13 @@ impl MysqlSpec {
             let levels = ISOLATION_LEVELS.join(", ");
             return Err(format!("`isolation: {isolation}` is not one of {levels}"));
         }
-        let user = text(&self.user, "root")?;
-        let password = text(&self.password, "")?;
+        let user = render_or(&self.user, "root")?;
+        let password = render_or(&self.password, "")?;
         Ok(Settings {
             port: self.port(scope)?,
             isolation: isolation.replace('-', " "),
             account: Account { user, password, tls: Tls::to_node(self.tls.as_ref(), scope)? },
-            database: text(&self.database, "faultline")?,
+            database: render_or(&self.database, "faultline")?,
             session: arguments(&self.session, scope)?,
         })
     }
@@ -148,7 +150,9 @@ impl Session for MysqlSession {
             Err(Failure::Lost(error)) => return Err(error),
             Err(failure) => aborted(operation, failure.to_string()),
         };
-        // If this fails, the connection is closed, which rolls back as well.
+
+        // The operation did not succeed, so end its transaction. If the rollback fails, the
+        // connection is closed, which rolls back as well.
         match self.connection.query("rollback").await {
             Ok(_) => Ok(outcome),
             Err(failure) => {
@@ -171,10 +175,12 @@ impl MysqlSession {
     }
 }
 
+/// Creates the outcome of an error before COMMIT, which certainly had no effect.
 fn aborted(operation: &Operation, error: String) -> Outcome {
     Outcome::error(EventType::Fail, operation, error)
 }
 
+/// Logs in, creates the schema if needed, and configures the session.
 async fn connect(
     address: &str,
     settings: &Settings,
@@ -187,7 +193,7 @@ async fn connect(
             Failure::Lost(format!("a statement of `session` failed: {failure}"))
         })?;
     }
-    // Last, because the outcomes rely on them.
+    // These come last, so that the user's statements cannot override what the outcomes rely on.
     connection.query(MODES).await?;
     let level = format!("set session transaction isolation level {}", settings.isolation);
     connection.query(&level).await?;

@@ -33,6 +33,8 @@ impl Connection {
     pub(super) async fn connect(address: &str, tls: Option<&Tls>) -> Result<Self, String> {
         let mut wire = Wire::connect(address).await?;
         let Some(tls) = tls else { return Ok(Self { wire }) };
+
+        // The server responds to a request for TLS with a single byte, `S` if it agrees.
         let mut request = BytesMut::new();
         frontend::ssl_request(&mut request);
         wire.send(&request).await?;
@@ -78,22 +80,23 @@ impl Connection {
     /// Reads messages until the server is ready for the next query.
     pub(super) async fn response(&mut self) -> Result<Response, Failure> {
         let mut response = Response::default();
+        // An error is returned only at ReadyForQuery, so that the connection stays usable.
         let mut refused = None;
         loop {
             let message = self.wire.receive(parse).await;
-            let message = message.map_err(|lost| match &refused {
+            let message = message.map_err(|why| match &refused {
                 // The server reported why it closes the connection.
                 Some(Failure::Refused { code, message }) => {
-                    Failure::Lost(format!("{message} ({code}); {lost}"))
+                    Failure::Lost(format!("{message} ({code}); {why}"))
                 }
-                _ => Failure::Lost(lost),
+                _ => Failure::Lost(why),
             });
             match message? {
                 Message::ReadyForQuery(_) => return refused.map_or(Ok(response), Err),
                 Message::RowDescription(_) => response.rows.clear(),
                 Message::DataRow(row) => response.rows.push(columns(&row)?),
                 Message::CommandComplete(done) => {
-                    response.tag = done.tag().map_err(lost)?.to_string();
+                    response.tag = done.tag().map_err(malformed)?.to_string();
                 }
                 Message::ErrorResponse(error) => {
                     let Report { code, message, .. } = Report::of(error.fields())?;
@@ -125,7 +128,7 @@ fn columns(row: &DataRowBody) -> Result<Vec<Option<String>>, Failure> {
     let text = |range: Option<std::ops::Range<usize>>| {
         Ok(range.map(|range| String::from_utf8_lossy(&row.buffer()[range]).into_owned()))
     };
-    row.ranges().map(text).collect().map_err(lost)
+    row.ranges().map(text).collect().map_err(malformed)
 }
 
 /// An error or a notice of the server.
@@ -140,7 +143,7 @@ struct Report {
 impl Report {
     fn of(mut fields: ErrorFields<'_>) -> Result<Self, Failure> {
         let mut report = Self::default();
-        while let Some(field) = fields.next().map_err(lost)? {
+        while let Some(field) = fields.next().map_err(malformed)? {
             let value = String::from_utf8_lossy(field.value_bytes()).into();
             match field.type_() {
                 b'V' => report.severity = value,
@@ -153,6 +156,6 @@ impl Report {
     }
 }
 
-fn lost(error: std::io::Error) -> Failure {
+fn malformed(error: std::io::Error) -> Failure {
     Failure::Lost(format!("not a PostgreSQL response: {error}"))
 }

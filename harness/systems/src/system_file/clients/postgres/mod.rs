@@ -47,13 +47,16 @@ pub struct PostgresSpec {
     tls: Option<Box<TlsSpec>>,
 }
 
+const DEFAULT_PORT: u16 = 5432;
+
+/// Returns the default name of the user and of the database.
 fn postgres() -> Template {
     Template::parse("postgres").expect("a plain text")
 }
 
 impl PostgresSpec {
     pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
-        self.port.as_ref().map_or(Ok(5432), |template| port(template, scope))
+        self.port.as_ref().map_or(Ok(DEFAULT_PORT), |template| port(template, scope))
     }
 
     pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
@@ -85,7 +88,7 @@ impl PostgresSpec {
     }
 }
 
-/// Creates the tables, unless they are there. Of clients that begin together, one creates them.
+/// Creates the tables if they are missing. The advisory lock serializes clients that start at once.
 const TABLES: &str = "begin; select pg_advisory_xact_lock(11); \
     create table if not exists faultline_registers (key text primary key, value bigint); \
     create table if not exists faultline_lists (key text primary key, elements text); \
@@ -98,9 +101,10 @@ const TABLES: &str = "begin; select pg_advisory_xact_lock(11); \
     create table if not exists faultline_messages (delivery bigserial primary key, key text, \
         message bigint, free timestamptz default now()); commit";
 
-/// In a small table, a scan would make every transaction depend on every other. And only a warning
-/// indicates that a commit has not reached its synchronous standby. Each transaction sets both,
-/// because a pooler refuses them at the login, and shares its sessions.
+/// Disables sequential scans, which in a small table would make every transaction depend on every
+/// other. Enables warnings, the only sign that a commit has not reached its synchronous standby.
+///
+/// Each transaction sets both, because a pooler refuses them at the login, and shares its sessions.
 const SETTINGS: &str = "set local enable_seqscan = off; set local client_min_messages = warning";
 
 /// A connection to PostgreSQL.
@@ -125,9 +129,10 @@ impl Session for PostgresSession {
         let isolation = spec.isolation(scope)?;
         let opened = async {
             let mut connection = log_in(&address, &account).await?;
-            // A standby refuses to create what is there already.
-            let last = connection.query("select to_regclass('faultline_messages')").await?;
-            if text(&last).is_none() {
+            // A standby refuses even CREATE IF NOT EXISTS, so first look for the table that
+            // `TABLES` creates last.
+            let last_table = connection.query("select to_regclass('faultline_messages')").await?;
+            if text(&last_table).is_none() {
                 connection.query(TABLES).await?;
             }
             Ok(Self {
@@ -166,6 +171,7 @@ impl Session for PostgresSession {
 }
 
 impl PostgresSession {
+    /// Commits, and classifies the response. Fails if the connection is lost.
     async fn commit(&mut self, operation: &Operation, value: Value) -> Result<Outcome, String> {
         self.is_committing = true;
         let response = self.connection.query("commit").await;

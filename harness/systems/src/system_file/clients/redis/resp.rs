@@ -2,6 +2,8 @@
 
 /// How deep arrays may be nested. `XRANGE` needs three levels.
 const DEPTH_MAX: usize = 32;
+/// How much of a malformed line an error quotes.
+const QUOTED_BYTES_MAX: usize = 80;
 
 /// A command: its name and its arguments.
 #[derive(Debug)]
@@ -62,7 +64,7 @@ impl Parser {
                 Token::Array(_) if self.open.len() == DEPTH_MAX => {
                     return Err(format!("arrays are nested deeper than {DEPTH_MAX} levels"));
                 }
-                Token::Array(length) => self.open.push((Vec::new(), length)),
+                Token::Array(count) => self.open.push((Vec::new(), count)),
                 Token::Value(value) => {
                     if let Some(reply) = self.complete(value) {
                         return Ok(Some(reply));
@@ -95,8 +97,9 @@ enum Token {
 /// Reads the first token, and returns it with its length. None if more bytes are needed.
 fn token(bytes: &[u8]) -> Result<Option<(Token, usize)>, String> {
     let Some(end) = bytes.windows(2).position(|pair| pair == b"\r\n") else { return Ok(None) };
+    // The first byte of a line is its type, and the rest is its text. The line may be empty.
     let text = String::from_utf8_lossy(&bytes[1.min(end)..end]);
-    let malformed = || format!("`{}`", bytes[..end.min(80)].escape_ascii());
+    let malformed = || format!("`{}`", bytes[..end.min(QUOTED_BYTES_MAX)].escape_ascii());
     let mut length = end + 2;
     let value = match (bytes[0], &*text) {
         (b'+', "OK") => Reply::Okay,
@@ -108,6 +111,7 @@ fn token(bytes: &[u8]) -> Result<Option<(Token, usize)>, String> {
         (b'$' | b'*', _) => match (bytes[0], text.parse::<u32>().map_err(|_| malformed())?) {
             (b'*', 0) => Reply::Array(Vec::new()),
             (b'*', count) => return Ok(Some((Token::Array(count as usize), length))),
+            // A bulk string: `count` bytes and another CRLF follow the line.
             (_, count) => {
                 let Some(body) = bytes[length..].get(..count as usize + 2) else { return Ok(None) };
                 length += body.len();

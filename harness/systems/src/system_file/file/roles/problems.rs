@@ -5,6 +5,9 @@ use faultline_spec::yaml::suggest;
 
 use super::{RoleSpec, SystemFile};
 
+/// The longest name of a role or of one of its nodes.
+const NAME_BYTES_MAX: usize = 60;
+
 /// The path of a key, and what is wrong with it.
 type Problem<'a> = (Vec<&'a str>, String);
 
@@ -30,9 +33,9 @@ impl SystemFile {
 
     fn problems_with_all_roles(&self) -> Vec<String> {
         let lacks = |has: fn(&RoleSpec) -> bool| !self.roles.iter().any(has);
-        let least = |role: &RoleSpec| u64::from(role.fixed_count().unwrap_or(1));
-        let nodes: u64 = self.roles.iter().map(least).sum();
-        let voters: u64 = self.roles.iter().filter(|role| role.votes).map(least).sum();
+        let fewest_nodes = |role: &RoleSpec| u64::from(role.fixed_count().unwrap_or(1));
+        let nodes: u64 = self.roles.iter().map(fewest_nodes).sum();
+        let voters: u64 = self.roles.iter().filter(|role| role.votes).map(fewest_nodes).sum();
         let too_many = format!(
             "a cluster has at most {ROLE_NODES_MAX} nodes, of which {VOTERS_MAX} vote: set \
              `votes: false` for roles that are not replicas"
@@ -54,7 +57,7 @@ impl SystemFile {
 
 impl RoleSpec {
     fn problems(&self, file: &SystemFile) -> Vec<Problem<'static>> {
-        let size = if self.names.is_some() { "names" } else { "count" };
+        let size_key = if self.names.is_some() { "names" } else { "count" };
         let namesakes = file.roles.iter().filter(|role| role.name == self.name).count();
         let errors = [
             (
@@ -68,7 +71,7 @@ impl RoleSpec {
                 None,
                 "set `count` or `names`, not both",
             ),
-            (self.fixed_count() == Some(0), Some(size), "a role needs at least one node"),
+            (self.fixed_count() == Some(0), Some(size_key), "a role needs at least one node"),
             (
                 self.ready.is_none() && file.ready.is_none(),
                 None,
@@ -111,14 +114,15 @@ impl RoleSpec {
         Some((vec!["after"], why))
     }
 
+    /// Whether following `after` from role to role leads back to this one.
     fn waits_for_itself(&self, file: &SystemFile) -> bool {
-        let mut open = Vec::from_iter(&self.after);
+        let mut to_visit = Vec::from_iter(&self.after);
         let mut seen = Vec::new();
-        while let Some(name) = open.pop() {
+        while let Some(name) = to_visit.pop() {
             if !seen.contains(&name) {
                 seen.push(name);
                 let role = file.roles.iter().find(|role| role.name == *name);
-                open.extend(role.into_iter().flat_map(|role| &role.after));
+                to_visit.extend(role.into_iter().flat_map(|role| &role.after));
             }
         }
         seen.contains(&&self.name)
@@ -127,5 +131,5 @@ impl RoleSpec {
 
 /// Whether a text can name files and, with a number after it, a host.
 fn is_valid_name(name: &str) -> bool {
-    name.len() <= 60 && Target::is_name(name)
+    name.len() <= NAME_BYTES_MAX && Target::is_name(name)
 }

@@ -14,6 +14,8 @@ use super::language::{ENVIRONMENT, invalid};
 
 /// The longest JSON of a value, in bytes.
 const JSON_BYTES_MAX: usize = 2 << 20;
+/// How many bytes of JSON cost one unit of fuel.
+const BYTES_PER_FUEL: u64 = 64;
 /// The functions that expressions can call.
 pub(super) const FUNCTIONS: [&str; 2] = ["dict", "range"];
 
@@ -58,8 +60,9 @@ pub fn to_item(value: &Value) -> Item {
 
 /// Converts a value of the language to JSON.
 pub fn to_json(item: &Item) -> serde_json::Result<Value> {
-    // `[[0] * 9999] * 9999` takes no work before it is read.
-    serde_json::to_writer(Room(JSON_BYTES_MAX), item)?;
+    // Check the size first. A lazy value such as `[[0] * 9999] * 9999` costs no fuel until it is
+    // read.
+    serde_json::to_writer(ByteBudget(JSON_BYTES_MAX), item)?;
     serde_json::to_value(item).map(plain)
 }
 
@@ -161,14 +164,16 @@ fn unique(state: &State<'_, '_>, items: Item, options: Kwargs) -> Result<Item, E
     if options.peek::<Option<bool>>("case_sensitive")? == Some(false) {
         return filters::unique(state, items, options);
     }
+    // Reading the option marks it as used for `assert_all_used`.
     options.get::<Option<bool>>("case_sensitive")?;
     let path = options.get::<Option<&str>>("attribute")?;
     options.assert_all_used()?;
+
     let mut seen = HashSet::new();
     let mut kept = Vec::new();
     for item in filters::list(state, items)?.try_iter()? {
         let json = to_json(&item).map_err(|error| invalid(error.to_string()))?;
-        state.consume_fuel(json.to_string().len() as u64 / 64)?;
+        state.consume_fuel(json.to_string().len() as u64 / BYTES_PER_FUEL)?;
         let pointer = path.map_or(String::new(), |path| format!("/{}", path.replace('.', "/")));
         if seen.insert(json.pointer(&pointer).cloned()) {
             kept.push(item);
@@ -197,6 +202,7 @@ fn case_sensitive(options: &Kwargs) -> Result<Kwargs, Error> {
     std::iter::once(Ok(("case_sensitive", Item::from(true)))).chain(given).collect()
 }
 
+/// Converts a float such as `2.0` to an integer, if it is whole and small enough to be exact.
 fn whole(number: &Number) -> Option<i64> {
     if !number.is_f64() {
         return None;
@@ -207,10 +213,10 @@ fn whole(number: &Number) -> Option<i64> {
     is_whole.then_some(float as i64)
 }
 
-/// Has room for so many bytes, and keeps none.
-struct Room(usize);
+/// A writer that discards its input, and fails after this many bytes.
+struct ByteBudget(usize);
 
-impl io::Write for Room {
+impl io::Write for ByteBudget {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let left = self.0.checked_sub(bytes.len());
         self.0 = left.ok_or_else(|| io::Error::other("its value is too large"))?;

@@ -53,6 +53,7 @@ pub(super) fn with_strict_order(source: &str) -> String {
 /// Evaluates operands with operators between them. The engine would order different types by
 /// their kind, so that `status < 300` held for no string, and for every absent field.
 pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
+    // Each link is `[a, operator, b]`, and shares `b` with the next.
     chain.windows(3).step_by(2).try_fold(true, |holds, link| {
         let a = &link[0];
         let b = &link[2];
@@ -70,20 +71,22 @@ pub(super) fn is_ordered(chain: Vec<Item>) -> Result<bool, Error> {
         } else {
             '>'
         };
+        // An operator holds if it contains the sign: `<=` holds for `<` and for `=`.
         Ok(holds && link[1].as_str().is_some_and(|operator| operator.contains(sign)))
     })
 }
 
+/// Applies the edits that `rewrite` makes to each comparison of the source.
 fn edited(source: &str, rewrite: Rewrite) -> String {
     let mut edits = edits(source, rewrite);
     edits.shared_sort_by_key(|(range, _)| (range.start, range.end));
     let mut text = String::new();
-    let mut done = 0;
+    let mut copied = 0;
     for (range, replacement) in edits {
-        text.extend([&source[done..range.start], replacement]);
-        done = range.end;
+        text.extend([&source[copied..range.start], replacement]);
+        copied = range.end;
     }
-    text + &source[done..]
+    text + &source[copied..]
 }
 
 /// A part of the source, and what replaces it.
@@ -105,7 +108,8 @@ impl Comparison {
         Self { start, tests: Vec::new(), orders: Vec::new() }
     }
 
-    /// A chain such as `a == b == c` stays as it is.
+    /// Rewrites a single `==`, `!=` or `in` to a test. A chain such as `a == b == c` stays as it
+    /// is.
     fn equality(self, end: usize) -> Vec<Edit> {
         match (&self.tests[..], &self.orders[..]) {
             ([test], []) => vec![(self.start..self.start, "("), test.clone(), (end..end, ")")],
@@ -113,6 +117,7 @@ impl Comparison {
         }
     }
 
+    /// Rewrites a chain of `<`, `<=`, `>` and `>=` to a list with the test `_ordered`.
     fn order(self, end: usize) -> Vec<Edit> {
         let ends = [(self.start..self.start, "["), (end..end, "] is _ordered()")];
         match (&self.tests[..], &self.orders[..]) {
@@ -125,6 +130,7 @@ impl Comparison {
 /// Splits the source into comparisons, and collects the edits of each.
 fn edits(source: &str, rewrite: Rewrite) -> Vec<Edit> {
     let mut edits = Vec::new();
+    // The comparisons that open brackets have interrupted.
     let mut outer = Vec::new();
     let mut current = Comparison::at(0);
     let mut tokens = without_names(source).peekable();
@@ -163,6 +169,7 @@ fn without_names(source: &str) -> impl Iterator<Item = Token<'_>> {
     let mut before = "";
     tokens(source).filter(move |token| {
         let is_name = matches!(before, "." | "|" | "is");
+        // In `is not NAME`, `before` stays `is`, so that the name is dropped as well.
         if (before, token.text) != ("is", "not") {
             before = if is_name { "" } else { token.text };
         }

@@ -34,8 +34,8 @@ pub(super) static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(||
     environment
 });
 
-/// Formats a value for a place within a text. No text means *none* to every system. Many would take
-/// `null` for a value, and then fail a check because of it.
+/// Formats a value for insertion into a text. Fails for *none*, which has no spelling that every
+/// system understands. Many would store `null` as a value, and then fail a check because of it.
 fn filled_in(value: &Item) -> Result<String, Error> {
     if value.is_none() {
         return Err(invalid(

@@ -42,8 +42,8 @@ use self::tokens::variables::Variables;
 pub static NODE_ADDRESS: LazyLock<Template> =
     LazyLock::new(|| Template::parse("{{ node.address }}").expect("it is well-formed"));
 
-/// The only name in an environment of one template.
-const ONLY: &str = "template";
+/// The name under which a template is stored in its own environment.
+const TEMPLATE_NAME: &str = "template";
 
 /// The expressions and statements of a template.
 static CODE: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?s)\{\{.*?\}\}|\{%.*?%\}"));
@@ -69,7 +69,7 @@ pub struct Template {
 }
 
 impl Template {
-    /// Compiles a template. An error is one of the file.
+    /// Compiles a template. An error means that the file is invalid.
     pub fn parse(source: &str) -> Result<Self, String> {
         if !["{{", "{%", "{#"].iter().any(|mark| source.contains(mark)) {
             return Ok(Self::literal(source));
@@ -77,7 +77,7 @@ impl Template {
         depth::check_template(source).map_err(|reason| about("template", source, &reason))?;
         let mut environment = ENVIRONMENT.clone();
         environment
-            .add_template_owned(ONLY, source.to_string())
+            .add_template_owned(TEMPLATE_NAME, source.to_string())
             .map_err(|error| describe("template", source, &error, None))?;
         let variables = Variables::of_template(source)
             .map_err(|error| describe("template", source, &error, None))?;
@@ -100,7 +100,8 @@ impl Template {
     /// Fills in the values.
     pub fn render(&self, scope: &Scope) -> Result<String, String> {
         let Some(environment) = &self.compiled else { return Ok(self.source.to_string()) };
-        let template = environment.get_template(ONLY).expect("it was added when it was compiled");
+        let template =
+            environment.get_template(TEMPLATE_NAME).expect("it was added when it was compiled");
         template.render(scope.item()).map_err(|error| {
             let missing = scope.missing_field(self.variables.paths.clone());
             describe("template", &self.source, &error, missing)
@@ -180,7 +181,7 @@ pub struct Expression {
 }
 
 impl Expression {
-    /// Compiles an expression. An error is one of the file.
+    /// Compiles an expression. An error means that the file is invalid.
     pub fn parse(source: &str) -> Result<Self, String> {
         Self::parse_with(source, &NAMES)
     }
@@ -192,6 +193,7 @@ impl Expression {
 
     /// Compiles an expression over the state of an object, which treats values as JSON.
     pub fn parse_of_data(source: &str, names: &[&str]) -> Result<Self, String> {
+        // Compile it as written first, so that errors refer to the original text.
         let as_written = Self::compile(&DATA_ENVIRONMENT, source, &[names, &FUNCTIONS].concat())?;
         let compiled = DATA_ENVIRONMENT.compile_expression_owned(equality::rewritten(source));
         let compiled = compiled.map_err(|error| as_written.describe(&error))?;
@@ -224,10 +226,10 @@ impl Expression {
 
     /// Returns the tokens outside of brackets, and the opening bracket of each pair.
     pub fn outer_tokens(&self) -> Vec<&str> {
-        let mut open = 0;
+        let mut nesting = 0;
         let outer = tokens::tokens(&self.source).filter(|token| {
-            let is_outer = open == 0;
-            open += i32::from(token.opens()) - i32::from(token.closes());
+            let is_outer = nesting == 0;
+            nesting += i32::from(token.opens()) - i32::from(token.closes());
             is_outer
         });
         outer.map(|token| token.text).collect()
@@ -266,12 +268,12 @@ impl Expression {
 
     /// Returns the value for a map of names. A missing field or an undefined name is an error.
     pub fn value(&self, names: &Item) -> Result<Item, String> {
-        self.item(names.clone()).map_err(|error| self.describe(&error))
+        self.eval(names.clone()).map_err(|error| self.describe(&error))
     }
 
     /// Returns the value. A missing field or an undefined name is an error.
     pub fn evaluate(&self, scope: &Scope) -> Result<Value, String> {
-        let value = self.item(scope.item()).map_err(|error| {
+        let value = self.eval(scope.item()).map_err(|error| {
             let missing = scope.missing_field(self.variables.paths.clone());
             describe("expression", &self.source, &error, missing)
         })?;
@@ -289,10 +291,11 @@ impl Expression {
 
     /// Whether the expression is true. One that cannot be evaluated is not.
     pub fn holds(&self, scope: &Scope) -> bool {
-        self.item(scope.item()).is_ok_and(|value| value.is_true())
+        self.eval(scope.item()).is_ok_and(|value| value.is_true())
     }
 
-    fn item(&self, names: Item) -> Result<Item, Error> {
+    /// Evaluates the expression. An undefined or invalid result is an error.
+    fn eval(&self, names: Item) -> Result<Item, Error> {
         let value = self.compiled.eval(names)?;
         match value.kind() {
             ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
@@ -333,7 +336,7 @@ pub enum JsonTemplate {
 }
 
 impl JsonTemplate {
-    /// Compiles all texts. An error is one of the file.
+    /// Compiles all texts. An error means that the file is invalid.
     pub fn parse(value: Value) -> Result<Self, String> {
         Ok(match value {
             Value::String(text) => match only_expression(&text) {
@@ -414,6 +417,7 @@ fn check_names(source: &str, used: &Variables, names: &[&str]) -> Result<(), Str
 
 /// Checks that all filters exist. (The template engine itself would complain when it uses one.)
 fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Result<(), String> {
+    // Blank out the strings, in which `|` begins no filter.
     let code = TEXTS.replace_all(code, "''");
     let exists =
         |name: &str| environment.render_str("{{ key is filter }}", context! { key => name });

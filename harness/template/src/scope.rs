@@ -74,6 +74,9 @@ pub(super) const NAMES: [&str; 50] = [
     "super",
 ];
 
+/// How much of each part of a response a summary quotes.
+const SUMMARY_CHARS_MAX: usize = 300;
+
 /// The names that a template or an expression can use, with their values. Cheap to clone.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(transparent)]
@@ -85,7 +88,8 @@ impl Scope {
         self.with_item(name, Item::from(Serde(value)))
     }
 
-    /// Not generic, so that it is optimised for every caller.
+    /// Does the work of [`Self::with`]. It is not generic, so that it is optimised for every
+    /// caller.
     fn with_item(mut self, name: &'static str, item: Item) -> Self {
         assert!(NAMES.contains(&name), "the file cannot use `{name}`");
         Arc::make_mut(&mut self.0).insert(name, item);
@@ -115,7 +119,8 @@ impl Scope {
     /// Summarizes the response to a request in one short text.
     pub fn summary(&self) -> String {
         let parts = ["status", "exit", "errors", "text", "output"].into_iter();
-        let short = |text: &str| faultline_base::sanitize::shortened_within(text.trim(), 300);
+        let short =
+            |text: &str| faultline_base::sanitize::shortened_within(text.trim(), SUMMARY_CHARS_MAX);
         let parts = parts.filter_map(|name| Some(format!("{name} {}", short(&self.shown(name)?))));
         parts.collect::<Vec<_>>().join(", ")
     }
@@ -127,16 +132,16 @@ impl Scope {
         paths.iter().find_map(|path| {
             let (name, fields) = path.split_once('.')?;
             let mut value = self.value(name)?;
-            let mut known = name.len();
+            let mut found_bytes = name.len();
             for field in fields.split('.') {
                 let names: Vec<_> = value.as_object()?.keys().map(String::as_str).collect();
                 if !names.contains(&field) {
-                    let whole = &path[..known];
+                    let parent = &path[..found_bytes];
                     let hint = suggest(field, &names);
-                    return Some(format!("`{whole}` has no field `{field}`{hint}"));
+                    return Some(format!("`{parent}` has no field `{field}`{hint}"));
                 }
                 value = value[field].take();
-                known += 1 + field.len();
+                found_bytes += 1 + field.len();
             }
             None
         })

@@ -60,37 +60,48 @@ struct Compiler<'a> {
 }
 
 impl Compiler<'_> {
+    /// Compiles conditionals, lists and parentheses to terms, and leaves the rest to the engine.
     fn term(&mut self, tokens: &[Token<'_>]) -> Result<Term, String> {
         let outer = outer(tokens);
         let find = |word| outer.iter().copied().find(|at| is_word(tokens, *at, word));
         let is_group = outer.len() == 1 && tokens.len() > 2;
         let inside = tokens.get(1..tokens.len().saturating_sub(1)).unwrap_or_default();
-        if let (Some(condition), Some(otherwise)) = (find("if"), find("else"))
-            && !outer
-                .iter()
-                .any(|at| (condition + 1..otherwise).contains(at) && is_word(tokens, *at, "if"))
-        {
-            let parts =
-                [&tokens[condition + 1..otherwise], &tokens[..condition], &tokens[otherwise + 1..]];
-            let [condition, then, otherwise] = parts.map(|part| self.term(part));
-            Ok(Term::If(Box::new([condition?, then?, otherwise?])))
-        } else if is_group && tokens[0].text == "[" {
-            elements(inside).map(|it| self.term(it)).collect::<Result<_, _>>().map(Term::List)
-        } else if is_group
-            && tokens[0].text == "("
-            && elements(inside).all(|it| it.len() == inside.len())
-        {
-            self.term(inside)
-        } else {
-            self.call(tokens)
+
+        // A conditional: `THEN if CONDITION else OTHERWISE`.
+        if let (Some(if_at), Some(else_at)) = (find("if"), find("else")) {
+            let is_nested_if =
+                |at: &usize| (if_at + 1..else_at).contains(at) && is_word(tokens, *at, "if");
+            if !outer.iter().any(is_nested_if) {
+                let parts = [&tokens[if_at + 1..else_at], &tokens[..if_at], &tokens[else_at + 1..]];
+                let [condition, then, otherwise] = parts.map(|part| self.term(part));
+                return Ok(Term::If(Box::new([condition?, then?, otherwise?])));
+            }
         }
+
+        if is_group && tokens[0].text == "[" {
+            return elements(inside)
+                .map(|element| self.term(element))
+                .collect::<Result<_, _>>()
+                .map(Term::List);
+        }
+
+        // Parentheses only group if they contain no comma. Otherwise they are a tuple.
+        if is_group
+            && tokens[0].text == "("
+            && elements(inside).all(|element| element.len() == inside.len())
+        {
+            return self.term(inside);
+        }
+        self.call(tokens)
     }
 
-    /// Replaces the fields of an expression by the elements of a list of arguments.
+    /// Compiles an expression to a call of the engine, with its fields as arguments: `a.b + c`
+    /// becomes `fields[0] + fields[1]`.
     fn call(&mut self, tokens: &[Token<'_>]) -> Result<Term, String> {
         let mut code = String::new();
         let mut arguments = Vec::new();
         let mut at = 0;
+        // The offset in the source up to which `code` is complete.
         let mut copied = tokens.first().map_or(0, |first| first.start);
         while at < tokens.len() {
             let found = if self.is_variable(tokens, at) { path(&tokens[at..]) } else { None };
@@ -100,11 +111,12 @@ impl Compiler<'_> {
             };
             let next: Vec<_> = rest.iter().take(6).map(|token| token.text).collect();
             let field = self.mapping.field(path, allows_absence(&next));
+            // An expression that is only a field needs no engine.
             if at == 0 && matches!(next[..], [] | ["|", "default", "(", "none", ")"]) {
                 return Ok(field);
             }
-            code +=
-                &format!("{}fields[{}]", &self.source[copied..tokens[at].start], arguments.len());
+            let before_field = &self.source[copied..tokens[at].start];
+            code += &format!("{before_field}fields[{}]", arguments.len());
             arguments.push(field);
             at = tokens.len() - rest.len();
             copied = tokens[at - 1].range().end;
@@ -154,7 +166,8 @@ fn path<'t, 's>(tokens: &'t [Token<'s>]) -> Option<(Vec<String>, &'t [Token<'s>]
         path.push(first.text.to_string());
     }
     loop {
-        let (name, length) = match rest.iter().take(3).map(|it| it.text).collect::<Vec<_>>()[..] {
+        let next: Vec<_> = rest.iter().take(3).map(|token| token.text).collect();
+        let (name, length) = match next[..] {
             [".", _, "("] => break,
             [".", name, ..] => (name.to_string(), 2),
             ["[", index, "]"] if let Some(name) = literal(index) => (name, 3),
@@ -168,7 +181,7 @@ fn path<'t, 's>(tokens: &'t [Token<'s>]) -> Option<(Vec<String>, &'t [Token<'s>]
 
 /// Returns the content of a string or an integer.
 fn literal(token: &str) -> Option<String> {
-    let is_literal = token.starts_with(|it: char| it.is_ascii_digit() || it == '"' || it == '\'');
+    let is_literal = token.starts_with(|c: char| c.is_ascii_digit() || c == '"' || c == '\'');
     if !is_literal {
         return None;
     }
@@ -187,6 +200,7 @@ fn outer(tokens: &[Token<'_>]) -> Vec<usize> {
     (0..tokens.len()).filter(is_outer).collect()
 }
 
+/// Whether a token is this keyword, and not the name of a field such as `if` or `a.if`.
 fn is_word(tokens: &[Token<'_>], at: usize, word: &str) -> bool {
     tokens[at].text == word && at > 0 && tokens[at - 1].text != "."
 }

@@ -54,7 +54,7 @@ pub(crate) fn code_ranges(source: &str) -> Vec<Range<usize>> {
     let mut at = 0;
     while let Some(opening) = OPENING.find_at(source, at) {
         let start = opening.end();
-        let rest = &source[opening.end()..];
+        let rest = &source[start..];
         let length = match opening.as_str() {
             "{#" => rest.find("#}"),
             "{{" | "{%" => {
@@ -101,6 +101,7 @@ impl Group {
 fn depth<'a>(tokens: impl Iterator<Item = Token<'a>>) -> usize {
     let mut outer = Vec::new();
     let mut group = Group::default();
+    // Closing a bracket adds the depth of its content to the enclosing item.
     let close =
         |inner: Group, outer: Group| Group { inner: outer.inner.max(inner.depth()), ..outer };
     for token in tokens {
@@ -113,5 +114,6 @@ fn depth<'a>(tokens: impl Iterator<Item = Token<'a>>) -> usize {
             group = close(group, outer);
         }
     }
+    // Close the brackets that a malformed expression leaves open.
     outer.into_iter().rfold(group, close).depth()
 }

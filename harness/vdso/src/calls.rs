@@ -26,16 +26,38 @@ const NUMBER_AT: usize = 0;
 const ARCHITECTURE_AT: usize = 4;
 const ARGUMENTS_AT: usize = 16;
 
+/// Where the two jump distances begin in a `sock_filter`.
+const JUMP_IF_TRUE_BIT: u32 = 16;
+const JUMP_IF_FALSE_BIT: u32 = 24;
+
 /// A system call with a time.
 #[derive(Debug)]
 pub(crate) struct Call {
     pub(crate) name: &'static str,
     number: i64,
-    /// It only counts if an argument, masked, has a value: the three in this order.
+    /// `(argument, mask, value)`: the call matches only if that argument, masked, has this value.
     only: Option<(usize, u32, u32)>,
     /// The argument that points to the time.
     pub(crate) time: usize,
     pub(crate) kind: Kind,
+}
+
+/// A condition of the filter: it computes a number, and compares that with `value`.
+struct Test {
+    /// The instructions that leave the number in the accumulator.
+    compute: Vec<i64>,
+    must_equal: bool,
+    value: u32,
+}
+
+impl Test {
+    fn equal(compute: Vec<i64>, value: u32) -> Self {
+        Self { compute, must_equal: true, value }
+    }
+
+    fn not_equal(compute: Vec<i64>, value: u32) -> Self {
+        Self { compute, must_equal: false, value }
+    }
 }
 
 /// Finds the number of a clock in the arguments of a call.
@@ -92,6 +114,7 @@ impl Call {
         [libc::SYS_adjtimex, libc::SYS_clock_adjtime].contains(&self.number)
     }
 
+    /// Restricts the call to those with a flag set in an argument.
     const fn flag(self, argument: usize, flag: u32) -> Self {
         Self { only: Some((argument, flag, flag)), ..self }
     }
@@ -99,17 +122,19 @@ impl Call {
     /// Returns the instructions that stop a thread at this call. Any other leaves at their end.
     fn filter(&self) -> Vec<i64> {
         let argument = |at: usize| ARGUMENTS_AT + 8 * at;
-        // Each computes a value, and says what that must be equal to, or not.
-        let mut tests = vec![(vec![load(NUMBER_AT)], true, self.number as u32)];
+        let mut tests = vec![Test::equal(vec![load(NUMBER_AT)], self.number as u32)];
         if let Some((at, mask, value)) = self.only {
-            tests.push((vec![load(argument(at)), plain(BPF_ALU | BPF_AND, mask)], true, value));
+            let masked = vec![load(argument(at)), plain(BPF_ALU | BPF_AND, mask)];
+            tests.push(Test::equal(masked, value));
         }
         if let Kind::Read(..) = self.kind {
-            tests.push((vec![load(argument(5))], false, OURS));
+            // Our own readings of the real time pass.
+            tests.push(Test::not_equal(vec![load(argument(5))], OURS));
         } else {
+            // A null pointer has no time to convert. BPF has 32 bits, so combine its halves.
             let [low, high] = [0, 4].map(|half| load(argument(self.time) + half));
             let pointer = vec![low, plain(BPF_TAX, 0), high, plain(BPF_ALU | BPF_OR | BPF_X, 0)];
-            tests.push((pointer, false, 0));
+            tests.push(Test::not_equal(pointer, 0));
         }
         let stop = vec![plain(BPF_RET, libc::SECCOMP_RET_TRACE)];
         tests.into_iter().rfold(stop, guarded)
@@ -119,22 +144,24 @@ impl Call {
 /// Returns the instructions of the filter, each a `sock_filter`.
 pub(crate) fn filter() -> Vec<i64> {
     let calls = CALLS.iter().flat_map(Call::filter).collect();
-    let mut program = guarded(calls, (vec![load(ARCHITECTURE_AT)], true, ARCHITECTURE));
+    let mut program = guarded(calls, Test::equal(vec![load(ARCHITECTURE_AT)], ARCHITECTURE));
     program.push(plain(BPF_RET, libc::SECCOMP_RET_ALLOW));
     program
 }
 
 /// Puts a test before some instructions, which skips them if it fails.
-fn guarded(rest: Vec<i64>, (mut test, is_equal, value): (Vec<i64>, bool, u32)) -> Vec<i64> {
+fn guarded(rest: Vec<i64>, test: Test) -> Vec<i64> {
     let skip = i64::from(u8::try_from(rest.len()).expect("there are few calls"));
-    test.push(plain(BPF_JMP | BPF_JEQ, value) | (skip << if is_equal { 24 } else { 16 }));
-    [test, rest].concat()
+    let jump_bit = if test.must_equal { JUMP_IF_FALSE_BIT } else { JUMP_IF_TRUE_BIT };
+    let compare = plain(BPF_JMP | BPF_JEQ, test.value) | (skip << jump_bit);
+    [test.compute, vec![compare], rest].concat()
 }
 
 fn load(offset: usize) -> i64 {
     plain(BPF_LD | BPF_ABS, offset as u32)
 }
 
+/// Encodes a `sock_filter` without jump distances.
 fn plain(code: u32, value: u32) -> i64 {
     i64::from(code) | (i64::from(value) << 32)
 }

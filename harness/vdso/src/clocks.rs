@@ -31,16 +31,12 @@ impl ProcessClocks {
     /// notified of each use of a clock that cannot follow a change.
     pub fn new(unsupported: impl Fn(&str) + Send + 'static) -> io::Result<Self> {
         let (jobs, queue) = channel();
-        let (started, is_started) = channel();
+        let (send_tracer_id, tracer_id) = channel();
         std::thread::Builder::new().name("tracer".into()).spawn(move || {
-            let _ = started.send(ptrace::accept_wakes());
+            let _ = send_tracer_id.send(ptrace::accept_wakes());
             Tracer::new(Box::new(unsupported)).run(&queue);
         })?;
-        Ok(Self {
-            jobs,
-            wall: Arc::default(),
-            tracer: is_started.recv().map_err(io::Error::other)?,
-        })
+        Ok(Self { jobs, wall: Arc::default(), tracer: tracer_id.recv().map_err(io::Error::other)? })
     }
 
     /// Creates clocks for one process.
@@ -52,27 +48,27 @@ impl ProcessClocks {
     /// Makes a process that this user may trace see these clocks, unless it does already. It is
     /// stopped for a moment. A failure is also reported as unsupported.
     pub fn add(&self, pid: u32) -> io::Result<()> {
-        self.ask(move |tracer| tracer.add(pid))?
+        self.run_job(move |tracer| tracer.add(pid))?
     }
 
     /// Returns the processes that see these clocks.
     pub fn processes(&self) -> io::Result<Vec<u32>> {
-        self.ask(|tracer| tracer.processes())
+        self.run_job(|tracer| tracer.processes())
     }
 
     /// Returns how often the processes asked for the time of a clock, or gave a deadline on it.
     pub fn calls(&self, clock: Clock) -> io::Result<u64> {
-        self.ask(move |tracer| tracer.calls(clock))
+        self.run_job(move |tracer| tracer.calls(clock))
     }
 
     /// Reports what the processes use that cannot follow a skewed clock.
     pub fn inspect(&self) -> io::Result<()> {
-        self.ask(|tracer| tracer.inspect())
+        self.run_job(|tracer| tracer.inspect())
     }
 
     /// Returns how far a clock is set off.
     pub fn shift(&self, clock: Clock) -> io::Result<Shift> {
-        self.ask(move |tracer| tracer.shift(clock))
+        self.run_job(move |tracer| tracer.shift(clock))
     }
 
     /// Like [`Self::change`], to a shift that is known already.
@@ -87,7 +83,8 @@ impl ProcessClocks {
         clock: Clock,
         change: impl FnOnce(Shift) -> Shift + Send + 'static,
     ) -> io::Result<()> {
-        self.apply(clock, change, false)
+        let heals = false;
+        self.apply(clock, change, heals)
     }
 
     /// Changes a clock to end a fault. Unlike on Linux, setting it back prolongs no pending wait.
@@ -96,7 +93,8 @@ impl ProcessClocks {
         clock: Clock,
         change: impl FnOnce(Shift) -> Shift + Send + 'static,
     ) -> io::Result<()> {
-        self.apply(clock, change, true)
+        let heals = true;
+        self.apply(clock, change, heals)
     }
 
     /// Returns a function that returns how many nanoseconds the wall clock is ahead. It does not
@@ -113,7 +111,7 @@ impl ProcessClocks {
         heals: bool,
     ) -> io::Result<()> {
         let wall = self.wall.clone();
-        self.ask(move |tracer| {
+        self.run_job(move |tracer| {
             let shift = change(tracer.shift(clock));
             if clock == Clock::Wall {
                 *wall.lock().unwrap_or_else(PoisonError::into_inner) = shift;
@@ -125,11 +123,11 @@ impl ProcessClocks {
     /// Lets a process itself ask for the time, between two readings of the real clock. Stops it
     /// for a moment. It does not count as a call of the process.
     pub fn measure(&self, pid: u32, clock: Clock) -> io::Result<Measured> {
-        self.ask(move |tracer| tracer.measure(pid, clock))?
+        self.run_job(move |tracer| tracer.measure(pid, clock))?
     }
 
     /// Runs a job on the tracer's thread, the only one that the kernel lets control the processes.
-    fn ask<T: Send + 'static>(
+    fn run_job<T: Send + 'static>(
         &self,
         job: impl FnOnce(&mut Tracer) -> T + Send + 'static,
     ) -> io::Result<T> {

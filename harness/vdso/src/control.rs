@@ -12,7 +12,7 @@ use rustix::time::{ClockId, DynamicClockId, Timespec, clock_gettime, clock_getti
 
 use crate::shift::Shift;
 
-/// Nanoseconds.
+/// One second in nanoseconds.
 pub(crate) const SECOND: i64 = 1_000_000_000;
 
 /// Offsets within the page: a number that distinguishes pages, and what is known of each clock.
@@ -94,23 +94,32 @@ impl Clock {
     }
 }
 
+/// How far TAI is ahead of the wall clock, and the raw and boot clocks of the monotonic one.
+struct Bases {
+    tai: i64,
+    raw: i64,
+    boot: i64,
+}
+
 /// Returns how far the clock with a number is ahead of the one whose settings it follows.
 pub(crate) fn base(number: i32) -> i64 {
     // These never change but when the machine sleeps, or the wall clock is slewed.
-    static AHEAD: LazyLock<[i64; 3]> = LazyLock::new(|| {
+    static AHEAD: LazyLock<Bases> = LazyLock::new(|| {
         let tai = clock_gettime_dynamic(DynamicClockId::Tai).map(total);
         let tai = tai.map_or(0, |tai| tai - now(ClockId::Realtime));
         let ahead = |clock| now(clock) - now(ClockId::Monotonic);
-        [tai, ahead(ClockId::MonotonicRaw), ahead(ClockId::Boottime)]
+        Bases { tai, raw: ahead(ClockId::MonotonicRaw), boot: ahead(ClockId::Boottime) }
     });
     match number {
-        libc::CLOCK_TAI => AHEAD[0],
-        libc::CLOCK_MONOTONIC_RAW => AHEAD[1],
-        libc::CLOCK_BOOTTIME | libc::CLOCK_BOOTTIME_ALARM => AHEAD[2],
+        libc::CLOCK_TAI => AHEAD.tai,
+        libc::CLOCK_MONOTONIC_RAW => AHEAD.raw,
+        libc::CLOCK_BOOTTIME | libc::CLOCK_BOOTTIME_ALARM => AHEAD.boot,
         _ => 0,
     }
 }
 
+/// Returns the offset of the time namespace of a process. The first line of its file is `monotonic
+/// SECONDS NANOSECONDS`.
 fn monotonic_offset(process: &str) -> Option<i64> {
     let offsets = std::fs::read_to_string(format!("/proc/{process}/timens_offsets")).ok()?;
     let mut numbers = offsets.split_whitespace().skip(1).map(str::parse::<i64>);
@@ -147,7 +156,7 @@ pub(crate) struct ControlPage {
 impl ControlPage {
     pub(crate) fn new(thread: u32, memory: File, address: u64) -> Self {
         let [theirs, ours] =
-            [&thread.to_string(), "self"].map(|it| monotonic_offset(it).unwrap_or(0));
+            [&thread.to_string(), "self"].map(|process| monotonic_offset(process).unwrap_or(0));
         Self { memory, address, monotonic_offset: theirs - ours }
     }
 
@@ -160,7 +169,8 @@ impl ControlPage {
     /// Fills a new page: all clocks show the real time.
     pub(crate) fn initialise(&self, identity: u64) -> io::Result<()> {
         self.write(IDENTITY, identity as i64)?;
-        let bases: Vec<_> = (0..=CLOCK_MAX).map(|it| base(it) + self.ahead(it)).collect();
+        let bases: Vec<_> =
+            (0..=CLOCK_MAX).map(|number| base(number) + self.ahead(number)).collect();
         self.write_words(self.address + BASES, &bases)
     }
 
@@ -178,6 +188,8 @@ impl ControlPage {
 
     /// Changes a clock. The process notices with its next call.
     pub(crate) fn set_shift(&self, clock: Clock, shift: Shift) -> io::Result<()> {
+        // Write the settings that are not in use, and then switch to them, so that the process
+        // never sees half of a change (`code.rs`).
         let number = self.read(clock.offset())? + 1;
         let at = self.settings(clock, number);
         let Shift { anchor, offset, before, after } = shift;

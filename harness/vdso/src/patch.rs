@@ -36,6 +36,7 @@ impl Patch {
         // The file belongs to the present program, and fails once the process runs another.
         let memory =
             OpenOptions::new().read(true).write(true).open(format!("/proc/{thread}/mem"))?;
+
         let vdso = Vdso::read(thread, &memory)?;
         let clock_gettime = vdso.function("__vdso_clock_gettime")?;
         if let Some(address) = replaced(&memory, clock_gettime)? {
@@ -43,6 +44,8 @@ impl Patch {
             let system_call = address + code::system_call();
             return Ok(Self { page, is_inherited: true, clock_gettime, system_call });
         }
+
+        // Find the entry points. A thread may be at the first byte of one, but not within the jump.
         let mut entries = Vec::new();
         for (name, distance) in code::replacements() {
             let entry = vdso.function(name)?;
@@ -52,16 +55,21 @@ impl Patch {
             }
             entries.push((entry, distance));
         }
+
+        // Map a page for the code and, behind it, the control page. Forks share the mapping.
         let call = |number, arguments| tracee.system_call(vdso.system_call()?, number, arguments);
         let read = libc::PROT_READ as u64;
         let write = libc::PROT_WRITE as u64;
         let shared = (libc::MAP_SHARED | libc::MAP_ANONYMOUS) as u64;
-        let mapping = [0, PAGE + control::SIZE, read | write, shared, u64::MAX, 0];
+        let no_file = u64::MAX;
+        let mapping = [0, PAGE + control::SIZE, read | write, shared, no_file, 0];
         let address = call(libc::SYS_mmap, mapping)?;
         memory.write_all_at(code::bytes(), address)?;
         let page = ControlPage::new(thread, memory, address + PAGE);
         page.initialise(PAGES.fetch_add(1, Ordering::Relaxed))?;
         call(libc::SYS_mprotect, [address, PAGE, read | libc::PROT_EXEC as u64, 0, 0, 0])?;
+
+        // Redirect the vDSO only now that its replacement is complete.
         for (entry, distance) in entries {
             page.memory.write_all_at(&jump(address + distance), entry)?;
         }
@@ -76,6 +84,7 @@ impl Patch {
         // A `sock_fprog`, and its instructions right behind.
         self.page.write_words(program, &[filter.len() as i64, program as i64 + 16])?;
         self.page.write_words(program + 16, &filter)?;
+
         let call = |number, arguments| tracee.system_call(self.system_call, number, arguments);
         let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
         let mode = libc::SECCOMP_SET_MODE_FILTER.into();
@@ -88,6 +97,7 @@ impl Patch {
             }
             result => result,
         };
+        // With TSYNC, the result is the ID of a thread that cannot take the filter, or 0.
         match refusing_thread? {
             0 => Ok(()),
             _ => Err(io::Error::other("its threads have seccomp filters of their own")),
@@ -100,6 +110,8 @@ impl Patch {
         let stack = address + PAGE;
         let back = address - PAGE + code::return_point();
         let result = address + control::RESULT;
+
+        // The process reads its clock at some point during the call. Assume the middle.
         let before = clock.now();
         tracee.call(memory, self.clock_gettime, [clock.number(), result], stack, back)?;
         let error_ns = (clock.now() - before) / 2;

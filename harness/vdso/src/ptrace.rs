@@ -78,6 +78,8 @@ fn options(thread: Pid) -> i32 {
 /// Returns the next stop of one thread, or of any that this thread traces. Fails with ECHILD if
 /// there is no such thread, and with EINTR after [`wake`].
 pub(crate) fn next_stop(of: Option<Pid>, blocks: bool) -> io::Result<Option<(Pid, Stop)>> {
+    // First peek without consuming the event, because the exit of our own child is not ours to
+    // reap.
     let ours = WaitIdOptions::from_bits_retain((libc::__WALL | libc::__WNOTHREAD) as u32);
     let mut peek = ours | WaitIdOptions::EXITED | WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT;
     peek.set(WaitIdOptions::NOHANG, !blocks);
@@ -90,6 +92,7 @@ pub(crate) fn next_stop(of: Option<Pid>, blocks: bool) -> io::Result<Option<(Pid
     // SAFETY: It consists of integers, and waitid(2) sets the pid or leaves it 0.
     let (code, thread) = unsafe { (info.assume_init().si_code, info.assume_init().si_pid()) };
     let Some(thread) = Pid::from_raw(thread) else { return Ok(None) };
+
     let take = |what| waitid(WaitId::Pid(thread), ours | what | WaitIdOptions::NOHANG).ok()?;
     if code == libc::CLD_TRAPPED {
         let status = take(WaitIdOptions::STOPPED).and_then(|status| status.trapping_signal());
@@ -104,8 +107,11 @@ pub(crate) fn next_stop(of: Option<Pid>, blocks: bool) -> io::Result<Option<(Pid
     Ok(Some((thread, Stop::Ended)))
 }
 
+/// Decodes the status of a stopped thread.
 fn stop(thread: Pid, status: i32) -> Stop {
-    match (status >> 8, status & 0xff) {
+    let event = status >> 8;
+    match (event, status & 0xff) {
+        // PTRACE_O_TRACESYSGOOD sets this bit in stops at system calls.
         (0, signal) if signal == libc::SIGTRAP | 0x80 => Stop::Return,
         (0, libc::SIGSTOP) if is_nudge(thread) => Stop::Signal(0),
         (0, signal) => Stop::Signal(signal),

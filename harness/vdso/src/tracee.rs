@@ -25,6 +25,7 @@ pub(crate) struct Tracee {
 }
 
 impl Tracee {
+    /// Chooses the worker among stopped threads, preferably one that is in a system call.
     pub(crate) fn of(threads: Vec<Pid>) -> io::Result<Self> {
         // A thread that waits in a system call is in the middle of nothing that we could disturb,
         // such as a restartable sequence (rseq(2)).
@@ -81,9 +82,11 @@ impl Tracee {
         memory.write_all_at(&back.to_le_bytes(), rsp)?;
         let result =
             self.execute(Command::Continue, |own| Registers { rip, rsp, rdi, rsi, ..own })?;
+        // The trap leaves the thread behind the `int3`, which has one byte.
         if result.rip != back + 1 {
             return Err(io::Error::other("a call into the process did not return"));
         }
+        // The function returns an `int`, so only the lower half of `rax` counts.
         result_of(result.rax as i64 as i32 as i64).map(drop)
     }
 
@@ -96,12 +99,16 @@ impl Tracee {
     ) -> io::Result<Registers> {
         let own = registers(self.worker)?;
         let mask = signal_mask(self.worker)?;
+
         // No handler of the process may run in between. Traps must get through.
-        set_signal_mask(self.worker, !((1 << (libc::SIGTRAP - 1)) | (1 << (libc::SIGSYS - 1))))?;
+        let traps: u64 = (1 << (libc::SIGTRAP - 1)) | (1 << (libc::SIGSYS - 1));
+        set_signal_mask(self.worker, !traps)?;
         // Without a number, no interrupted system call is begun again.
         let orig_rax = u64::MAX;
         let eflags = own.eflags & !DIRECTION_FLAG;
         set_registers(self.worker, &changed(Registers { orig_rax, eflags, ..own }))?;
+
+        // Restore the worker even if the run has failed.
         let result = self.run_to_trap(how).and_then(|()| registers(self.worker));
         let restored = set_registers(self.worker, &own).and(set_signal_mask(self.worker, mask));
         result.and_then(|result| restored.map(|()| result))

@@ -37,8 +37,11 @@ pub(crate) type Job = Box<dyn FnOnce(&mut Tracer) + Send>;
 /// A callback for anything that cannot follow the clocks.
 type Unsupported = dyn Fn(&str) + Send;
 
+/// The state of the tracing thread.
 pub(crate) struct Tracer {
+    /// By process ID.
     processes: BTreeMap<u32, Process>,
+    /// By thread ID.
     threads: BTreeMap<i32, Thread>,
     /// The slots of threads that have ended.
     free_slots: Vec<u64>,
@@ -64,6 +67,7 @@ struct Thread {
     process: u32,
     /// Where its converted deadlines go. Forks share that memory, so no two threads have the same.
     slot: u64,
+    /// Whether it is stopped until [`Tracer::while_stopped`] releases it.
     is_held: bool,
     times: Times,
 }
@@ -90,10 +94,11 @@ impl Tracer {
         }
     }
 
+    /// Makes a process see the clocks. Retries while a thread is in the code to be replaced.
     pub(crate) fn add(&mut self, pid: u32) -> io::Result<()> {
         let mut attempts = 1;
         while !self.is_patched(pid) {
-            match self.stopped(pid, |_, _| Ok(())) {
+            match self.while_stopped(pid, |_, _| Ok(())) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock && attempts < ATTEMPTS => {
                     attempts += 1;
                     let retry = Instant::now() + PAUSE;
@@ -110,12 +115,16 @@ impl Tracer {
         patched.map(|(pid, _)| *pid).collect()
     }
 
+    /// Returns how often the processes have used a clock.
     pub(crate) fn calls(&mut self, clock: Clock) -> u64 {
-        self.processes().into_iter().for_each(|pid| self.count(pid));
+        for pid in self.processes() {
+            self.save_call_counts(pid);
+        }
         let asked: u64 = self.asked.values().map(|asked| asked[clock as usize]).sum();
         asked.saturating_add_signed(self.skews[clock].calls)
     }
 
+    /// Reports what the processes use that cannot follow a skewed clock.
     pub(crate) fn inspect(&self) {
         let is_skewed = |clock| self.shift(clock) != Shift::default();
         let any = |test: fn(u32) -> bool| self.processes.keys().copied().any(test);
@@ -131,6 +140,7 @@ impl Tracer {
         self.skews[clock].shift
     }
 
+    /// Changes a clock in all processes, and makes pending waits and timers follow.
     pub(crate) fn set_shift(&mut self, clock: Clock, shift: Shift, heals: bool) {
         let lead = self.skews[clock].change(shift, clock.now(), heals);
         for patch in self.processes.values().filter_map(|process| process.patch.as_ref()) {
@@ -150,9 +160,10 @@ impl Tracer {
     pub(crate) fn measure(&mut self, pid: u32, clock: Clock) -> io::Result<Measured> {
         self.processes.get(&pid).ok_or_else(ended)?;
         // On a busy host, a single reading can be too inexact to show a small jump.
-        let readings = self.stopped(pid, |patch, tracee| {
+        let readings = self.while_stopped(pid, |patch, tracee| {
             (0..READINGS).map(|_| patch.measure(tracee, clock)).collect::<io::Result<Vec<_>>>()
         })?;
+        // The control page has counted our readings, which are not calls of the process.
         self.skews[clock].calls -= READINGS;
         readings.into_iter().min_by_key(|measured| measured.error_ns).ok_or_else(ended)
     }
@@ -167,6 +178,7 @@ impl Tracer {
         next.is_some_and(|(_, stop)| stop != Stop::Ended)
     }
 
+    /// Handles the stop of a thread, and resumes the thread unless it is to be held.
     fn handle(&mut self, id: Pid, stop: Stop) {
         // It may be a call of our code, which reads the time by a system call.
         if stop == (Stop::Exit { by_filter: true }) {
@@ -174,12 +186,15 @@ impl Tracer {
         }
         if let Stop::Exit { .. } | Stop::Ended = stop {
             self.forget(|thread| thread.id == id);
-            return drop(command(id, Command::Detach));
+            let _ = command(id, Command::Detach);
+            return;
         }
         let Some(pid) = self.register(id) else {
             (self.unsupported)("clock skew in a thread that /proc does not show");
-            return drop(command(id, Command::Continue(0)));
+            let _ = command(id, Command::Continue(0));
+            return;
         };
+
         let is_held = self.holding == Some(pid);
         let is_new = self.processes[&pid].is_new;
         let next = match stop {
@@ -196,8 +211,11 @@ impl Tracer {
                 Command::Continue(0)
             }
             Stop::Exec => {
+                // The new program has one thread and a new vDSO, but keeps the filter.
                 self.forget(|thread| thread.process == pid && thread.id != id);
-                (self.thread(id).times, self.thread(id).is_held) = Default::default();
+                let thread = self.thread(id);
+                thread.times = Times::default();
+                thread.is_held = false;
                 let process = self.process(pid);
                 process.patch = None;
                 process.is_new = true;
@@ -205,6 +223,7 @@ impl Tracer {
             }
             _ => Command::Continue(0),
         };
+
         // Any stop cancels an interruption that is pending.
         if is_held || self.processes[&pid].is_new {
             let _ = command(id, Command::Interrupt);
@@ -232,7 +251,7 @@ impl Tracer {
         for (_, Thread { process, slot, .. }) in ended {
             self.free_slots.push(slot);
             if self.threads_of(process).next().is_none() {
-                self.count(process);
+                self.save_call_counts(process);
                 self.processes.remove(&process);
                 self.timers.forget(process);
             }
@@ -240,7 +259,7 @@ impl Tracer {
     }
 
     /// Notes how often a process has asked, while its memory can be read.
-    fn count(&mut self, pid: u32) {
+    fn save_call_counts(&mut self, pid: u32) {
         let patch = self.processes.get(&pid).and_then(|process| process.patch.as_ref());
         self.asked.extend(patch.and_then(|patch| patch.page.calls().ok()));
     }
@@ -269,7 +288,7 @@ impl Tracer {
             patch.page.set_shift(clock, self.skews[clock].shift)?;
         }
         // A fork inherits both the patch and the filter.
-        let has_filter = process.has_filter || is_new && patch.is_inherited;
+        let has_filter = process.has_filter || (is_new && patch.is_inherited);
         if !has_filter {
             match patch.install_filter(tracee) {
                 Ok(()) => {
@@ -289,7 +308,7 @@ impl Tracer {
     }
 
     /// Stops and patches a process, and calls a function meanwhile. Other processes go on.
-    fn stopped<T>(
+    fn while_stopped<T>(
         &mut self,
         pid: u32,
         call: impl FnOnce(&Patch, &Tracee) -> io::Result<T>,
@@ -309,6 +328,8 @@ impl Tracer {
         result
     }
 
+    /// Stops all threads of a process. Nudges those that are slow to stop, and fails after
+    /// [`STOP_MAX`].
     fn hold(&mut self, pid: u32) -> io::Result<Tracee> {
         self.threads_of(pid).for_each(|thread| drop(command(thread.id, Command::Interrupt)));
         let begin = Instant::now();
@@ -400,6 +421,7 @@ fn has_ended(error: &io::Error) -> bool {
 fn runs_program(thread: Pid) -> bool {
     let stat = std::fs::read(format!("/proc/{thread}/stat")).unwrap_or_default();
     let stat = String::from_utf8_lossy(&stat);
+    // The flags are the seventh field after the name, which may itself contain `)`.
     let flags = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().nth(6));
     let flags = flags.and_then(|flags| flags.parse::<u32>().ok());
     flags.is_some_and(|flags| flags & (libc::PF_EXITING | libc::PF_IO_WORKER) as u32 == 0)

@@ -24,6 +24,7 @@ pub(super) struct Deadline {
     pub(super) lead: i64,
 }
 
+/// The skews of the wall clock and of the monotonic clock.
 #[derive(Default)]
 pub(super) struct Skews([Skew; 2]);
 
@@ -69,6 +70,7 @@ impl Skews {
     pub(super) fn late_lead(&self, deadline: Deadline) -> i64 {
         let Deadline { clock, number, time, .. } = deadline;
         let left = time - self.shown(clock, number, clock.now() + base(number));
+        // A deadline from before the heal lies about `lead` ahead, less some slack.
         let fits = |(at, lead): &(Instant, i64)| {
             at.elapsed() < DELAY_MAX && left > lead - (lead / 2).min(2 * SECOND)
         };

@@ -55,13 +55,18 @@ impl Timers {
     /// Finds the timerfds that a process has set before it was traced.
     pub(super) fn find(&mut self, process: u32) {
         for id in timerfds(process) {
-            self.0.extend(id.describe().ok().and_then(|it| armed(&it)).map(|it| (id, it)));
+            if let Ok(description) = id.describe()
+                && let Some(timer) = armed(&description)
+            {
+                self.0.insert(id, timer);
+            }
         }
     }
 
     pub(super) fn add_lead(&mut self, clock: Clock, lead: i64) {
-        let deadlines = self.0.values_mut().map(|timer| &mut timer.deadline);
-        deadlines.filter(|it| it.clock == clock).for_each(|it| it.lead += lead);
+        for timer in self.0.values_mut().filter(|timer| timer.deadline.clock == clock) {
+            timer.deadline.lead += lead;
+        }
     }
 
     /// Sets the timers again whose real time has changed, and forgets those that have expired.
@@ -73,6 +78,7 @@ impl Timers {
             if timer.real <= now {
                 return false;
             }
+            // Only a timerfd can be set from outside its process. Any other timer stays off.
             if real != timer.real && id.is_file && id.set(real, timer.flags).is_ok() {
                 timer.real = real;
             }
@@ -121,6 +127,7 @@ impl TimerId {
             Ok(())
         };
         match set() {
+            // The process has ended, or the descriptor is closed or no longer a timerfd.
             Err(Errno::SRCH | Errno::BADF | Errno::INVAL) => Ok(()),
             result => result,
         }
@@ -131,7 +138,7 @@ impl TimerId {
 /// neither converted nor seen.
 pub(super) fn has_ring(process: u32) -> bool {
     let maps = maps(process).unwrap_or_default();
-    maps.lines().any(|it| it.ends_with("[io_uring]") && it.contains(SUBMISSIONS))
+    maps.lines().any(|line| line.ends_with("[io_uring]") && line.contains(SUBMISSIONS))
 }
 
 /// Whether a process has asked to be notified when the wall clock is set.
@@ -165,8 +172,8 @@ fn armed(description: &str) -> Option<Timer> {
     let left = time("it_value:")?;
     let real = left.checked_add(clock.now() + base(number))?;
     let deadline = Deadline { clock, number, time: real, lead: 0 };
-    let counts = flags & ABSOLUTE != 0 && left > 0 && time("it_interval:")? == 0;
-    counts.then_some(Timer { deadline, real, flags })
+    let is_absolute_one_shot = flags & ABSOLUTE != 0 && left > 0 && time("it_interval:")? == 0;
+    is_absolute_one_shot.then_some(Timer { deadline, real, flags })
 }
 
 fn field<'a>(description: &'a str, key: &str) -> Option<&'a str> {

@@ -39,9 +39,14 @@ impl Times {
     /// Notes a change of a clock. Returns whether the thread waits for that clock.
     pub(super) fn clock_changed(&mut self, clock: Clock, lead: i64) -> bool {
         let pending = self.pending.as_mut().filter(|pending| pending.clock == clock);
-        let waits = pending.as_ref().is_some_and(|it| matches!(it.call.kind, Kind::Wait(_)));
-        let timer = pending.and_then(|it| it.timer.as_mut()).map(|(_, timer)| &mut timer.deadline);
-        for deadline in timer.into_iter().chain(&mut self.last).filter(|it| it.clock == clock) {
+        let waits =
+            pending.as_ref().is_some_and(|pending| matches!(pending.call.kind, Kind::Wait(_)));
+        let timer = pending
+            .and_then(|pending| pending.timer.as_mut())
+            .map(|(_, timer)| &mut timer.deadline);
+        for deadline in
+            timer.into_iter().chain(&mut self.last).filter(|deadline| deadline.clock == clock)
+        {
             deadline.lead += lead;
         }
         if lead > 0 {
@@ -50,6 +55,8 @@ impl Times {
         waits
     }
 
+    /// Returns the deadline for a time that the thread passes to the kernel, and remembers it. A
+    /// repeated time is the same deadline, and keeps its lead.
     fn deadline(&mut self, skews: &Skews, number: i32, time: i64) -> Option<Deadline> {
         let mut deadline = Deadline { clock: Clock::of(number)?, number, time, lead: 0 };
         match self.last {
@@ -74,8 +81,9 @@ impl Tracer {
         self.thread(id).times.pending.is_some()
     }
 
-    /// Returns None for a call that needs no change. That includes a bad pointer or time,
-    /// which the kernel refuses, and a time that is centuries away.
+    /// Points the time argument of a call to a converted copy. Returns None for a call that needs
+    /// no change. That includes a bad pointer or time, which the kernel refuses, and a time that is
+    /// centuries away.
     fn convert(&mut self, id: Pid) -> Option<Pending> {
         let Thread { process, slot, times, .. } = self.threads.get_mut(&id.as_raw_pid())?;
         let page = &self.processes.get(process)?.patch.as_ref()?.page;
@@ -83,18 +91,20 @@ impl Tracer {
         let mut registers = ptrace::registers(id).ok().filter(|own| own.rip as i64 >= 0)?;
         let (call, arguments) = call_of(registers)?;
         let unsupported = || (self.unsupported)(&format!("{} after a clock fault", call.name));
+
+        // Find the clock of the call. `words` becomes the converted copy of its argument.
         let mut words = Vec::new();
         let mut timer = None;
         let number = match call.kind {
-            Kind::Read(number, _) => {
+            Kind::Read(clock_of, _) => {
                 return Some(Pending {
                     call,
                     arguments,
-                    clock: Clock::of(number(&arguments))?,
+                    clock: Clock::of(clock_of(&arguments))?,
                     timer,
                 });
             }
-            Kind::Wait(number) => Some(number(&arguments)),
+            Kind::Wait(clock_of) => Some(clock_of(&arguments)),
             Kind::SetTimer { is_file } => {
                 let id = TimerId { process: *process, is_file, number: arguments[0] as i32 };
                 self.timers.remove(id);
@@ -110,19 +120,23 @@ impl Tracer {
                 None
             }
         }?;
+
+        // Convert the deadline to real time.
         let given = page.read_words(arguments[call.time] + 8 * words.len() as u64).ok()?;
-        let given = nanoseconds(given).filter(|it| *it > 0)?.checked_sub(page.ahead(number))?;
+        let given = nanoseconds(given).filter(|time| *time > 0)?.checked_sub(page.ahead(number))?;
         let deadline = times.deadline(&self.skews, number, given)?;
         let real = self.skews.real(deadline);
         if let Kind::SetTimer { is_file } = call.kind {
             let id = TimerId { process: *process, is_file, number: arguments[0] as i32 };
             timer = Some((id, Timer { deadline, real, flags: arguments[1] as u32 }));
         }
+
+        // Pass the copy in the thread's slot, so that the caller's own memory stays unchanged.
         words.extend(timespec(real.saturating_add(page.ahead(number)).max(1)));
-        let copy = page.slot(*slot).or_else(|| {
+        let Some(copy) = page.slot(*slot) else {
             unsupported();
-            None
-        })?;
+            return None;
+        };
         page.write_words(copy, &words).ok()?;
         *ptrace::arguments(&mut registers)[call.time] = copy;
         ptrace::set_registers(id, &registers).ok()?;
@@ -141,6 +155,7 @@ impl Tracer {
                 self.timers.insert(id, timer);
                 self.timers.follow(&self.skews, &self.unsupported);
             }
+            // Restart from the arguments, so that the deadline is converted again.
             (ERESTART_RESTARTBLOCK, _) => registers.rax = ERESTARTNOHAND as u64,
             // Another wait for the same time is a new one, or else it would return at once, too.
             (error, _) if error == -i64::from(libc::ETIMEDOUT) => self.thread(id).times.last = None,
@@ -149,15 +164,18 @@ impl Tracer {
         let _ = ptrace::set_registers(id, &registers);
     }
 
+    /// Replaces the real time that a call has read with the time of the skewed clock.
     fn convert_reading(&self, id: Pid, pending: &Pending, registers: &mut Registers) -> Option<()> {
         let Pending { call, arguments, clock, .. } = pending;
-        let Kind::Read(number, unit) = call.kind else { return None };
+        let Kind::Read(clock_of, unit) = call.kind else { return None };
         let process = self.processes.get(&self.threads.get(&id.as_raw_pid())?.process)?;
         let page = &process.patch.as_ref()?.page;
         let mut result = arguments[call.time];
-        let (number, ahead) = (number(arguments), page.ahead(number(arguments)));
+        let number = clock_of(arguments);
+        let ahead = page.ahead(number);
         let shown =
             |real| timespec((self.skews.shown(*clock, number, real - ahead) + ahead).max(0));
+
         // Writing fails for a null pointer, with which the caller wants no result there.
         let Some(mut unit) = unit else {
             let [seconds, _] = shown(clock.now());

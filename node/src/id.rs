@@ -20,6 +20,7 @@ impl FromStr for NodeId {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
+        // `parse` would accept a leading `+`, and so give a node a second name.
         name.strip_prefix('n')
             .filter(|digits| !digits.starts_with('+'))
             .and_then(|digits| digits.parse().ok())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, TrySendError};
 use std::time::Duration;
 
-use quinn::{Connection, Endpoint, ReadError, RecvStream, SendStream};
+use quinn::{Connection, Endpoint, Incoming, ReadError, RecvStream, SendStream};
 use tokio::sync::mpsc;
 
 use crate::budget::{Budget, Reservation};
@@ -61,7 +61,8 @@ pub(crate) enum NodeInput {
 pub(crate) struct Listener {
     identity: Arc<Identity>,
     inputs: SyncSender<NodeInput>,
-    /// Held by every pending response, and dropped when the node ends.
+    /// Each pending request holds a sender of this channel, which carries no messages. At shutdown,
+    /// the node waits until all of them are dropped.
     answers: mpsc::WeakSender<()>,
     requests_memory: Budget,
     responses_memory: Budget,
@@ -81,23 +82,23 @@ impl Listener {
     /// Accepts connections until the endpoint is closed.
     pub(crate) async fn accept(self, endpoint: Endpoint) {
         while let Some(incoming) = endpoint.accept().await {
-            let listener = self.clone();
-            tokio::spawn(async move {
-                let address = incoming.remote_address();
-                match incoming.await {
-                    Ok(connection) => listener.serve(connection).await,
-                    // The other end has no certificate of this run, or the handshake was
-                    // interrupted.
-                    Err(error) => {
-                        tracing::info!(%error, "refused a connection");
-                        if let Some(reason) = refusal(&error) {
-                            let dialled = None;
-                            let event = Event::ConnectionRefused { address, dialled, reason };
-                            trace_connection(&listener.inputs)(event);
-                        }
-                    }
+            tokio::spawn(self.clone().handle_incoming(incoming));
+        }
+    }
+
+    /// Completes the handshake and serves the connection, or traces why it was refused.
+    async fn handle_incoming(self, incoming: Incoming) {
+        let address = incoming.remote_address();
+        match incoming.await {
+            Ok(connection) => self.serve(connection).await,
+            // The other end has no certificate of this run, or the handshake was interrupted.
+            Err(error) => {
+                tracing::info!(%error, "refused a connection");
+                if let Some(reason) = refusal(&error) {
+                    let event = Event::ConnectionRefused { address, dialled: None, reason };
+                    trace_connection(&self.inputs)(event);
                 }
-            });
+            }
         }
     }
 
@@ -107,6 +108,7 @@ impl Listener {
                 let inputs = self.inputs.clone();
                 let refused = trace_connection(&self.inputs);
                 let deliver = move |from, message| {
+                    // If the queue is full, the message is dropped. Raft tolerates that.
                     let _ = inputs.try_send(NodeInput::Peer { from, message });
                 };
                 serve_peer(connection, self.identity, deliver, refused).await;
@@ -118,11 +120,11 @@ impl Listener {
 
     async fn serve_client(self, connection: Connection) {
         while let Ok((send, receive)) = connection.accept_bi().await {
-            let Some(answer) = self.answers.upgrade() else { return };
+            let Some(pending) = self.answers.upgrade() else { return };
             let listener = self.clone();
             tokio::spawn(async move {
                 listener.serve_request(send, receive).await;
-                drop(answer);
+                drop(pending);
             });
         }
     }
@@ -144,6 +146,8 @@ impl Listener {
         }
     }
 
+    /// Passes a request to the core's thread, and waits for the response. Returns None if that
+    /// thread drops the request.
     async fn ask(&self, request: Request) -> Option<Answered> {
         let (reply, answer) = Reply::new(&request, self.responses_memory.reservation());
         match self.inputs.try_send(NodeInput::Client { request, reply }) {
@@ -207,6 +211,7 @@ async fn read_request(
         }
         bytes.extend_from_slice(&chunk.bytes);
     }
+
     let request: Request = match decode(&bytes) {
         Ok(request) => request,
         Err(error) => return refused(&error),
@@ -217,6 +222,7 @@ async fn read_request(
 
 /// Sends a response and waits until it has been received.
 async fn send_response(mut send: SendStream, answered: Answered) {
+    // Each copy of the response is freed as early as possible, and the reservation last.
     let Answered { response, reservation } = answered;
     let bytes = encode(&response);
     drop(response);

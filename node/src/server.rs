@@ -59,10 +59,12 @@ pub fn run_after(
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let _within = runtime.enter();
+
     let clock = RunClock::Machine { epoch: options.epoch };
     let (storage, recovered) = open_storage(&options, &limits, options.data_dir.as_path())?;
     let trace = options.trace.as_deref();
     let trace = TraceFile::create(trace, options.id, options.incarnation, clock.clone())?;
+
     let identity = Arc::new(Identity::load(
         &options.certs,
         &options.id.to_string(),
@@ -74,16 +76,20 @@ pub fn run_after(
     let peers = Peers::dial(&endpoint, &identity, &options.peers, refused)?;
     let address = endpoint.local_addr()?;
 
+    // Each pending request holds a sender, so the channel closes when the last one is served.
     let (answers, mut under_way) = mpsc::channel(1);
     let listener = Listener::new(identity, inputs.clone(), answers.downgrade());
     runtime.spawn(listener.accept(endpoint.clone()));
     runtime.spawn(shutdown_on_signal(inputs));
+
     let ticker = replica::Ticker::new(clock, options.first_election_at);
     let mut replica =
         start(&options, &limits, storage, recovered, &ticker, trace, Box::new(peers))?;
     replica.predecessor = predecessor;
     ready(address);
     let ended = drive(replica, ticker, &queue);
+
+    // Give the pending responses time to arrive, and then tell the peers.
     drop((answers, queue));
     runtime.block_on(async {
         let _ = tokio::time::timeout(RESPONSES_MAX, under_way.recv()).await;
@@ -99,8 +105,10 @@ fn drive(
     mut ticker: replica::Ticker,
     queue: &Receiver<NodeInput>,
 ) -> Result<(), Error> {
-    let mut ends: Option<Instant> = None;
-    while ends.is_none_or(|at| replica.is_transferring() && Instant::now() < at) {
+    // After a signal, the loop goes on only while a leadership transfer can still succeed.
+    let mut shutdown_deadline: Option<Instant> = None;
+    while shutdown_deadline.is_none_or(|at| replica.is_transferring() && Instant::now() < at) {
+        // Wait for one input or the next tick, then take what else is queued, to share one sync.
         let first = queue.recv_timeout(ticker.until_next()).ok();
         let batch = first.into_iter().chain(queue.try_iter().take(replica::BATCH_INPUTS_MAX));
         for input in batch {
@@ -110,7 +118,7 @@ fn drive(
                 NodeInput::Connection(event) => replica.trace_connection(event),
                 NodeInput::Shutdown => {
                     replica.transfer_leadership();
-                    ends = Some(Instant::now() + TRANSFER_MAX);
+                    shutdown_deadline = Some(Instant::now() + TRANSFER_MAX);
                 }
             }
         }
@@ -119,6 +127,8 @@ fn drive(
         }
         replica.execute(&mut ticker)?;
     }
+
+    // The core has never seen these requests, so they certainly have no effect.
     for input in queue.try_iter() {
         if let NodeInput::Client { reply, .. } = input {
             reply.send(Response::Refused { reason: SHUTTING_DOWN.into() });

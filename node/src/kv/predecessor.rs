@@ -1,4 +1,4 @@
-//! Entries of the releases aaf388e and 8c82c0e, which do not name their limits.
+//! Chooses the size limits for entries of the releases aaf388e and 8c82c0e, which record none.
 //!
 //! aaf388e executed every command, and 8c82c0e refused those beyond today's limits. Their entries
 //! and their files are the same byte for byte. For nearly every entry that makes no difference. For
@@ -49,29 +49,31 @@ impl Store {
         proposal: &Proposal,
         predecessor: Option<Predecessor>,
     ) -> Option<Limits> {
-        // A leader of 8c82c0e kept such a command out of the log.
+        // A leader of 8c82c0e kept commands that fail this check out of the log. So only aaf388e
+        // can have written one.
         let writer = proposal.check().is_err().then_some(Predecessor::WithoutLimits);
         match predecessor.or(writer) {
             Some(release) => Some(release.limits()),
-            None => (!self.depends_on_limits(proposal)).then_some(Limits::UNNAMED),
+            None if self.depends_on_limits(proposal) => None,
+            None => Some(Limits::UNNAMED),
         }
     }
 
     /// Whether the two releases may come to different states with this proposal.
     fn depends_on_limits(&self, proposal: &Proposal) -> bool {
-        let with = &Limits::CURRENT;
-        let without = &Limits::UNNAMED;
+        let limited = &Limits::CURRENT;
+        let unlimited = &Limits::UNNAMED;
         let size_matters =
-            |command| self.check_size(with, command) != self.check_size(without, command);
+            |command| self.check_size(limited, command) != self.check_size(unlimited, command);
         match proposal {
             Proposal::Register => false,
             Proposal::Plain(command) => size_matters(command),
             Proposal::Once { session, sequence, answered, command } => {
                 let admission =
                     |limits| self.sessions.admission(limits, *session, *sequence, *answered);
-                match admission(with) {
-                    Admission::Execute => size_matters(command) || self.sessions.may_evict(with),
-                    other => other != admission(without),
+                match admission(limited) {
+                    Admission::Execute => size_matters(command) || self.sessions.may_evict(limited),
+                    other => other != admission(unlimited),
                 }
             }
         }

@@ -61,7 +61,8 @@ impl Sessions {
         index
     }
 
-    /// Looks up a command, and removes the responses below `answered`.
+    /// Marks the session as used at `index`, removes its responses below `answered`, and returns
+    /// how to treat the command.
     pub(super) fn admit(
         &mut self,
         limits: &Limits,
@@ -132,7 +133,8 @@ impl Sessions {
     fn forget_oldest(&mut self, matches: impl Fn(&Session) -> bool) {
         let candidates = self.by_id.iter().filter(|(_, session)| matches(session));
         let oldest = candidates.min_by_key(|(_, session)| session.used);
-        if let Some(session) = oldest.map(|(id, _)| *id).and_then(|id| self.by_id.remove(&id)) {
+        let Some((&id, _)) = oldest else { return };
+        if let Some(session) = self.by_id.remove(&id) {
             self.bytes -= session.bytes;
         }
     }

@@ -36,6 +36,7 @@ impl Store {
         let command = match proposal {
             Proposal::Register => return Ok(()),
             Proposal::Plain(command) => command,
+            // The entry that opens the session is not applied yet, so its state is unknown.
             Proposal::Once { session, .. } if *session > applied => return Ok(()),
             Proposal::Once { session, sequence, answered, command } => {
                 match self.sessions.admission(&limits, *session, *sequence, *answered) {
@@ -70,6 +71,7 @@ impl Store {
                 Some(Object::Set(set)) if !set.contains(element) => set.len(),
                 _ => 0,
             },
+            // No other command adds an element.
             _ => return Ok(()),
         };
         check_object(limits, (elements + 1) * ELEMENT_BYTES)

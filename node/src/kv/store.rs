@@ -74,6 +74,7 @@ impl Store {
             Command::Acquire { key, owner } => {
                 self.lock(key)?.acquire(owner, index).map(Answer::Token)
             }
+            // `lock` would create the missing object, and a refusal must change nothing.
             Command::Release { key, .. } if !self.objects.contains_key(key) => {
                 Err(Refusal::NotHeld)
             }
@@ -107,16 +108,16 @@ impl Store {
             Some(Object::Register(balance)) => Ok(*balance),
             Some(_) => Err(Refusal::WrongKind),
         };
-        let giver = balance(from)?;
-        let taker = balance(to)?;
+        let from_balance = balance(from)?;
+        let to_balance = balance(to)?;
         let amount = i64::from(amount);
-        if giver < amount {
+        if from_balance < amount {
             return Err(Refusal::Insufficient);
         }
         if from != to {
-            let fuller = taker.checked_add(amount).ok_or(Refusal::Overflow)?;
-            *self.register(from)? = giver - amount;
-            *self.register(to)? = fuller;
+            let credited = to_balance.checked_add(amount).ok_or(Refusal::Overflow)?;
+            *self.register(from)? = from_balance - amount;
+            *self.register(to)? = credited;
         }
         Ok(Answer::Done)
     }

@@ -22,6 +22,7 @@ impl Replica {
             reply.send(Response::Refused { reason: DISK_FULL.into() });
             return;
         }
+
         let id = RequestId(self.next_request);
         self.next_request += 1;
         let input = match &request {
@@ -38,7 +39,7 @@ impl Replica {
                 }
                 Ok(Input::Propose { id, command: proposal.to_entry() })
             }
-            Request::ChangeMembers(change) => self.change(id, change),
+            Request::ChangeMembers(change) => self.validate_change(id, change),
             Request::TransferLeadership { to } => return self.begin_transfer(*to, reply),
         };
         match input {
@@ -55,9 +56,13 @@ impl Replica {
         if !self.leads() {
             return Ok(()); // The core names the leader.
         }
+
+        // Assume the worst: that every entry that is not applied yet adds to the same object.
         let check = |growth| self.store.check_limits(proposal, self.applied.0, growth);
         let unapplied = self.raft.bytes_after(self.applied, kv::OBJECT_BYTES_MAX as u64);
         let Err(refusal) = check(GROWTH_PER_BYTE * unapplied as usize) else { return Ok(()) };
+
+        // Checking again without that growth shows whether the refusal is only a precaution.
         Err(match (check(0), proposal) {
             (Ok(()), _) => {
                 let reason = format!("{refusal} if all commands under way add to it");
@@ -72,7 +77,7 @@ impl Replica {
     }
 
     /// Validates a membership change against the current members.
-    fn change(&self, id: RequestId, change: &MemberChange) -> Result<Input, Answer> {
+    fn validate_change(&self, id: RequestId, change: &MemberChange) -> Result<Input, Answer> {
         if !self.leads() {
             return Err(Answer::NotLeader { leader: self.raft.leader() });
         }
@@ -88,12 +93,12 @@ impl Replica {
     /// Begins a leadership transfer for a client that waits for its end.
     fn begin_transfer(&mut self, to: NodeId, reply: Reply) {
         let term = self.raft.term();
-        let may = if self.transfer.is_some() {
+        let allowed = if self.transfer.is_some() {
             Err(Answer::Refused(Refusal::TransferInProgress))
         } else {
             self.raft.check_transfer(to)
         };
-        match may {
+        match allowed {
             Err(answer) => reply.send(self.response(answer)),
             Ok(()) if to == self.raft.id() => {
                 reply.send(Response::Transferred { term: term.0 });
@@ -106,12 +111,14 @@ impl Replica {
         }
     }
 
+    /// Sends a response to the client that waits for a request, if one does.
     pub(super) fn answer(&mut self, id: RequestId, response: impl FnOnce(&Self) -> Response) {
         if let Some(waiting) = self.waiting.remove(&id) {
             waiting.reply.send(response(self)); // The client may have given up.
         }
     }
 
+    /// Converts a failure that the core reports to a response of the client protocol.
     pub(super) fn response(&self, answer: Answer) -> Response {
         match answer {
             Answer::NotLeader { leader } => {

@@ -32,9 +32,12 @@ impl Replica {
         Ok(())
     }
 
+    /// Persists and completes each batch in order. If the disk is full, the batch stays in the
+    /// queue for a retry.
     fn execute_batches(&mut self, ticker: &mut Ticker) -> Result<(), Error> {
         while let Some(effects) = self.effects.pop_front() {
-            // An unreadable snapshot must not replace a readable one.
+            // Decode a snapshot before it is persisted: an unreadable one must not replace a
+            // readable one.
             let snapshot = effects.apply.iter().find_map(Apply::snapshot);
             let restored = snapshot.map(|snapshot| self.restore(&snapshot.data)).transpose()?;
             match self.persist(&effects) {
@@ -47,6 +50,7 @@ impl Replica {
                 Err(error) => return Err(error.into()),
             }
         }
+
         let before = std::mem::replace(&mut self.disk_space, DiskSpace::Available);
         if before != DiskSpace::Available {
             tracing::info!("there is space on the disk again");
@@ -78,7 +82,8 @@ impl Replica {
             }
         }
         if has_snapshot {
-            self.trace_state()?; // Those who load it must have the state of those who took it.
+            // The digest shows whether nodes that load a snapshot have the state of its author.
+            self.trace_state()?;
         }
         for read in reads {
             self.respond_to_read(read, ticker);

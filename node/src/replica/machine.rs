@@ -16,6 +16,7 @@ use crate::trace::{Event, Hash, Record};
 const DIGEST_ENTRIES: u64 = 64;
 
 impl Replica {
+    /// Applies a committed entry, and responds to the client that proposed it.
     pub(super) fn apply(&mut self, commit: Commit) -> Result<(), Error> {
         let index = commit.entry.index;
         self.maybe_snapshot_early(index);
@@ -37,17 +38,19 @@ impl Replica {
             }
             Payload::Configuration(configuration) => {
                 if let Some(id) = commit.request {
-                    let members = members(configuration, index, true);
+                    let committed = true;
+                    let members = members(configuration, index, committed);
                     self.answer(id, |_| Response::Changed(members));
                 }
             }
             Payload::Noop => {}
         }
+
         self.applied = index;
         self.idle_ticks = 0;
         let is_command = matches!(commit.entry.payload, Payload::Command(_));
-        let is_common = index.0.is_multiple_of(DIGEST_ENTRIES) || !is_command;
-        if is_common { self.trace_state() } else { Ok(()) }
+        let is_digest_point = index.0.is_multiple_of(DIGEST_ENTRIES) || !is_command;
+        if is_digest_point { self.trace_state() } else { Ok(()) }
     }
 
     /// Returns the limits of an entry. Stops the node if it could only guess them: a wrong guess
@@ -83,6 +86,7 @@ impl Replica {
         self.trace.write(vec![Record { term, event }])
     }
 
+    /// Serves a confirmed read from the store, unless it relies on a lease that has expired since.
     pub(super) fn respond_to_read(
         &mut self,
         ConfirmedRead { id, leased }: ConfirmedRead,
@@ -96,6 +100,7 @@ impl Replica {
             self.answer(id, |node| node.response(Answer::ReadAbandoned));
             return;
         }
+
         let request = self.waiting.get(&id).map(|waiting| &waiting.request);
         let Some(Request::Query(query) | Request::QueryHere(query)) = request else { return };
         self.reads.leased += u64::from(leased);

@@ -14,6 +14,8 @@ use crate::raft::Effects;
 
 /// The latency from which on `io-out-of-order` lets the next write overtake one.
 const SLOW_SYNC: Duration = Duration::from_millis(50);
+/// `apply-nondeterminism` skips about one in this many commands.
+const SKIP_ONE_IN: u64 = 64;
 
 impl Replica {
     /// Acknowledges every write that is in the node's own log, with `ack-before-commit`.
@@ -71,7 +73,7 @@ impl Replica {
     /// Whether the node's own clock says that a command has no effect.
     fn skips_command(&self) -> bool {
         let microseconds = self.trace.now() / 1_000;
-        microseconds.is_multiple_of(64)
+        microseconds.is_multiple_of(SKIP_ONE_IN)
     }
 
     /// Executes a batch whose changes are durable. `io-out-of-order` keeps one whose write was
@@ -94,7 +96,9 @@ impl Replica {
             return Ok(());
         }
         self.execute_durable(effects, None, ticker)?;
-        let overtaken = self.overtaken.take_if(|_| has_written);
-        overtaken.map_or(Ok(()), |effects| self.execute_durable(effects, None, ticker))
+        if has_written && let Some(overtaken) = self.overtaken.take() {
+            self.execute_durable(overtaken, None, ticker)?;
+        }
+        Ok(())
     }
 }

@@ -51,7 +51,7 @@ pub(crate) fn start(
     trace: TraceFile,
     peers: Box<dyn Network>,
 ) -> Result<Replica, Error> {
-    let snapshot = recovered.snapshot.map(snapshot).transpose()?;
+    let snapshot = recovered.snapshot.map(decode_snapshot).transpose()?;
     let snapshot_index = snapshot.as_ref().map_or(LogIndex(0), |own| own.meta.last_index);
     let durable = Durable {
         hard_state: recovered.hard_state,
@@ -59,13 +59,15 @@ pub(crate) fn start(
         entries: recovered.entries,
         damaged_up_to: recovered.repairing,
     };
-    let mut config = config(options, limits, ticker);
+
+    let mut config = core_config(options, limits, ticker);
     if durable.is_new() {
         let shortest = config.election_timeout_ticks.start;
         config
             .first_election_timeout_ticks
             .get_or_insert_with(|| ticks_of_new_node(options.seed, shortest));
     }
+
     let (raft, effects) = Raft::new(config, durable);
     let parts = Parts { raft, effects, snapshot_index, storage, trace, peers };
     Ok(Replica::new(parts, options))
@@ -79,13 +81,13 @@ fn ticks_of_new_node(seed: u64, shortest: u32) -> u32 {
 }
 
 /// Converts a stored snapshot for the core.
-fn snapshot(stored: StoredSnapshot) -> Result<Snapshot, Error> {
+fn decode_snapshot(stored: StoredSnapshot) -> Result<Snapshot, Error> {
     let meta = postcard::from_bytes(&stored.metadata).map_err(Error::SnapshotMeta)?;
     Ok(Snapshot { meta, data: stored.data.into() })
 }
 
 /// The settings of the core.
-fn config(options: &Options, limits: &LowerLimits, ticker: &Ticker) -> Config {
+fn core_config(options: &Options, limits: &LowerLimits, ticker: &Ticker) -> Config {
     let limits = limits.of_raft(Limits::default());
     // Tests that take snapshots often also keep a shorter log, so that peers need snapshots.
     let retained_entries = limits.retained_entries.min(options.snapshot_entries / 4);
@@ -105,13 +107,13 @@ fn config(options: &Options, limits: &LowerLimits, ticker: &Ticker) -> Config {
     }
 }
 
+/// Whether the state in a leader's snapshot can be decoded. Logs the error if not.
 fn is_readable(state: &[u8]) -> bool {
     let restored = Store::restore(state);
-    restored
-        .inspect_err(
-            |error| tracing::error!(%error, "a leader sent a snapshot that cannot be read"),
-        )
-        .is_ok()
+    if let Err(error) = &restored {
+        tracing::error!(%error, "a leader sent a snapshot that cannot be read");
+    }
+    restored.is_ok()
 }
 
 #[cfg(test)]

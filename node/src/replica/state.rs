@@ -62,6 +62,7 @@ pub(crate) struct Replica {
     pub(super) storage: Storage,
     pub(super) trace: TraceFile,
     pub(super) peers: Box<dyn Network>,
+    /// The address at which clients reach each node, for redirects to the leader.
     pub(super) advertise: BTreeMap<NodeId, SocketAddr>,
     /// The longest election timeout.
     pub(super) election_timeout_ticks: u32,
@@ -172,6 +173,7 @@ impl Replica {
         matches!(self.raft.role(), Role::Leader(_))
     }
 
+    /// Passes an input to the core, and queues its effects for the next `execute`.
     pub(super) fn step(&mut self, input: Input) {
         let effects = self.raft.step(input);
         self.enqueue(effects);

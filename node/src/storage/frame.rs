@@ -10,12 +10,12 @@
 //! finds frames behind damage, and the chain reveals lost, repeated, reordered and stale frames.
 //!
 //! ```text
-//! kind             term             index                     payload
-//! 1 entry          its term         its index                 its content (postcard; for commands
-//! see kv/entry.rs) 2 hard state     the term         0                         the vote (4 bytes)
-//! or nothing 3 truncate       0                the first removed entry 4 snapshot       of its end
-//! the last covered entry    1 if it replaces the whole log, 0 if later entries stay 5 repair
-//! 0                the last entry that may have been acknowledged; 0: all are there again
+//! kind          term         index                    payload
+//! 1 entry       its term     its index                its content (postcard; see kv/entry.rs)
+//! 2 hard state  the term     0                        the vote (4 bytes) or nothing
+//! 3 truncate    0            the first removed entry
+//! 4 snapshot    of its end   the last covered entry   1 if it replaces the log, 0 if entries stay
+//! 5 repair      0            the last entry that may have been acknowledged; 0 ends the repair
 //! ```
 //!
 //! The highest bit of `kind` marks the first frame of a batch. Each batch is synced before the next
@@ -35,6 +35,8 @@ const HEAD_BYTES: usize = 29;
 const CHECKSUM_AT: usize = 4;
 const PREVIOUS_AT: usize = 8;
 const KIND_AT: usize = 12;
+const TERM_AT: usize = 13;
+const INDEX_AT: usize = 21;
 
 const ENTRY: u8 = 1;
 const HARD_STATE: u8 = 2;
@@ -82,6 +84,7 @@ pub(super) fn encode_batch(records: &[Record<'_>], previous: u32) -> (Vec<u8>, u
     (bytes, checksum)
 }
 
+/// Appends the frame of a record to `out`, and returns its checksum.
 fn encode(record: &Record<'_>, flags: u8, previous: u32, out: &mut Vec<u8>) -> u32 {
     let (kind, term, index) = match record {
         Record::Entry(entry) => (ENTRY, entry.term, entry.index),
@@ -90,6 +93,7 @@ fn encode(record: &Record<'_>, flags: u8, previous: u32, out: &mut Vec<u8>) -> u
         Record::Snapshot { mark, .. } => (SNAPSHOT, mark.term, mark.index),
         Record::Repair { up_to } => (REPAIR, Term(0), up_to.unwrap_or_default()),
     };
+
     let start = out.len();
     out.extend([0; PREVIOUS_AT]); // Length and checksum follow below.
     out.extend(previous.to_le_bytes());
@@ -104,6 +108,7 @@ fn encode(record: &Record<'_>, flags: u8, previous: u32, out: &mut Vec<u8>) -> u
         Record::Snapshot { replaces_log, .. } => out.push(u8::from(*replaces_log)),
         Record::HardState(_) | Record::Truncate { .. } | Record::Repair { .. } => {}
     }
+
     let frame = &mut out[start..];
     let length = u32::try_from(frame.len() - HEAD_BYTES).expect("a record is far below 4 GiB");
     frame[..CHECKSUM_AT].copy_from_slice(&length.to_le_bytes());
@@ -154,8 +159,8 @@ impl<'a> Frame<'a> {
 
     /// Decodes the record; `None` if another version wrote its payload.
     pub(super) fn record(&self) -> Option<Record<'static>> {
-        let term = Term(u64::from_le_bytes(self.field(KIND_AT + 1)));
-        let index = LogIndex(u64::from_le_bytes(self.field(KIND_AT + 9)));
+        let term = Term(u64::from_le_bytes(self.field(TERM_AT)));
+        let index = LogIndex(u64::from_le_bytes(self.field(INDEX_AT)));
         let payload = &self.bytes[HEAD_BYTES..];
         Some(match self.kind() {
             ENTRY => {

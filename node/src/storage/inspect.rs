@@ -80,21 +80,23 @@ pub struct SnapshotSummary {
 /// Reads and verifies a data directory without changing it. Returns `None` if there is none.
 /// Refuses the directory of a running node, which may change meanwhile.
 pub fn inspect(dir: &Path) -> Result<Option<Inspection>, Error> {
+    let _lock = lock_shared(dir)?;
+    Ok(recovery::read(&Directory::from(dir))?.map(|found| Inspection::new(dir, found)))
+}
+
+/// Keeps nodes out of a directory until the result is dropped. None if it has no lock file.
+fn lock_shared(dir: &Path) -> Result<Option<File>, Error> {
     let path = dir.join(LOCK);
-    let _lock = match File::open(&path) {
-        Ok(file) => {
-            rustix::fs::flock(&file, FlockOperation::NonBlockingLockShared).map_err(|error| {
-                match error {
-                    Errno::WOULDBLOCK => Error::InUse { path: dir.to_path_buf() },
-                    error => io("lock", dir)(error.into()),
-                }
-            })?;
-            Some(file)
-        }
-        Err(error) if error.kind() == ErrorKind::NotFound => None,
+    let file = match File::open(&path) {
+        Ok(file) => file,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(io("open", &path)(error)),
     };
-    Ok(recovery::read(&Directory::from(dir))?.map(|found| Inspection::new(dir, found)))
+    match rustix::fs::flock(&file, FlockOperation::NonBlockingLockShared) {
+        Ok(()) => Ok(Some(file)),
+        Err(Errno::WOULDBLOCK) => Err(Error::InUse { path: dir.to_path_buf() }),
+        Err(error) => Err(io("lock", dir)(error.into())),
+    }
 }
 
 impl Inspection {

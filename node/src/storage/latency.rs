@@ -83,6 +83,7 @@ fn bucket(us: u64) -> usize {
     if us < 4 {
         return us as usize;
     }
+    // The highest bit selects the power of two, and the next two bits the quarter within it.
     let doubling = us.ilog2() as usize;
     let quarter = (us >> (doubling - 2)) as usize & 3;
     (4 * (doubling - 1) + quarter).min(BUCKETS - 1)
@@ -95,6 +96,7 @@ fn upper_end(bucket: usize) -> u64 {
     }
     let doubling = bucket / 4 + 1;
     let quarter = bucket as u64 % 4;
+    // The next quarter begins at this value, so the bucket ends one below.
     ((4 + quarter + 1) << (doubling - 2)) - 1
 }
 

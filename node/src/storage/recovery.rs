@@ -91,8 +91,9 @@ pub(super) struct DirectoryContents {
 pub(super) fn read(dir: &Directory) -> Result<Option<DirectoryContents>, Error> {
     let paths = dir.list()?;
     let numbered = |extension| -> Vec<(u64, PathBuf)> {
-        let numbered = |path: &PathBuf| Some((directory::number(path, extension)?, path.clone()));
-        paths.iter().filter_map(numbered).collect()
+        let with_number =
+            |path: &PathBuf| Some((directory::number(path, extension)?, path.clone()));
+        paths.iter().filter_map(with_number).collect()
     };
     let segments = numbered(segment::EXTENSION);
     let snapshots = numbered(snapshot::EXTENSION);
@@ -100,6 +101,7 @@ pub(super) fn read(dir: &Directory) -> Result<Option<DirectoryContents>, Error> 
     if slots.is_none() && segments.is_empty() && snapshots.is_empty() {
         return Ok(None);
     }
+
     let mut reader = Reader::new(dir, slots);
     reader.read_segments(&segments)?;
     reader.read_snapshot(&snapshots)?;
@@ -127,13 +129,16 @@ impl DirectoryContents {
     fn update_entries(&mut self, record: Record<'static>) {
         match record {
             Record::Entry(entry) => self.entries.push(entry.into_owned()),
+            // Any other record can only shorten the log.
             _ => {
-                self.entries.truncate((self.structure.next().0 - self.structure.first().0) as usize)
+                let length = self.structure.next().0 - self.structure.first().0;
+                self.entries.truncate(length as usize);
             }
         }
     }
 }
 
+/// Collects the content of a directory, file by file.
 struct Reader<'a> {
     dir: &'a Directory,
     watermark: Watermark,
@@ -145,10 +150,10 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(dir: &'a Directory, slots: Option<Slots>) -> Self {
         let path = dir.path.join(watermark::FILE_NAME);
-        let damage = |reason| Some(Damage { path, offset: 0, reason });
+        let damaged = |reason| Some(Damage { path, offset: 0, reason });
         let damage = match slots {
-            None => damage("the file is missing"),
-            Some(Slots { newest: None, .. }) => damage("neither of its slots is readable"),
+            None => damaged("the file is missing"),
+            Some(Slots { newest: None, .. }) => damaged("neither of its slots is readable"),
             Some(_) => None,
         };
         let slots = slots.unwrap_or_default();
@@ -204,11 +209,10 @@ impl<'a> Reader<'a> {
         let mut summary = SegmentSummary::new(path, bytes.len());
         let read = self.read_frames(bytes, &mut summary);
         self.found.segments.push(summary);
-        read.and_then(|()| {
-            let end = self.found.end.offset as usize;
-            self.read_tail(path, end, &bytes[end..], is_last).map_err(|reason| (end, reason))
-        })
-        .map_err(|(at, reason)| damage(at, reason))
+        read.map_err(|(at, reason)| damage(at, reason))?;
+
+        let end = self.found.end.offset as usize;
+        self.read_tail(path, end, &bytes[end..], is_last).map_err(|reason| damage(end, reason))
     }
 
     /// Checks that a segment continues the one before it.
@@ -218,6 +222,7 @@ impl<'a> Reader<'a> {
         if header.segment != number {
             return damage("the segment does not match its file name");
         }
+        // The oldest segment defines the start of the log. Each later one must continue it.
         if found.node.is_none() {
             found.node = Some(header.node);
             found.structure = LogStructure::new(header.first_index);
@@ -237,6 +242,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Applies the valid frames of a segment. An error has the offset of the frame and the reason.
     fn read_frames(
         &mut self,
         bytes: &[u8],
@@ -310,27 +316,28 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Reads the newest snapshot, which must be at least as new as the one that the log records.
     fn read_snapshot(&mut self, snapshots: &[(u64, PathBuf)]) -> Result<(), Error> {
         let marked = self.found.structure.snapshot;
         let newest = snapshots.last();
-        if let Some(mark) =
-            marked.filter(|mark| newest.is_none_or(|(index, _)| mark.index.0 > *index))
+        if let Some(mark) = marked
+            && newest.is_none_or(|(index, _)| mark.index.0 > *index)
         {
             let path = self.dir.numbered(mark.index.0, snapshot::EXTENSION);
             let missing = Damage { path, offset: 0, reason: "the snapshot is missing" };
             self.found.record_damage(missing);
         } else if let Some((index, path)) = newest {
             match snapshot::read(self.dir, path, *index)? {
-                Ok(snapshot) => self.take_snapshot(path, snapshot),
+                Ok(snapshot) => self.accept_snapshot(path, snapshot),
                 Err(damage) => self.found.record_damage(damage),
             }
         }
         Ok(())
     }
 
-    /// Takes a snapshot that the log does not know yet, because the process was killed before it
-    /// recorded the snapshot.
-    fn take_snapshot(&mut self, path: &Path, snapshot: StoredSnapshot) {
+    /// Checks that a snapshot fits the log, and keeps it. The log may not know it yet, if the
+    /// process was killed before it recorded the snapshot.
+    fn accept_snapshot(&mut self, path: &Path, snapshot: StoredSnapshot) {
         let mark = snapshot.mark();
         let known = self.found.structure.snapshot == Some(mark);
         let record = self.found.structure.snapshot_record(mark);

@@ -77,11 +77,13 @@ fn rebuild(
         return Err(Error::Io { action: "rename", path: dir.path.clone(), source });
     }
     let rebuilt = dir.beside(REBUILT);
+    // An earlier repair may have been interrupted.
     if rebuilt.exists() {
         let removed = dir.files.remove_directory(&rebuilt.path);
         removed.map_err(io("remove", &rebuilt.path))?;
     }
     copy(&rebuilt, id, settings, salvaged)?;
+
     let name = |number: u32| dir.beside(format!("damaged-{number}"));
     let set_aside = (1..).map(name).find(|aside| !aside.exists()).expect("some number is free");
     dir.rename(&set_aside)?;
@@ -107,8 +109,9 @@ fn copy(
         storage.save_snapshot(mark.index, mark.term, &snapshot.metadata, &snapshot.data)?;
     }
     // Entries are useless if earlier ones are missing.
-    let follow = |entry: &Entry| first_index <= covered.next() && entry.index > covered;
-    let writes: Vec<_> = entries.into_iter().filter(follow).map(LogWrite::Append).collect();
+    let continues_snapshot = first_index <= covered.next();
+    let is_kept = |entry: &Entry| continues_snapshot && entry.index > covered;
+    let writes: Vec<_> = entries.into_iter().filter(is_kept).map(LogWrite::Append).collect();
     writes.chunks(BATCH_ENTRIES).try_for_each(|batch| storage.persist(None, batch))
 }
 

@@ -29,6 +29,15 @@ use crate::id::{LogIndex, NodeId};
 pub(super) const EXTENSION: &str = "wal";
 /// The offset of the first frame.
 pub(super) const HEADER_BYTES: usize = 40;
+
+// The offsets of the fields of the header.
+const VERSION_AT: usize = 8;
+const NODE_AT: usize = 12;
+const SEGMENT_AT: usize = 16;
+const FIRST_INDEX_AT: usize = 24;
+const PREVIOUS_AT: usize = 32;
+const CHECKSUM_AT: usize = 36;
+
 const MAGIC: [u8; 8] = *b"FLTWAL\r\n";
 const VERSION: u32 = 1;
 /// The minimal allocation.
@@ -60,19 +69,23 @@ impl Header {
     /// Decodes the header at the start of a file.
     pub(super) fn decode(file: &[u8]) -> Result<Self, &'static str> {
         let header: &[u8; HEADER_BYTES] = file.first_chunk().ok_or("the header is truncated")?;
-        let half = |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
-        let word = |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
-        if !header.starts_with(&MAGIC) || crc32fast::hash(&header[..36]) != half(36) {
+        let u32_at =
+            |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
+        let u64_at =
+            |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
+        if !header.starts_with(&MAGIC)
+            || crc32fast::hash(&header[..CHECKSUM_AT]) != u32_at(CHECKSUM_AT)
+        {
             return Err("the header is unreadable");
         }
-        if half(8) != VERSION {
+        if u32_at(VERSION_AT) != VERSION {
             return Err("it has an unsupported format version");
         }
         Ok(Self {
-            node: NodeId(half(12)),
-            segment: word(16),
-            first_index: LogIndex(word(24)),
-            previous: half(32),
+            node: NodeId(u32_at(NODE_AT)),
+            segment: u64_at(SEGMENT_AT),
+            first_index: LogIndex(u64_at(FIRST_INDEX_AT)),
+            previous: u32_at(PREVIOUS_AT),
         })
     }
 }
@@ -108,6 +121,7 @@ impl Segment {
         let header = Header { node, segment: number, first_index: structure.next(), previous };
         let (frames, chain) = encode_batch(&records, previous);
         let content = [header.encode(), frames].concat();
+
         let path = dir.numbered(number, EXTENSION);
         let end = content.len() as u64;
         let mut allocated = 0;

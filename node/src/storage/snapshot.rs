@@ -1,10 +1,11 @@
 //! Snapshot files. Each is named by the index of its last entry.
 //!
 //! ```text
-//! magic 8 · version u32 · index u64 · term u64 · metadata_bytes u64 · data_bytes u64 · checksum
-//! u32      (the header; little-endian) checksum u32 · up to 1 MiB of metadata
-//! (chunks, numbered on through both parts) checksum u32 · up to 1 MiB of data SHA-256 of header,
-//! metadata and data
+//! header    magic 8 · version u32 · index u64 · term u64 · metadata_bytes u64 · data_bytes u64 ·
+//!           checksum u32 (little-endian)
+//! chunks    checksum u32 · up to 1 MiB of metadata
+//! chunks    checksum u32 · up to 1 MiB of data (numbered on from those of the metadata)
+//! hash      SHA-256 of header, metadata and data
 //! ```
 //!
 //! The checksum of a chunk covers its number and its bytes, and locates damage. The final hash
@@ -28,6 +29,16 @@ const MAGIC: [u8; 8] = *b"FLTSNAP\n";
 const VERSION: u32 = 1;
 const HEADER_BYTES: usize = 48;
 const CHUNK_BYTES: usize = 1 << 20;
+/// The size of the checksum before each chunk.
+const CHECKSUM_BYTES: usize = 4;
+
+// The offsets of the fields of the header.
+const VERSION_AT: usize = 8;
+const INDEX_AT: usize = 12;
+const TERM_AT: usize = 20;
+const METADATA_BYTES_AT: usize = 28;
+const DATA_BYTES_AT: usize = 36;
+const CHECKSUM_AT: usize = 44;
 
 /// A stored snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +135,7 @@ pub(super) fn remove(dir: &Directory, mark: SnapshotMark) -> Result<(), Error> {
     dir.remove_file(&dir.numbered(mark.index.0, EXTENSION))
 }
 
-/// Reads and verifies a snapshot.
+/// Reads and verifies a snapshot. The outer error is one of I/O, the inner one is damage.
 pub(super) fn read(
     dir: &Directory,
     path: &Path,
@@ -142,7 +153,7 @@ pub(super) fn read_part(dir: &Directory, path: &Path) -> Option<StoredSnapshot> 
     let (mark, metadata_bytes, data_bytes) = decode_header(&bytes).ok()?;
     let mut reader = ChunkReader { bytes: &bytes, at: HEADER_BYTES, number: 0 };
     let metadata = reader.part(metadata_bytes).ok()?;
-    let data = bytes.get(reader.at + 4..)?;
+    let data = bytes.get(reader.at + CHECKSUM_BYTES..)?;
     let data = data[..data.len().min(data_bytes as usize)].to_vec();
     Some(StoredSnapshot { index: mark.index, term: mark.term, metadata, data })
 }
@@ -163,18 +174,20 @@ fn decode(bytes: &[u8], index: u64) -> Result<StoredSnapshot, (u64, &'static str
     Ok(StoredSnapshot { index: mark.index, term: mark.term, metadata, data })
 }
 
+/// Returns the mark of a snapshot, the size of its metadata and the size of its data.
 fn decode_header(bytes: &[u8]) -> Result<(SnapshotMark, u64, u64), &'static str> {
     let header: &[u8; HEADER_BYTES] = bytes.first_chunk().ok_or("the header is truncated")?;
-    let half = |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
-    let word = |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
-    if !header.starts_with(&MAGIC) || crc32fast::hash(&header[..44]) != half(44) {
+    let u32_at = |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
+    let u64_at = |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
+    if !header.starts_with(&MAGIC) || crc32fast::hash(&header[..CHECKSUM_AT]) != u32_at(CHECKSUM_AT)
+    {
         return Err("the header is unreadable");
     }
-    if half(8) != VERSION {
+    if u32_at(VERSION_AT) != VERSION {
         return Err("it has an unsupported format version");
     }
-    let mark = SnapshotMark { index: LogIndex(word(12)), term: Term(word(20)) };
-    Ok((mark, word(28), word(36)))
+    let mark = SnapshotMark { index: LogIndex(u64_at(INDEX_AT)), term: Term(u64_at(TERM_AT)) };
+    Ok((mark, u64_at(METADATA_BYTES_AT), u64_at(DATA_BYTES_AT)))
 }
 
 struct ChunkReader<'a> {
@@ -192,16 +205,18 @@ impl ChunkReader<'_> {
             let bytes = left.min(CHUNK_BYTES as u64) as usize;
             part.extend(self.chunk(bytes).map_err(|reason| (self.at as u64, reason))?);
             left -= bytes as u64;
-            self.at += 4 + bytes;
+            self.at += CHECKSUM_BYTES + bytes;
             self.number += 1;
         }
         Ok(part)
     }
 
     fn chunk(&self, content_bytes: usize) -> Result<&[u8], &'static str> {
-        let chunk =
-            self.bytes.get(self.at..self.at + 4 + content_bytes).ok_or("it is truncated")?;
-        let (expected, content) = chunk.split_at(4);
+        let chunk = self
+            .bytes
+            .get(self.at..self.at + CHECKSUM_BYTES + content_bytes)
+            .ok_or("it is truncated")?;
+        let (expected, content) = chunk.split_at(CHECKSUM_BYTES);
         if checksum(self.number, content).to_le_bytes() != expected {
             return Err("a chunk is unreadable");
         }

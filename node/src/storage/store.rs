@@ -223,9 +223,11 @@ impl Storage {
         }
         // The previous process may have been killed between a rename and its sync.
         dir.sync()?;
+
         let (sequence, synced) = found.slots.newest.expect("a sound directory has a watermark");
         let mut structure = found.structure.clone();
         let (segment, chain) = if found.end.segment == 0 {
+            // The directory has no log yet: begin with segment 1, which follows no frame.
             Segment::create(dir, id, 1, &mut structure, 0, bytes_max)?
         } else {
             (Segment::open(dir, synced.position, found.end, bytes_max)?, found.chain)
@@ -243,6 +245,7 @@ impl Storage {
             synced: dir.now(),
             failed: false,
         };
+
         if let Some(record) = &found.unrecorded_snapshot {
             storage.append(std::slice::from_ref(record))?;
         }
@@ -261,27 +264,33 @@ impl Storage {
         result
     }
 
+    /// Writes records as one batch, and makes them durable. If the disk is full, nothing changes.
     fn append(&mut self, records: &[Record<'_>]) -> Result<(), Error> {
         let (mut bytes, mut chain) = encode_batch(records, self.chain);
         if !self.segment.has_room(bytes.len()) {
             self.begin_segment()?;
+            // The new segment has frames of its own, so the chain of checksums has moved on.
             (bytes, chain) = encode_batch(records, self.chain);
         }
+
         let mut structure = self.structure.clone();
         for record in records {
             let applied = structure.apply(record);
             assert_eq!(applied, Ok(()), "only what can be read back is written: {record:?}");
         }
+
         let begin = self.segment.position().offset;
         self.segment.append(&bytes)?;
-        let before = (self.chain, std::mem::replace(&mut self.structure, structure));
+        let old_chain = self.chain;
+        let old_structure = std::mem::replace(&mut self.structure, structure);
         self.chain = chain;
         let written = self.make_durable(records);
         if let Err(Error::NoSpace { .. }) = written {
             // The caller tries again. The records have not been announced, so it does no harm if a
             // crash brings them back.
             self.segment.truncate(begin)?;
-            (self.chain, self.structure) = before;
+            self.chain = old_chain;
+            self.structure = old_structure;
         }
         written
     }

@@ -97,8 +97,9 @@ impl LogStructure {
     /// Removes the segments without entries from `keep_from` on, except for the last one. Returns
     /// their numbers, oldest first.
     pub(super) fn drop_segments(&mut self, keep_from: LogIndex) -> Vec<u64> {
-        let behind = self.segments.iter().skip(1);
-        let count = behind.take_while(|(_, first)| *first <= keep_from).count();
+        // A segment can go if its successor begins at or before `keep_from`.
+        let successors = self.segments.iter().skip(1);
+        let count = successors.take_while(|(_, first)| *first <= keep_from).count();
         self.segments.drain(..count).map(|(number, _)| number).collect()
     }
 
@@ -123,10 +124,12 @@ impl LogStructure {
         mark: SnapshotMark,
         replaces_log: bool,
     ) -> Result<(), &'static str> {
-        if let Some(newest) = self.snapshot
-            && (newest.index > mark.index || newest.index == mark.index && newest.term != mark.term)
-        {
-            return Err("a snapshot does not follow the one before it");
+        if let Some(newest) = self.snapshot {
+            let is_older = mark.index < newest.index;
+            let conflicts = mark.index == newest.index && mark.term != newest.term;
+            if is_older || conflicts {
+                return Err("a snapshot does not follow the one before it");
+            }
         }
         if !replaces_log && self.lacks(mark) {
             return Err("a snapshot belongs to another log");

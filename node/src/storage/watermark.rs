@@ -29,7 +29,17 @@ pub(super) const FILE_NAME: &str = "watermark";
 const MAGIC: [u8; 8] = *b"FLTWMRK1";
 /// The size of a sector, which disks write atomically.
 const SLOT_BYTES: usize = 512;
+/// The used part of a slot.
 const CONTENT_BYTES: usize = 56;
+const CHECKSUM_BYTES: usize = 4;
+
+// The offsets of the fields of a slot.
+const SEQUENCE_AT: usize = 8;
+const SEGMENT_AT: usize = 16;
+const OFFSET_AT: usize = 24;
+const CHAIN_AT: usize = 32;
+const LAST_INDEX_AT: usize = 36;
+const TERM_AT: usize = 44;
 
 /// A position in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -155,20 +165,21 @@ fn encode(sequence: u64, watermark: &Watermark) -> [u8; CONTENT_BYTES] {
 
 /// Decodes the sequence number and the watermark of a slot.
 fn decode(slot: &[u8]) -> Result<(u64, Watermark), &'static str> {
-    let (content, rest) = slot.split_at_checked(CONTENT_BYTES - 4).ok_or("it is truncated")?;
+    let (content, rest) =
+        slot.split_at_checked(CONTENT_BYTES - CHECKSUM_BYTES).ok_or("it is truncated")?;
     if !content.starts_with(&MAGIC) {
         return Err("it has no watermark header");
     }
-    if crc32fast::hash(content).to_le_bytes() != rest[..4] {
+    if crc32fast::hash(content).to_le_bytes() != rest[..CHECKSUM_BYTES] {
         return Err("its checksum does not match its content");
     }
-    let word = |at: usize| u64::from_le_bytes(*content[at..].first_chunk().expect("within 52"));
-    let chain = u32::from_le_bytes(*content[32..].first_chunk().expect("within 52"));
+    let u64_at = |at: usize| u64::from_le_bytes(*content[at..].first_chunk().expect("within 52"));
+    let chain = u32::from_le_bytes(*content[CHAIN_AT..].first_chunk().expect("within 52"));
     let watermark = Watermark {
-        position: Position { segment: word(16), offset: word(24) },
+        position: Position { segment: u64_at(SEGMENT_AT), offset: u64_at(OFFSET_AT) },
         chain,
-        last_index: LogIndex(word(36)),
-        term: Term(word(44)),
+        last_index: LogIndex(u64_at(LAST_INDEX_AT)),
+        term: Term(u64_at(TERM_AT)),
     };
-    Ok((word(8), watermark))
+    Ok((u64_at(SEQUENCE_AT), watermark))
 }

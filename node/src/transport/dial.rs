@@ -37,11 +37,13 @@ pub async fn connect(
     address: SocketAddr,
     name: &str,
 ) -> Result<Connection, ConnectError> {
-    Ok(first_response(endpoint.connect_with(config, address, name)?).await?.await?)
+    let connecting = endpoint.connect_with(config, address, name)?;
+    let handshake = first_response(connecting).await?;
+    Ok(handshake.await?)
 }
 
 /// Dials the node named `name` until it responds. Calls `unanswered` whenever an attempt gets no
-/// answer in time.
+/// response in time.
 ///
 /// A single attempt would retransmit at doubling intervals, and notice a healed link late, so
 /// several run at once. The first one that gets a response is finished, however slowly, and the
@@ -60,7 +62,7 @@ pub async fn dial(
 ) -> Result<Connection, ConnectError> {
     let mut attempts = JoinSet::new();
     let mut next = tokio::time::interval(DIAL_EVERY);
-    let answered = loop {
+    let handshake = loop {
         tokio::select! {
             _ = next.tick() => {
                 let connecting = endpoint.connect_with(config.clone(), address, name)?;
@@ -73,7 +75,7 @@ pub async fn dial(
         }
     };
     drop(attempts);
-    Ok(answered.await?)
+    Ok(handshake.await?)
 }
 
 /// Waits until the node has responded with its side of the handshake.

@@ -151,6 +151,7 @@ pub(super) fn raise_stream_limit(connection: &quinn::Connection) {
 fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     // Nodes dial often during faults, and the default, P-384, takes most of a handshake's time.
+    // `false` sorts first, so this moves X25519 to the front.
     provider.kx_groups.sort_by_key(|group| group.name() != NamedGroup::X25519);
     Arc::new(provider)
 }

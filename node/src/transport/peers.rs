@@ -25,13 +25,14 @@ const REDIAL_PAUSE: Duration = Duration::from_millis(50);
 /// The time without any received datagram after which a connection is dropped. Working links
 /// acknowledge keep-alives several times in that time.
 const SILENCE_MAX: Duration = Duration::from_millis(700);
+/// How often a connection is checked for silence.
 const SILENCE_CHECK: Duration = Duration::from_millis(100);
 
 /// The reason for refusing a valid certificate that does not belong to a peer.
 const NOT_A_PEER: &str = "not a peer's certificate";
-/// The stream priority of snapshot chunks. Other messages have 0, and higher priorities are sent
-/// first.
+/// The stream priorities of snapshot chunks and of other messages. Higher ones are sent first.
 const SNAPSHOT_PRIORITY: i32 = -1;
+const MESSAGE_PRIORITY: i32 = 0;
 
 /// Sends messages to all peers. A task for each peer keeps its connection up as long as this lives.
 #[derive(Debug)]
@@ -107,39 +108,41 @@ struct PeerConnection {
 }
 
 impl PeerConnection {
+    /// Connects to the peer and sends its messages, and dials again whenever that ends.
     async fn maintain(self, refused: impl Fn(Event)) {
         let name = self.peer.to_string();
-        let dialled = || dial(&self.endpoint, &self.config, self.address, &name, || self.forget());
+        let connect =
+            || dial(&self.endpoint, &self.config, self.address, &name, || self.drop_queued());
         loop {
-            match dialled().await {
+            match connect().await {
                 Ok(connection) => {
                     tracing::debug!(peer = %self.peer, "connected");
                     self.outboxes.is_connected.store(true, Ordering::Relaxed);
                     self.send_all(&connection).await;
                     self.outboxes.is_connected.store(false, Ordering::Relaxed);
                     tracing::debug!(peer = %self.peer, "connection lost");
-                    self.maybe_refused(connection.close_reason().as_ref(), &refused);
+                    self.maybe_report_refusal(connection.close_reason().as_ref(), &refused);
                 }
                 Err(error) => {
                     tracing::trace!(peer = %self.peer, %error, "cannot connect");
                     if let ConnectError::Handshake(error) = &error {
-                        self.maybe_refused(Some(error), &refused);
+                        self.maybe_report_refusal(Some(error), &refused);
                     }
                 }
             }
             tokio::time::sleep(REDIAL_PAUSE).await;
-            self.forget();
+            self.drop_queued();
         }
     }
 
     /// Drops the queued messages. They are outdated, and Raft repeats the important ones.
-    fn forget(&self) {
+    fn drop_queued(&self) {
         self.outboxes.messages.clear();
         self.outboxes.snapshots.clear();
     }
 
     /// Reports a connection that was lost because of a certificate.
-    fn maybe_refused(&self, error: Option<&ConnectionError>, refused: &impl Fn(Event)) {
+    fn maybe_report_refusal(&self, error: Option<&ConnectionError>, refused: &impl Fn(Event)) {
         if let Some(reason) = error.and_then(refusal) {
             let address = self.address;
             let dialled = Some(self.peer);
@@ -151,7 +154,7 @@ impl PeerConnection {
     async fn send_all(&self, connection: &Connection) {
         tokio::select! {
             _ = connection.closed() => {}
-            () = send_each(connection, &self.outboxes.messages, 0) => {}
+            () = send_each(connection, &self.outboxes.messages, MESSAGE_PRIORITY) => {}
             () = send_each(connection, &self.outboxes.snapshots, SNAPSHOT_PRIORITY) => {}
             () = silence(connection) => connection.close(0u32.into(), b"silent"),
         }
@@ -182,9 +185,9 @@ pub async fn silence(connection: &Connection) {
     let mut silent = Duration::ZERO;
     while silent < SILENCE_MAX && connection.close_reason().is_none() {
         tokio::time::sleep(SILENCE_CHECK).await;
-        let now = connection.stats().udp_rx.datagrams;
-        silent = if now == received { silent + SILENCE_CHECK } else { Duration::ZERO };
-        received = now;
+        let total = connection.stats().udp_rx.datagrams;
+        silent = if total == received { silent + SILENCE_CHECK } else { Duration::ZERO };
+        received = total;
     }
 }
 

@@ -36,6 +36,7 @@ impl History {
         &mut self,
         mut change: impl FnMut(&mut Values, &Operation) -> Option<(&'static str, ValueId)>,
     ) -> Result<(), String> {
+        // The ids of the new functions, so that each name is interned only once.
         let mut numbers: Vec<(&str, u8)> = Vec::new();
         for (operation, recorded) in self.operations.iter_mut().zip(&mut self.recorded) {
             let Some((f, value)) = change(&mut self.values, operation) else { continue };
@@ -49,7 +50,8 @@ impl History {
                     number
                 }
             };
-            if std::mem::replace(&mut operation.value, value) != value {
+            if operation.value != value {
+                operation.value = value;
                 *recorded = Recorded { argument: value, response: value };
             }
         }
@@ -62,7 +64,8 @@ impl History {
         let operation = &mut self.operations[place];
         let has_response = operation.outcome == Outcome::Ok && recorded.response != ValueId::NIL;
         operation.value = if has_response { recorded.response } else { recorded.argument };
-        (operation.key, self.recorded[place]) = (key, recorded);
+        operation.key = key;
+        self.recorded[place] = recorded;
     }
 
     /// Gives operations the values by which they are checked. Explanations still show the recorded
@@ -74,7 +77,7 @@ impl History {
     }
 
     /// Returns the same history with other ends. `end` returns the value and the outcome of an
-    /// operation, or nothing if it stays as it is. One that fails found another value.
+    /// operation, or nothing if it stays as it is. A failure is recorded as a mismatch.
     #[doc(hidden)]
     pub fn with_ends(
         &self,
@@ -108,6 +111,7 @@ impl History {
         if self.events() + events >= super::NEVER as usize {
             return Err("the history is too long to add this many initial values".into());
         }
+
         let mut operations = Vec::with_capacity(self.operations.len() + earlier.len());
         for (place, first) in (0..).zip(earlier) {
             let function =
@@ -128,6 +132,8 @@ impl History {
             .iter()
             .map(|first| Recorded { argument: first.value, response: first.value });
         self.recorded.splice(0..0, first);
+
+        // All existing operations and events move back, and so must everything that refers to them.
         let later = |event: u32| if event == super::NEVER { event } else { event + 2 * count };
         operations.extend(self.operations.iter().map(|operation| Operation {
             invoked: later(operation.invoked),
@@ -136,9 +142,10 @@ impl History {
         }));
         self.operations = operations;
         self.rows = None;
-        self.infos
-            .iter_mut()
-            .for_each(|(place, event)| (*place, *event) = (*place + count, later(*event)));
+        for (place, event) in self.infos.iter_mut() {
+            *place += count;
+            *event = later(*event);
+        }
         self.fields.iter_mut().for_each(|(place, _)| *place += count);
         self.causes.splice(0..0, earlier.iter().map(|_| None));
         self.last_nodes.splice(0..0, earlier.iter().map(|_| None));
@@ -146,7 +153,7 @@ impl History {
         Ok(())
     }
 
-    /// Adds events at the beginning, which stand in no line.
+    /// Adds events at the beginning. They get line 0, because the file does not have them.
     fn shift_events(&mut self, more: usize) {
         let mut times = Times::default();
         let mut lines = Lines::default();

@@ -1,12 +1,14 @@
 //! Stores the times of events as differences, in two or three bytes each.
 
-/// Times of events in nanoseconds, never decreasing. Differences are encoded as LEB128. Every so
-/// many events a *mark* stores the whole time, so that a time is found without reading all
-/// differences.
+/// Times of events in nanoseconds, never decreasing. Every [`STRIDE`] events, a *mark* stores the
+/// whole time, so that a time is found without reading all differences.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Times {
-    distances: Vec<u8>,
+    /// The difference to the previous time, for each event without a mark. They are encoded as
+    /// LEB128: seven bits in a byte, the lowest first, and the top bit set if more follow.
+    differences: Vec<u8>,
     marks: Vec<Mark>,
+    /// The time of the last event.
     last: u64,
     events: usize,
 }
@@ -26,14 +28,14 @@ impl Times {
     /// Adds the time of the next event.
     pub(super) fn push(&mut self, time: u64) {
         if self.events.is_multiple_of(STRIDE) {
-            self.marks.push(Mark { time, place: self.distances.len() });
+            self.marks.push(Mark { time, place: self.differences.len() });
         } else {
-            let mut distance = time - self.last;
-            while distance >= 0x80 {
-                self.distances.push(distance as u8 | 0x80);
-                distance >>= 7;
+            let mut difference = time - self.last;
+            while difference >= 0x80 {
+                self.differences.push(difference as u8 | 0x80);
+                difference >>= 7;
             }
-            self.distances.push(distance as u8);
+            self.differences.push(difference as u8);
         }
         self.last = time;
         self.events += 1;
@@ -46,8 +48,11 @@ impl Times {
 
     /// Returns the time of an event.
     pub(super) fn get(&self, event: usize) -> u64 {
-        let Mark { time, mut place } = self.marks[event / STRIDE];
-        (0..event % STRIDE).fold(time, |time, _| time + distance(&self.distances, &mut place))
+        let Mark { mut time, mut place } = self.marks[event / STRIDE];
+        for _ in 0..event % STRIDE {
+            time += decode(&self.differences, &mut place);
+        }
+        time
     }
 
     /// Returns the times of all events.
@@ -57,7 +62,7 @@ impl Times {
         let next = |event: usize| {
             time = match event % STRIDE {
                 0 => self.marks[event / STRIDE].time,
-                _ => time + distance(&self.distances, &mut place),
+                _ => time + decode(&self.differences, &mut place),
             };
             time
         };
@@ -67,15 +72,15 @@ impl Times {
 
 /// Decodes the difference at `place`, and moves past it. Iterators would make this a third of an
 /// unoptimised run.
-fn distance(bytes: &[u8], place: &mut usize) -> u64 {
-    let mut distance = 0;
+fn decode(bytes: &[u8], place: &mut usize) -> u64 {
+    let mut difference = 0;
     let mut shift = 0;
     loop {
         let byte = bytes[*place];
         *place += 1;
-        distance |= ((byte & 0x7f) as u64) << shift;
+        difference |= ((byte & 0x7f) as u64) << shift;
         if byte < 0x80 {
-            return distance;
+            return difference;
         }
         shift += 7;
     }

@@ -13,10 +13,14 @@ use serde_json::Value;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ValueId(u32);
 
+// The kinds of ids. The other bits are a position in a table of `Values`. An id whose top bit is
+// clear has no kind: it is `null`, a boolean or a small integer.
 const SCALAR: u32 = 0b100 << 29;
 const LIST: u32 = 0b101 << 29;
 const MAP: u32 = 0b110 << 29;
+/// The mask of the kind.
 const KIND: u32 = 0b111 << 29;
+/// The id of the integer 0, which follows those of `null`, `false` and `true`.
 const FIRST_INTEGER: u32 = 3;
 
 impl ValueId {
@@ -81,6 +85,7 @@ pub enum Shape<'a> {
 pub struct Values {
     /// Texts, floats and large integers, each once.
     scalars: Vec<Value>,
+    /// The position of each scalar, by its text.
     by_text: HashMap<Box<[u8]>, u32, FxBuildHasher>,
     /// Lists and maps one after another, each as its length and its elements. Nested values come
     /// before the list or map that holds them.
@@ -283,9 +288,8 @@ impl Values {
         let steps = self.list(txn).unwrap_or_default();
         let result = |step: &ValueId| self.list(*step).and_then(|step| step.get(2).copied());
         let (reads, others): (Vec<_>, Vec<_>) = steps.iter().partition(|step| self.is_read(**step));
-        if reads.is_empty()
-            || reads.iter().any(|read| result(read).unwrap_or_default() != ValueId::NIL)
-        {
+        let has_result = reads.iter().any(|read| result(read).unwrap_or_default() != ValueId::NIL);
+        if reads.is_empty() || has_result {
             return txn;
         }
         self.push_list(&others)
@@ -318,6 +322,8 @@ impl Values {
         {
             return None;
         }
+
+        // Scalars are interned again. Lists and maps are appended, so all move by the same offset.
         let scalars = other.scalars.iter().map(|value| self.of(value)).collect();
         let moved = RenumberedValues { scalars, offset: self.words.len() as u32 };
         let mut place = 0;
@@ -333,7 +339,9 @@ impl Values {
 
 /// Maps the ids of a chunk to those of the whole history.
 pub(super) struct RenumberedValues {
+    /// The new id of each scalar of the chunk.
     scalars: Vec<ValueId>,
+    /// How far its lists and maps have moved.
     offset: u32,
 }
 

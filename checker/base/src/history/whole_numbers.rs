@@ -3,7 +3,8 @@
 use super::{History, Recorded, Shape, ValueId, Values};
 
 impl History {
-    /// Whether the numbers among the values are whole, and those that stand alone are all floats.
+    /// Whether the history seems to write integers as floats: it has floats, all are whole, and no
+    /// argument or response is an integer.
     #[doc(hidden)]
     pub fn has_whole_floats(&self) -> bool {
         if !self.values.has_floats() {
@@ -14,7 +15,7 @@ impl History {
         numbers.are_whole() && !numbers.has_integers
     }
 
-    /// Takes `1.0` for `1` in all values.
+    /// Converts `1.0` to `1` in all values.
     #[doc(hidden)]
     pub fn round_whole_floats(&mut self) {
         for (operation, Recorded { argument, response }) in
@@ -52,7 +53,7 @@ impl Numbers {
         let mut numbers = Self::default();
         for value in all {
             numbers.has_integers |= values.as_integer(value).is_some();
-            numbers.see(values, value);
+            numbers.record_floats(values, value);
         }
         numbers
     }
@@ -62,14 +63,14 @@ impl Numbers {
         self.has_whole_floats && !self.has_fractions
     }
 
-    fn see(&mut self, values: &Values, value: ValueId) {
+    fn record_floats(&mut self, values: &Values, value: ValueId) {
         match values.shape(value) {
             Shape::Number(number) if number.is_f64() && whole(values, value).is_some() => {
                 self.has_whole_floats = true
             }
             Shape::Number(number) => self.has_fractions |= number.is_f64(),
             Shape::List(parts) | Shape::Map(parts) => {
-                parts.iter().for_each(|part| self.see(values, *part))
+                parts.iter().for_each(|part| self.record_floats(values, *part))
             }
             _ => {}
         }
@@ -87,7 +88,8 @@ pub(super) fn with_integers(values: &mut Values, value: ValueId) -> ValueId {
     if is_list { values.push_list(&parts) } else { values.push_map(&parts) }
 }
 
-/// Returns the integer that a float is. Beyond 2^53, it may stand for several.
+/// Converts a whole float to an integer. Returns nothing from 2^53 on, where a float may stand for
+/// several integers.
 fn whole(values: &Values, value: ValueId) -> Option<i64> {
     let Shape::Number(number) = values.shape(value) else { return None };
     let number = number.as_f64()?;

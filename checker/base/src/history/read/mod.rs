@@ -138,14 +138,14 @@ fn read_json_lines(mut source: Source, path: &Path) -> Result<History, Error> {
     while !ahead.is_empty() {
         let batch = std::mem::take(&mut ahead);
         // The next chunks are parsed while these are paired.
-        let (paired, read) = rayon::join(|| reader.take_all(batch), || source.chunks(width));
+        let (paired, read) = rayon::join(|| reader.add_all(batch), || source.chunks(width));
         paired?;
         ahead = read;
     }
 
     let Reader { mut pairing, continued, .. } = reader;
-    let united = continued.apply(&mut pairing.history);
-    united.map_err(|malformed| Error::Malformed { path: path.into(), malformed })?;
+    let applied = continued.apply(&mut pairing.history);
+    applied.map_err(|malformed| Error::Malformed { path: path.into(), malformed })?;
     Ok(pairing.history)
 }
 
@@ -159,37 +159,42 @@ struct Reader<'a> {
     continued: Continued,
     /// The number of lines before the next chunk.
     lines: usize,
+    /// The index of the last event before the next chunk.
     last_index: Option<u64>,
 }
 
 impl Reader<'_> {
-    fn take_all(&mut self, chunks: Vec<std::io::Result<Chunk>>) -> Result<(), Error> {
-        chunks.into_iter().try_for_each(|chunk| {
+    fn add_all(&mut self, chunks: Vec<std::io::Result<Chunk>>) -> Result<(), Error> {
+        for chunk in chunks {
             let io = |source| Error::Io { path: self.path.to_path_buf(), source };
             let chunk = chunk.map_err(io)?;
-            self.take(chunk)
-        })
+            self.add(chunk)?;
+        }
+        Ok(())
     }
 
-    fn take(&mut self, chunk: Chunk) -> Result<(), Error> {
+    /// Pairs the events of the next chunk, and adds them to the history.
+    fn add(&mut self, chunk: Chunk) -> Result<(), Error> {
         let path = self.path.to_path_buf();
-        self.in_order(&chunk)?;
-        let lines = self.lines;
+        self.check_order(&chunk)?;
+        let lines_before = self.lines;
         self.lines += chunk.lines;
         if chunk.is_cut_off {
             self.pairing.history.cut_off = Some(self.lines);
         }
         chunk.continued.iter().for_each(|(number, of)| self.continued.insert(*number, *of));
 
-        match chunk.pair(&mut self.pairing, lines) {
+        match chunk.pair(&mut self.pairing, lines_before) {
             Ok(None) => Ok(()),
-            Ok(Some((line, reason))) => Err(Error::Line { path, line: lines + line, reason }),
+            Ok(Some((line, reason))) => {
+                Err(Error::Line { path, line: lines_before + line, reason })
+            }
             Err(malformed) => Err(Error::Malformed { path, malformed }),
         }
     }
 
-    /// Checks that the indexes of a chunk are greater than those before it.
-    fn in_order(&mut self, chunk: &Chunk) -> Result<(), Error> {
+    /// Checks that the indexes of a chunk are greater than those before it, and records its last.
+    fn check_order(&mut self, chunk: &Chunk) -> Result<(), Error> {
         let Some((first, last)) = chunk.indexes else { return Ok(()) };
         let before = self.last_index.replace(last);
         if let Some(before) = before

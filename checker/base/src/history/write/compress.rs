@@ -62,7 +62,7 @@ impl<W: Write> Compressor<W> {
             Codec::None(out) => out,
             Codec::Gzip(encoder) => encoder.finish()?,
             Codec::Zstd(mut out, mut rest) => {
-                frame(&mut out, &mut rest)?;
+                write_frame(&mut out, &mut rest)?;
                 out
             }
         };
@@ -72,7 +72,7 @@ impl<W: Write> Compressor<W> {
 }
 
 /// Writes a frame and empties the buffer.
-fn frame(out: &mut impl Write, rest: &mut Vec<u8>) -> io::Result<()> {
+fn write_frame(out: &mut impl Write, rest: &mut Vec<u8>) -> io::Result<()> {
     out.write_all(&compress_to_vec(rest.as_slice(), CompressionLevel::Fastest))?;
     rest.clear();
     Ok(())
@@ -87,7 +87,7 @@ impl<W: Write> Write for Compressor<W> {
                 let taken = bytes.len().min(FRAME_BYTES - rest.len());
                 rest.extend_from_slice(&bytes[..taken]);
                 if rest.len() == FRAME_BYTES {
-                    frame(out, rest)?;
+                    write_frame(out, rest)?;
                 }
                 Ok(taken)
             }

@@ -29,7 +29,8 @@ pub(super) enum Form {
 }
 
 impl Form {
-    /// Chooses plain keys if our reader will recognise them, which takes a read.
+    /// Chooses plain keys if our reader will recognise them: every operation has a key, and some
+    /// read has no argument.
     pub(super) fn of(history: &History) -> Self {
         let all_have_keys = history.views().all(|operation| operation.key().is_some());
         let mut operations = history.views().zip(history.recorded());
@@ -55,6 +56,7 @@ pub(super) fn event(
             format!("#jepsen.independent/tuple [{} {value}]", value_text(key))
         }
     };
+
     write!(
         out,
         "{{:index {}, :time {}, :type {}, :process {}, :f {}, :value {value}",
@@ -162,6 +164,7 @@ pub(super) fn value_text(value: &Value) -> String {
     }
 }
 
+/// Formats the key of a map. It becomes an integer only if that loses nothing, unlike `007`.
 fn map_key(key: &str) -> String {
     let number = key.parse::<i64>().ok().filter(|number| number.to_string() == key);
     number.map_or_else(|| name(key), |number| number.to_string())

@@ -13,7 +13,7 @@ use super::super::{
 /// An event as it is written.
 pub(super) struct Written {
     pub(super) event: Event,
-    /// The process that the event's own continues.
+    /// The original process, on an invocation that is written with another process number.
     pub(super) continues: Option<u32>,
     /// The other fields of its operation, on its last line.
     pub(super) fields: Map<String, Value>,
@@ -40,6 +40,7 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                     event.event_type == EventType::Invoke && operation.process() != number;
                 let continues = is_continued.then_some(operation.operation().process);
 
+                // The other fields go on the last event of the operation.
                 let is_last =
                     event.event_type.is_completion() || operation.outcome() == Outcome::Open;
                 let own = if is_last { fields.remove(&(place as usize)) } else { None };
@@ -79,8 +80,8 @@ fn places(history: &History) -> Vec<u32> {
     places
 }
 
-/// Returns a process number for each operation, none of which has two at a time. Operations of one
-/// process may touch in time, and then seem to overlap.
+/// Returns a process number for each operation, such that no number has two operations at a time.
+/// Operations of one process may touch in time and then seem to overlap, so it needs further ones.
 fn processes(history: &History) -> Vec<u64> {
     let operations = history.operations();
     let last = operations.iter().map(|operation| operation.process).max();
@@ -89,6 +90,7 @@ fn processes(history: &History) -> Vec<u64> {
     let mut numbers: FxHashMap<u32, VecDeque<(u64, u32)>> = FxHashMap::default();
     let assigned = operations.iter().zip(history.ends()).map(|(operation, end)| {
         let own = numbers.entry(operation.process).or_default();
+        // Reuse the oldest number if its operation has ended.
         let free = own.pop_front_if(|(_, end)| *end < operation.invoked);
         let number = match free {
             Some((number, _)) => number,
@@ -103,22 +105,22 @@ fn processes(history: &History) -> Vec<u64> {
 
 /// Builds an event of a client.
 fn of_client(history: &History, operation: View<'_>, position: usize, recorded: Recorded) -> Event {
-    let begins = operation.invoked() == position;
+    let is_invocation = operation.invoked() == position;
     let event_type = match operation.outcome() {
-        _ if begins => EventType::Invoke,
+        _ if is_invocation => EventType::Invoke,
         Outcome::Ok => EventType::Ok,
         Outcome::Fail => EventType::Fail,
         Outcome::Info | Outcome::Open => EventType::Info,
     };
-    let value = if begins {
+    let value = if is_invocation {
         recorded.argument
     } else {
         completion_value(history, &operation, recorded.response)
     };
     let value = history.values().json(value);
     let key = history.values().json(operation.operation().key);
-    let node = if begins { operation.node() } else { operation.last_node() };
-    let error = if begins { None } else { operation.error() };
+    let node = if is_invocation { operation.node() } else { operation.last_node() };
+    let error = if is_invocation { None } else { operation.error() };
     Event {
         index: position as u64,
         time: history.time(position),

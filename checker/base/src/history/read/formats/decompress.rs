@@ -34,7 +34,7 @@ pub(crate) fn open(
 ) -> io::Result<(Option<Form>, Input)> {
     let mut file = input::open(path, limits)?;
     let metadata = file.metadata()?;
-    let prefix = prefix(&mut file)?;
+    let prefix = read_prefix(&mut file)?;
     if metadata.is_file() && compression(&prefix) == Compression::None {
         let form = Form::of(&prefix, map);
         let length = metadata.len();
@@ -46,6 +46,8 @@ pub(crate) fn open(
             return Ok((form, Input::File(file, length)));
         }
     }
+
+    // A pipe cannot be rewound, so the prefix is put back in front of the rest.
     decompressed(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
 }
 
@@ -80,6 +82,7 @@ fn bytes_max(form: Option<&Form>, limits: &InputLimits) -> u64 {
     }
 }
 
+/// Converts the input to a stream of UTF-8 within the limits, and detects its form.
 fn decompressed(
     compression: Compression,
     compressed: impl Read + Send + 'static,
@@ -102,12 +105,14 @@ fn decompressed(
             Box::new(Expansion { inner, compressed_bytes, bytes: 0, expansion_max })
         }
     };
+
     let mut stream = encoding::to_utf8(stream)?;
-    let mut prefix = prefix(&mut stream)?;
+    let mut prefix = read_prefix(&mut stream)?;
     if encoding::ends_lines_with_returns(&prefix) {
         stream = Box::new(Newlines(io::Cursor::new(prefix).chain(stream)));
-        prefix = self::prefix(&mut stream)?;
+        prefix = read_prefix(&mut stream)?;
     }
+
     let form = Form::of(&prefix, map);
     let bytes_max = bytes_max(form.as_ref(), limits);
     let whole = io::Cursor::new(prefix).chain(stream);
@@ -143,7 +148,7 @@ const EXPANSION_FREE_BYTES: u64 = 16 << 20;
 
 impl<R: Read> Read for Expansion<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.inner.read(buffer).map_err(cut_off)?;
+        let length = self.inner.read(buffer).map_err(explain_truncation)?;
         self.bytes += length as u64;
         let compressed_bytes = self.compressed_bytes.load(Ordering::Relaxed);
         let bytes_max =
@@ -157,12 +162,12 @@ impl<R: Read> Read for Expansion<R> {
     }
 }
 
-/// Says what to do with a compressed file that lacks its end.
-fn cut_off(error: io::Error) -> io::Error {
+/// Replaces the error for a truncated compressed file by advice. Other errors stay as they are.
+fn explain_truncation(error: io::Error) -> io::Error {
     // The decoder of zstd wraps the cause, and shows it only in its message.
-    let is_early =
+    let is_truncated =
         error.kind() == io::ErrorKind::UnexpectedEof || error.to_string().contains("UnexpectedEof");
-    if !is_early {
+    if !is_truncated {
         return error;
     }
     let advice =
@@ -173,8 +178,8 @@ fn cut_off(error: io::Error) -> io::Error {
 /// The size of the buffer for compressed bytes.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// Reads the bytes that show the form.
-fn prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
+/// Reads the bytes that show the form. Fails with advice if they show an unsupported format.
+fn read_prefix(input: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut prefix = Vec::with_capacity(PREFIX_BYTES);
     input.take(PREFIX_BYTES as u64).read_to_end(&mut prefix)?;
     match foreign::advice(&prefix) {
@@ -197,6 +202,7 @@ fn compression(prefix: &[u8]) -> Compression {
 struct Zstd<R> {
     compressed: R,
     frame: FrameDecoder,
+    /// Whether a frame has begun, and its checksum is not yet verified.
     is_open: bool,
 }
 
@@ -252,8 +258,10 @@ impl<R: BufRead> Read for Zstd<R> {
                 return Ok(0);
             }
             while self.frame.can_collect() == 0 && !self.frame.is_finished() {
-                let some = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame.decode_blocks(&mut self.compressed, some).map_err(io::Error::other)?;
+                let one_block = BlockDecodingStrategy::UptoBlocks(1);
+                self.frame
+                    .decode_blocks(&mut self.compressed, one_block)
+                    .map_err(io::Error::other)?;
             }
             let length = self.frame.read(buffer)?;
             if length > 0 {

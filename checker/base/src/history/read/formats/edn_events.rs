@@ -17,11 +17,15 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
         Some(b'(') => Some(b')'),
         _ => None,
     };
-    text.advance(usize::from(close.is_some()));
+    let is_list = close.is_some();
+    if is_list {
+        text.advance(1);
+    }
+
     loop {
         skip_blanks(text)?;
         match text.peek()? {
-            None if close.is_none() => return Ok(()),
+            None if !is_list => return Ok(()),
             None => return Err(text.cut_off_list()),
             next if next == close => break,
             Some(_) => {}
@@ -33,15 +37,17 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
                 names.keys().for_each(|name| events.see_field(name));
                 events.push(event);
             }
-            Err(wrong) if wrong.is_end && close.is_none() && text.is_last_line() => {
+            // The writer may have been killed within its last line.
+            Err(wrong) if wrong.is_end && !is_list && text.is_last_line() => {
                 events.cut_off(place);
                 return Ok(());
             }
-            Err(wrong) if wrong.is_end && close.is_some() => return Err(text.cut_off_list()),
+            Err(wrong) if wrong.is_end && is_list => return Err(text.cut_off_list()),
             Err(wrong) => return Err(text.error(&wrong)),
         }
     }
-    text.advance(1);
+
+    text.advance(1); // The closing bracket.
     skip_blanks(text)?;
     match text.peek()? {
         None => Ok(()),
@@ -60,6 +66,7 @@ fn skip_blanks(text: &mut Text<'_>) -> Result<(), Error> {
 /// An event, and the names of its fields.
 type Named = (PartialEvent, Map<String, Value>);
 
+/// Parses an event, and returns it with its length in bytes.
 fn event(bytes: &[u8], map: &FieldMap, place: Place) -> Result<(Named, usize), SyntaxError> {
     let mut cursor = Cursor::new(bytes);
     let event = fields(&mut cursor, map, place);
@@ -85,6 +92,8 @@ fn fields(cursor: &mut Cursor<'_>, map: &FieldMap, place: Place) -> Result<Named
     if !cursor.take(b'{')? {
         return cursor.wrong("an event must be a map");
     }
+
+    // Only the keys of this map matter: they reveal a field that occurs twice.
     let mut names = Map::new();
     loop {
         cursor.skip_blanks()?;
@@ -109,7 +118,7 @@ fn fields(cursor: &mut Cursor<'_>, map: &FieldMap, place: Place) -> Result<Named
     }
 }
 
-/// Whether the next value has the tag of a key with a value. Does not move the cursor.
+/// Whether the next value is tagged as one of Jepsen's `[key value]` tuples.
 fn is_tagged_tuple(cursor: &Cursor<'_>) -> Result<bool, SyntaxError> {
     let mut ahead = Cursor { bytes: cursor.bytes, at: cursor.at };
     let is_tag = ahead.peek() == Some(b'#')

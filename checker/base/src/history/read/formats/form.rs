@@ -35,12 +35,7 @@ type Recogniser = fn(&[u8], &FieldMap) -> Option<Form>;
 const FORMS: [Recogniser; 6] = [
     |text, _| is_edn(text).then_some(Form::Edn),
     |text, _| text.starts_with(b"[").then_some(Form::Objects),
-    |text, map| {
-        if !text.starts_with(b"{") {
-            return None;
-        }
-        Some(if map.is_empty() { of_objects(text) } else { Form::Objects })
-    },
+    recognise_objects,
     |text, _| log::is_operation(text).then_some(Form::JepsenText),
     |text, _| log::is_log(text).then_some(Form::JepsenLog),
     |text, map| Head::find(text, map).map(Form::Table),
@@ -52,6 +47,14 @@ impl Form {
         let text = prefix.trim_ascii_start();
         FORMS.iter().find_map(|recognise| recognise(text, map))
     }
+}
+
+/// Recognises a sequence of JSON objects. A file that needs a field map is never native.
+fn recognise_objects(text: &[u8], map: &FieldMap) -> Option<Form> {
+    if !text.starts_with(b"{") {
+        return None;
+    }
+    Some(if map.is_empty() { of_objects(text) } else { Form::Objects })
 }
 
 /// Whether a text is EDN. Field names begin with a colon in EDN, and with a quote in JSON.
@@ -80,8 +83,10 @@ fn of_objects(text: &[u8]) -> Form {
         Some(end) => (&text[..end], true),
         None => (text, false),
     };
+
+    // An index or a time of -1 stands for an unknown one.
     let is_known = |value: Option<&Value>| value.is_some_and(|value| value != -1);
-    let is_ours = match serde_json::from_slice::<Map<String, Value>>(line) {
+    let is_native = match serde_json::from_slice::<Map<String, Value>>(line) {
         Ok(event) => {
             let has_floats = ["index", "time", "process"]
                 .iter()
@@ -91,18 +96,20 @@ fn of_objects(text: &[u8]) -> Form {
                 && !has_floats
                 && Calls::of_first(&event.into_iter().collect(), &FieldMap::default()).is_none()
         }
-        // An object over several lines is not ours. A long line may have both fields behind.
-        // Nor does a line of ours end with a comma.
+        // A native line never ends with a comma.
         Err(_) if is_complete && line.trim_ascii_end().ends_with(b",") => false,
+        // An opening bracket at the end of the line begins an object that spans several lines.
         Err(error) if error.is_eof() && is_complete => {
             !matches!(line.trim_ascii_end().last(), Some(b'{' | b'['))
         }
+        // The prefix ends within the line, so only the names of the fields can be searched for.
         Err(error) if error.is_eof() => [b"\"index\"".as_slice(), b"\"time\""]
             .iter()
             .all(|name| memchr::memmem::find(line, name).is_some()),
+        // The reader of JSON lines reports the syntax error.
         Err(_) => true,
     };
-    if is_ours { Form::JsonLines } else { Form::Objects }
+    if is_native { Form::JsonLines } else { Form::Objects }
 }
 
 #[cfg(test)]

@@ -12,16 +12,16 @@ use crate::history::read::syntax::text::{Place, SyntaxError, Text};
 
 /// Reads a log: operations stand behind the name of their logger.
 pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<(), Error> {
-    // What another logger says may take several lines.
-    let mut may_go_on = true;
+    // A message of another logger may span several lines, so any text may follow its first line.
+    let mut is_in_other_message = true;
     read_lines(text, events, |line, place| {
         if let Some(begin) = operation_in(line) {
-            may_go_on = false;
+            is_in_other_message = false;
             return event(line, begin, place).map(Some);
         }
-        may_go_on |= is_of_another_logger(line);
+        is_in_other_message |= is_of_another_logger(line);
         let reason = "neither an operation nor another line of Jepsen's log";
-        if may_go_on { Ok(None) } else { Err(SyntaxError::new(0, reason)) }
+        if is_in_other_message { Ok(None) } else { Err(SyntaxError::new(0, reason)) }
     })
 }
 
@@ -36,6 +36,7 @@ fn read_lines(
     events: &mut Collector<'_>,
     mut parse: impl FnMut(&[u8], Place) -> Result<Option<PartialEvent>, SyntaxError>,
 ) -> Result<(), Error> {
+    // Whether the last operation had an error, whose text may continue on the next lines.
     let mut is_in_error = false;
     loop {
         let place = text.place();
@@ -52,6 +53,7 @@ fn read_lines(
                 let last = LastWord::of_failure(event.failure());
                 is_in_error = event.has_error();
                 events.push(event);
+                // Without its newline, a line may parse although its last word is truncated.
                 if !is_complete {
                     events.may_be_cut_off(place, last.unwrap_or(LastWord::Value));
                 }
@@ -119,8 +121,8 @@ fn operation_in(line: &[u8]) -> Option<usize> {
     let after = LOGGERS
         .iter()
         .find_map(|logger| memchr::memmem::find(line, logger).map(|at| at + logger.len()))?;
-    let text = SEPARATORS.iter().find(|separator| line[after..].starts_with(separator))?;
-    let begin = after + text.len();
+    let separator = SEPARATORS.iter().find(|separator| line[after..].starts_with(separator))?;
+    let begin = after + separator.len();
     is_operation(&line[begin..]).then_some(begin)
 }
 
@@ -139,9 +141,10 @@ fn may_become_operation(line: &[u8]) -> bool {
     let first = line.split(u8::is_ascii_whitespace).next().unwrap_or_default();
     let is_entry = first.first().is_some_and(u8::is_ascii_digit)
         || LEVELS.iter().any(|level| level.starts_with(first));
-    let names =
+    let contains_any =
         |words: &[&[u8]]| words.iter().any(|word| memchr::memmem::find(line, word).is_some());
-    let names_other_logger = !names(&LOGGERS) && names(&SEPARATORS[..2]);
+    // A separator shows that the logger's name is complete. A blank alone does not.
+    let names_other_logger = !contains_any(&LOGGERS) && contains_any(&SEPARATORS[..2]);
     is_entry && !names_other_logger
 }
 

@@ -15,8 +15,9 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
     skip_blanks(text)?;
     let is_list = text.peek()? == Some(b'[');
     text.advance(usize::from(is_list));
+
     let mut is_first = true;
-    while !is_end(text, is_list, is_first)? {
+    while advance_to_object(text, is_list, is_first)? {
         is_first = false;
         let place = text.place();
         match text.parse(object)? {
@@ -25,6 +26,7 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
                 let pushed = entries.push(fields.into_iter().collect(), place, events);
                 pushed.map_err(|reason| events.no_event(place, &reason))?;
             }
+            // The writer may have been killed within its last line.
             Err(wrong) if wrong.is_end && !is_list && text.is_last_line() => {
                 events.cut_off(place);
                 break;
@@ -36,8 +38,8 @@ pub(crate) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
     entries.finish().map_err(|reason| events.no_event(Place::line(1), &reason))
 }
 
-/// Moves on to the next object, and says whether there is none.
-fn is_end(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Error> {
+/// Skips the blanks and the comma before the next object. Returns whether one should follow.
+fn advance_to_object(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Error> {
     skip_blanks(text)?;
     let next = text.peek()?;
     if !is_list && next == Some(b',') {
@@ -45,12 +47,16 @@ fn is_end(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Er
                       them, or all in an array, `[{…}, {…}]`";
         return Err(text.error(&SyntaxError::new(0, reason)));
     }
-    if !is_list || next.is_none() {
-        return if is_list { Err(text.cut_off_list()) } else { Ok(next.is_none()) };
+    if !is_list {
+        return Ok(next.is_some());
     }
+    if next.is_none() {
+        return Err(text.cut_off_list());
+    }
+
     let is_closed = next == Some(b']');
     if !is_closed && is_first {
-        return Ok(false);
+        return Ok(true); // No comma precedes the first object.
     }
     if !is_closed && next != Some(b',') {
         return Err(text.error(&SyntaxError::new(0, "expected `,` or `]`")));
@@ -60,7 +66,7 @@ fn is_end(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Er
     if is_closed && text.peek()?.is_some() {
         return Err(text.error(&SyntaxError::new(0, "nothing may follow the list of events")));
     }
-    Ok(is_closed)
+    Ok(!is_closed)
 }
 
 fn skip_blanks(text: &mut Text<'_>) -> Result<(), Error> {
@@ -71,7 +77,7 @@ fn skip_blanks(text: &mut Text<'_>) -> Result<(), Error> {
     text.parse(blanks)?.map_err(|wrong| text.error(&wrong))
 }
 
-/// Parses an object. An error has its offset.
+/// Parses an object, and returns it with its length in bytes.
 fn object(bytes: &[u8]) -> Result<(Map<String, Value>, usize), SyntaxError> {
     let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<Map<String, Value>>();
     let wrong = |error: &serde_json::Error| SyntaxError {
@@ -92,7 +98,7 @@ fn object(bytes: &[u8]) -> Result<(Map<String, Value>, usize), SyntaxError> {
     Ok((fields, length))
 }
 
-/// Returns the offset of an error of serde_json.
+/// Converts the line and column of an error of serde_json to an offset in `bytes`.
 fn offset(bytes: &[u8], error: &serde_json::Error) -> usize {
     let lines = bytes.split_inclusive(|byte| *byte == b'\n');
     let before: usize = lines.take(error.line().saturating_sub(1)).map(<[u8]>::len).sum();

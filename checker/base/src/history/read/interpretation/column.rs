@@ -23,11 +23,11 @@ pub(crate) struct Column {
 }
 
 impl Column {
-    /// Looks at all rows. `names` has the name of each function.
+    /// Infers from all rows what their outputs hold. `names` has the name of each function.
     pub(crate) fn of(values: &Values, rows: &Rows, names: &[String]) -> Self {
         let mut column = Self { is_declared: rows.layout.is_output_declared, ..Self::default() };
         let changes = rows.all.iter().filter(|row| !is_read(&names[row.function()]));
-        changes.for_each(|row| column.see_written(values, row.input));
+        changes.for_each(|row| column.record_written(values, row.input));
         column.has_boolean_outcomes = column.has_only_outcomes(values, rows, names);
         column.has_results = vec![false; names.len()];
         for row in rows.all.iter().filter(|row| row.output != ValueId::NIL) {
@@ -50,6 +50,7 @@ impl Column {
         } else if is_boolean(output) {
             !self.has_boolean_outcomes
         } else {
+            // A read returns the word `ok` as its result if some client wrote that word.
             is_read && row.input == ValueId::NIL && self.is_written(output)
         };
         if is_result { None } else { outcome(values, output) }
@@ -62,7 +63,8 @@ impl Column {
 
     /// Whether a change has a map with the same names in its argument.
     pub(crate) fn is_like_written(&self, values: &Values, map: ValueId) -> bool {
-        !self.maps.is_empty() && names(values, map).is_some_and(|names| self.maps.contains(&names))
+        !self.maps.is_empty()
+            && field_names(values, map).is_some_and(|names| self.maps.contains(&names))
     }
 
     /// Whether the input of a read is its result.
@@ -70,11 +72,12 @@ impl Column {
         !self.has_results[row.function()]
     }
 
-    fn see_written(&mut self, values: &Values, value: ValueId) {
-        self.maps.extend(names(values, value));
+    /// Records the texts, the booleans and the field names within the argument of a change.
+    fn record_written(&mut self, values: &Values, value: ValueId) {
+        self.maps.extend(field_names(values, value));
         match values.shape(value) {
             Shape::List(parts) | Shape::Map(parts) => {
-                parts.iter().for_each(|part| self.see_written(values, *part))
+                parts.iter().for_each(|part| self.record_written(values, *part))
             }
             Shape::Text(_) | Shape::Bool(_) => _ = self.written.insert(value),
             _ => {}
@@ -99,10 +102,11 @@ impl Column {
         if is_named && !is_boolean_written {
             return true;
         }
+        // A read with another value in its input has its result there, and not in its output.
         reads.any(|row| row.input != ValueId::NIL && !is_boolean(row.input))
     }
 
-    /// Finds a row whose output may be a result as well as an outcome.
+    /// Rejects the file if the output of a row may be a result as well as an outcome.
     pub(crate) fn check(
         &self,
         history: &History,
@@ -113,16 +117,16 @@ impl Column {
             return Ok(());
         }
         let values = history.values();
-        let doubtful = self
+        let ambiguous = self
             .word_among_results(values, rows, names)
             .or_else(|| self.second_result(values, rows, names));
-        let Some(row) = doubtful else { return Ok(()) };
+        let Some(row) = ambiguous else { return Ok(()) };
         let reason = rows.layout.ambiguity(&values.json(row.output));
         Err(Malformed { line: history.line(row.operation.invoked as usize), reason })
     }
 
-    /// Finds a word for an outcome where the same function has results. A timeout among numbers is
-    /// clear.
+    /// Finds an output such as `ok` in a function whose other outputs are results. A word for a
+    /// failure, such as `timeout`, is ambiguous only if some of these results are strings.
     fn word_among_results<'a>(
         &self,
         values: &Values,
@@ -133,6 +137,7 @@ impl Column {
         for row in rows.all.iter().filter(|row| values.as_text(row.output).is_some()) {
             has_strings[row.function()] |= self.outcome(values, row, row.output, true).is_none();
         }
+
         rows.all.iter().filter(|row| self.has_results[row.function()]).find(|row| {
             let has_result = row.input == ValueId::NIL || is_read(&names[row.function()]);
             if !has_result {
@@ -180,7 +185,8 @@ pub fn is_read(f: &str) -> bool {
     is_observer(f) && !matches!(f, "acquire" | "poll" | "watch" | "consume")
 }
 
-fn names(values: &Values, map: ValueId) -> Option<Vec<ValueId>> {
+/// Lists the field names of a map; nothing for any other value.
+fn field_names(values: &Values, map: ValueId) -> Option<Vec<ValueId>> {
     let Shape::Map(entries) = values.shape(map) else { return None };
     Some(entries.iter().step_by(2).copied().collect())
 }

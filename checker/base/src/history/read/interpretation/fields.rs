@@ -104,12 +104,13 @@ const NAMES: [(Role, &[&str]); 12] = [
     (Role::Node, &["node", "server", "host", "replica", "endpoint"]),
 ];
 
-/// Which field has which role, by place.
+/// The roles of the fields of a record. Each list has one entry per field, in the same order.
 #[derive(Debug, Default)]
 pub(crate) struct Fields {
-    /// As they are written.
+    /// The names as they are written in the file.
     names: Vec<String>,
     roles: Vec<Option<Role>>,
+    /// The unit of time in each name, as in `start_ms`.
     units: Vec<Option<Unit>>,
     /// The meaning that the user declared for each.
     meanings: Vec<Option<String>>,
@@ -133,6 +134,7 @@ impl Fields {
             }
         }
 
+        // A role that the user declared goes to no other field, even if this record lacks it.
         let is_mapped = |role| map.entries().any(|(meaning, _)| Role::of(meaning) == Some(role));
         for (role, known) in NAMES.into_iter().filter(|(role, _)| !is_mapped(*role)) {
             let is_free = |place: &usize| roles[*place].is_none() && meanings[*place].is_none();
@@ -141,7 +143,8 @@ impl Fields {
             let places = known.iter().flat_map(|name| {
                 (0..names.len()).filter(|place| is_free(place) && names[*place] == *name)
             });
-            if let Some(place) = places.min_by_key(|it| role == Role::Function && is_id(it)) {
+            let is_last_resort = |place: &usize| role == Role::Function && is_id(place);
+            if let Some(place) = places.min_by_key(is_last_resort) {
                 roles[place] = Some(role);
             }
         }
@@ -171,7 +174,7 @@ impl Fields {
         self.place(role).is_some_and(|place| self.meanings[place].is_some())
     }
 
-    /// Whether they describe a whole operation.
+    /// Whether the fields describe a whole operation, with its begin and its end.
     pub(crate) fn are_an_operation(&self) -> bool {
         let has_end = self.has(Role::End) || self.has(Role::Duration);
         self.has(Role::Begin) && has_end

@@ -30,12 +30,13 @@ const FILLERS: [&str; 12] = [
     "number",
 ];
 
-/// Splits the name of a field into what it means, in small letters, and its unit: `Start Time (ms)`
+/// Splits the name of a field into what it means, in lower case, and its unit: `Start Time (ms)`
 /// is `start`, in milliseconds.
 pub(crate) fn without_unit(name: &str) -> (String, Option<Unit>) {
     let mut words = words(name);
     let unit_of =
         |word: &str| UNITS.iter().find(|(_, names)| names.contains(&word)).map(|(unit, _)| *unit);
+    // A name of a single word, such as `s`, has no unit.
     let unit = match words.as_slice() {
         [_, .., last] => unit_of(last),
         _ => None,
@@ -44,24 +45,25 @@ pub(crate) fn without_unit(name: &str) -> (String, Option<Unit>) {
         words.pop();
     }
 
-    let known: Vec<_> = words.iter().filter(|word| !FILLERS.contains(&word.as_str())).collect();
-    let name = if known.is_empty() { words.concat() } else { known.into_iter().cloned().collect() };
+    // A name that consists of fillers, such as `timestamp`, keeps them.
+    let kept: Vec<_> = words.iter().filter(|word| !FILLERS.contains(&word.as_str())).collect();
+    let name = if kept.is_empty() { words.concat() } else { kept.into_iter().cloned().collect() };
     (name, unit)
 }
 
-/// Splits a name at signs and before capitals.
+/// Splits a name into words in lower case: `startTime_ms` is `start`, `time` and `ms`.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
-    let mut was_small = false;
+    let mut follows_lower_case = false;
     for letter in name.chars() {
-        let begins_word = was_small && letter.is_uppercase();
+        let begins_word = follows_lower_case && letter.is_uppercase();
         if begins_word || !letter.is_alphanumeric() {
             words.push(String::new());
         }
         if letter.is_alphanumeric() {
             words.last_mut().expect("there is a word").extend(letter.to_lowercase());
         }
-        was_small = letter.is_lowercase() || letter.is_numeric();
+        follows_lower_case = letter.is_lowercase() || letter.is_numeric();
     }
     words.retain(|word| !word.is_empty());
     words
@@ -105,14 +107,14 @@ pub(crate) const NEVER: u64 = i64::MAX as u64;
 
 /// Converts a decimal number exactly. It may have a comma for a point.
 pub(crate) fn decimal(text: &str, unit: Unit) -> Option<u64> {
-    let (whole, part) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let is_number = |digits: &str| digits.bytes().all(|digit| digit.is_ascii_digit());
-    if whole.is_empty() || !is_number(whole) || !is_number(part) {
+    if whole.is_empty() || !is_number(whole) || !is_number(fraction) {
         return None;
     }
     let mut time = whole.parse::<u64>().ok()?.saturating_mul(unit);
     let mut digit_unit = unit;
-    for digit in part.bytes() {
+    for digit in fraction.bytes() {
         digit_unit /= 10;
         time = time.saturating_add(u64::from(digit - b'0') * digit_unit);
     }

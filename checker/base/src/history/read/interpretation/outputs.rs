@@ -25,13 +25,14 @@ impl History {
     pub(crate) fn read_outputs_by_name(&mut self, rows: Rows) -> Result<(), Malformed> {
         let names: Vec<_> = rows.functions().map(str::to_lowercase).collect();
         Column::of(&self.values, &rows, &names).check(self, &rows, &names)?;
-        let is_sum = |row: &Row| {
+
+        let is_read_of_number = |row: &Row| {
             is_read(&names[row.function()])
                 && [row.output, row.input]
                     .iter()
                     .any(|value| self.values.as_integer(*value).is_some())
         };
-        let complete = if rows.all.iter().any(is_sum) { of_number } else { by_name };
+        let complete = if rows.all.iter().any(is_read_of_number) { of_number } else { by_name };
         let convention = Convention { complete, is_literal: false };
 
         let mut reader = Reader::new(self, &rows, &names, convention);
@@ -78,6 +79,7 @@ impl History {
         let outputs = self.field(OUTPUT);
         self.retain_fields(|name| name != OUTPUT);
         let layout = Layout { output: Some(OUTPUT.into()), ..Layout::default() };
+        // Without a kept output, the response is the output, unless it is a copy of the argument.
         let mut rows = self.to_rows(layout, |place| match outputs.get(place) {
             ValueId::NIL if !outputs.is_absent() && self.repeats_argument(place) => {
                 (ValueId::NIL, true)
@@ -85,6 +87,8 @@ impl History {
             ValueId::NIL => (self.recorded[place].response, true),
             output => (output, true),
         });
+
+        // An outcome that `convert` may have derived from the output is left to the model.
         rows.forget_outcomes(|place| {
             let output = outputs.get(place);
             if output == ValueId::NIL {
@@ -146,7 +150,7 @@ impl Reader {
             is_read(f) && row.input.is_scalar() && !self.column.is_result_in_input(row);
         let argument =
             if is_placeholder && !self.convention.is_literal { ValueId::NIL } else { row.input };
-        let (output, is_whole) = self.unwrap(values, f, row);
+        let (output, is_whole) = self.unwrap_output(values, f, row);
 
         let outcome = match output {
             Some(output) => self.column.outcome(values, row, output, is_read(f)),
@@ -161,12 +165,12 @@ impl Reader {
             _ => (self.convention.complete)(values, f, Recorded { argument, response }),
         };
         let completion = match completion {
-            // An outcome says more than `false`.
+            // A stated outcome overrides the doubt that an output such as `false` raises.
             Completion::Info if row.has_outcome && output.is_some() => Completion::Ok(ValueId::NIL),
             other => other,
         };
 
-        // Two lines have the result of a read on its completion.
+        // A read may have its result in the input field. The result belongs to the completion.
         let has_steps = values
             .list(argument)
             .is_some_and(|parts| parts.iter().any(|part| values.is_read(*part)));
@@ -180,6 +184,7 @@ impl Reader {
             }
             other => (argument, other),
         };
+
         let is_fully_read = outcome.is_some() || is_whole;
         let is_used = is_fully_read && completion != Completion::Ok(ValueId::NIL);
         Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }
@@ -192,12 +197,14 @@ impl Reader {
         may_be_status && self.column.outcome(values, row, row.output, is_read(f)).is_some()
     }
 
-    /// Takes the result out of a map that wraps it, and says whether that was all. Returns nothing
-    /// if the map says that the outcome is unknown.
-    fn unwrap(&mut self, values: &Values, f: &str, row: &Row) -> (Option<ValueId>, bool) {
+    /// Takes the result out of a map that wraps it: `{"value": 1}` gives 1. There is no result if
+    /// the map says that the outcome is unknown. The flag is false if other fields were left out.
+    fn unwrap_output(&mut self, values: &Values, f: &str, row: &Row) -> (Option<ValueId>, bool) {
         let Some(wrapper) = self.wrappers.parts(values, row.output) else {
             return (Some(row.output), true);
         };
+
+        // A map that resembles one that a client wrote is a value, and no wrapper.
         let has_written_part = wrapper.result.is_some_and(|(name, _)| self.column.is_written(name));
         let returns_written = is_read(f) || f == "echo";
         let is_like_written =
@@ -247,7 +254,7 @@ pub fn of_set(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
         ("add" | "remove" | "contains", ValueId::TRUE | ValueId::FALSE) => {
             Completion::Ok(values.push_list(&[recorded.argument, recorded.response]))
         }
-        ("add" | "remove" | "contains", response) if is_about(values, recorded) => {
+        ("add" | "remove" | "contains", response) if is_element_with_flag(values, recorded) => {
             Completion::Ok(response)
         }
         _ => of_object(values, f, recorded),
@@ -255,7 +262,7 @@ pub fn of_set(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
 }
 
 /// Whether a response is `[element, true]` or `[element, false]` already.
-fn is_about(values: &Values, recorded: Recorded) -> bool {
+fn is_element_with_flag(values: &Values, recorded: Recorded) -> bool {
     let Recorded { argument, response } = recorded;
     values.pair(response).is_some_and(|(element, truth)| {
         values.same(element, argument) && matches!(truth, ValueId::TRUE | ValueId::FALSE)

@@ -10,6 +10,7 @@ pub(crate) fn outcome(outcome: &Value) -> Option<EventType> {
         Value::String(word) => word.trim().to_string(),
         other => other.to_string(),
     };
+    // 1 and 0 stand for `true` and `false`. The ranges are those of HTTP.
     let of_number = |number: f64| match number {
         1.0 | 200.0..300.0 => Some(EventType::Ok),
         0.0 | 100.0..600.0 => Some(EventType::Info),
@@ -21,10 +22,10 @@ pub(crate) fn outcome(outcome: &Value) -> Option<EventType> {
 /// Reads the word for an outcome. Only *fail* says that an operation certainly had no effect: any
 /// other failure may hide one.
 pub fn of_word(word: &str) -> Option<EventType> {
-    let is_one = |words: &[&str]| words.iter().any(|known| known.eq_ignore_ascii_case(word));
-    if is_one(&["ok", "success", "succeeded", "true", "done"]) {
+    let is_one_of = |words: &[&str]| words.iter().any(|known| known.eq_ignore_ascii_case(word));
+    if is_one_of(&["ok", "success", "succeeded", "true", "done"]) {
         Some(EventType::Ok)
-    } else if is_one(&["fail"]) {
+    } else if is_one_of(&["fail"]) {
         Some(EventType::Fail)
     } else {
         let words = [
@@ -38,7 +39,7 @@ pub fn of_word(word: &str) -> Option<EventType> {
             "failure",
             "false",
         ];
-        is_one(&words).then_some(EventType::Info)
+        is_one_of(&words).then_some(EventType::Info)
     }
 }
 
@@ -58,6 +59,8 @@ pub enum Hint {
 const INDEFINITE: &str = "timeout timed time_out deadline econn unavailable unreachable eof broken \
     crash cancel interrupt pending indeterm ambig uncertain maybe incomplete in_flight inflight \
     no_response no_reply";
+
+/// The beginnings of the words that say that there is no value.
 const ABSENT: &str = "not_found notfound no_key nokey no_such not_exist missing absent enoent \
     empty 404_";
 
@@ -119,7 +122,7 @@ pub fn is_confirmation(flag: &str) -> bool {
         && !name.contains("not_")
 }
 
-/// Whether it says that `true` is a failure, as `timed_out` does.
+/// Whether the name of a flag says that `true` is a failure, as `timed_out` does.
 pub fn is_failure(flag: &str) -> bool {
     let name = field_name(flag);
     // `cas_applied` names the comparison, and `cas_failed` its failure.
@@ -128,9 +131,11 @@ pub fn is_failure(flag: &str) -> bool {
     is_error(&name) && !names_comparison
 }
 
-/// Whether it says that there is a value, as `found` does.
+/// Whether the name of a flag says that there is a value, as `found` does.
 pub fn is_presence(flag: &str) -> bool {
-    Hint::of(&format!("not_{}", field_name(flag))) == Some(Hint::Absent) && !is_failure(flag)
+    // The hints list only words for absence, such as `not_found`.
+    let negated = format!("not_{}", field_name(flag));
+    Hint::of(&negated) == Some(Hint::Absent) && !is_failure(flag)
 }
 
 /// Whether a name reads like a failure or an error.

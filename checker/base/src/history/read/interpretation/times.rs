@@ -13,17 +13,21 @@ const SECOND: Unit = 1_000_000_000;
 #[derive(Debug, Default)]
 pub(crate) struct Times {
     /// Whether some time is a date, or has a unit in the name of a field.
-    has_known: bool,
-    /// The numbers without a unit.
+    has_known_unit: bool,
+    /// The begins and ends that have no unit.
     moments: Numbers,
+    /// The durations that have no unit.
     durations: Numbers,
     /// Whether numbers that were taken for nanoseconds turned out to be seconds.
     were_seconds: bool,
 }
 
+/// A summary of numbers without a unit.
 #[derive(Clone, Copy, Debug, Default)]
 struct Numbers {
+    /// The largest integer part, but at least 1 once there is a number. 0 means that there is none.
     largest: u64,
+    /// Whether some number has a decimal point.
     has_point: bool,
 }
 
@@ -36,13 +40,13 @@ impl Times {
     ) -> Result<(u64, Option<u64>), String> {
         let had_point = self.are_seconds();
         for (role, value) in &values {
-            self.see(fields.name(*role), unit(fields, *role), *role, value)?;
+            self.record(fields.name(*role), unit(fields, *role), *role, value)?;
         }
         self.were_seconds |= !had_point && self.are_seconds();
 
-        let unnamed = self.unit_of_numbers();
+        let default_unit = self.unit_of_numbers();
         let time = |role: Role, value: &Value| {
-            moment::nanoseconds(value, unit(fields, role).unwrap_or(unnamed))
+            moment::nanoseconds(value, unit(fields, role).unwrap_or(default_unit))
         };
         let [(begin_role, begin_value), (end_role, end_value), (duration_role, duration)] = values;
         let begin = time(begin_role, &begin_value)?.ok_or("it has no start time")?;
@@ -68,24 +72,25 @@ impl Times {
         value: &Value,
     ) -> Result<Option<u64>, String> {
         let had_point = self.are_seconds();
-        self.see(name, unit, Role::Begin, value)?;
+        self.record(name, unit, Role::Begin, value)?;
         self.were_seconds |= !had_point && self.are_seconds();
-        let unnamed = self.unit_of_numbers();
-        moment::nanoseconds(value, unit.unwrap_or(unnamed))
+        let default_unit = self.unit_of_numbers();
+        moment::nanoseconds(value, unit.unwrap_or(default_unit))
     }
 
-    /// Returns by what the times of all earlier operations must be multiplied.
+    /// Takes the factor by which all earlier times must be multiplied, if the last time showed
+    /// that they were seconds. It is returned only once.
     pub(crate) fn correction(&mut self) -> Option<u64> {
         let were_seconds = std::mem::take(&mut self.were_seconds);
         were_seconds.then_some(SECOND)
     }
 
-    /// Says at the end of a file whether moments and durations may have different units.
+    /// Fails at the end of a file if moments and durations may have different units.
     pub(crate) fn finish(&self) -> Result<(), String> {
         let moments = self.moments;
         let durations = self.durations;
-        let are_both = moments.largest > 0 && durations.largest > 0;
-        if are_both && moments.has_point != durations.has_point {
+        let has_both = moments.largest > 0 && durations.largest > 0;
+        if has_both && moments.has_point != durations.has_point {
             return Err(
                 "start times and durations have no unit, and only some are integers: put the units \
                  in the field names, such as `start_s` and `duration_ms`"
@@ -110,7 +115,7 @@ impl Times {
     }
 
     /// Notes a time, and fails if it makes the unit of the file ambiguous.
-    fn see(
+    fn record(
         &mut self,
         name: &str,
         unit: Option<Unit>,
@@ -119,7 +124,7 @@ impl Times {
     ) -> Result<(), String> {
         let Some(text) = moment::text(value)? else { return Ok(()) };
         if moment::is_date(&text) || unit.is_some() {
-            self.has_known = true;
+            self.has_known_unit = true;
         } else {
             let whole = text.split(['.', ',']).next().and_then(|whole| whole.parse::<u64>().ok());
             let has_point = text.contains(['.', ',']);
@@ -135,20 +140,20 @@ impl Times {
         }
 
         let largest = self.moments.largest.max(self.durations.largest);
-        let is_ambiguous = self.has_known && largest > 0;
+        let is_ambiguous = self.has_known_unit && largest > 0;
         let is_too_large = self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER;
         if is_ambiguous || is_too_large {
+            let example = if unit.is_some() { "start_ms".into() } else { format!("{name}_ms") };
             return Err(format!(
                 "the unit of `{text}` in `{name}` is ambiguous given the other times: put the unit \
-                 in the name of each time field, such as `{}`",
-                if unit.is_some() { "start_ms".into() } else { format!("{name}_ms") }
+                 in the name of each time field, such as `{example}`"
             ));
         }
         Ok(())
     }
 }
 
-/// Returns the unit that the names of the fields give a time: its own, or that of the begin.
+/// Returns the unit that the names of the fields give a time: its own, the begin's, or the end's.
 fn unit(fields: &Fields, role: Role) -> Option<Unit> {
     [role, Role::Begin, Role::End].into_iter().find_map(|role| fields.unit(role))
 }

@@ -36,6 +36,7 @@ impl Wrappers {
             let written = values.as_text(name).unwrap_or_default();
             match *self.0.entry(name).or_insert_with(|| Role::of(written)) {
                 Some(Role::Output) => wrapper.result = Some((name, value)),
+                // A field such as `value` is the result only if no field is named like an output.
                 Some(Role::Input) => _ = wrapper.result.get_or_insert((name, value)),
                 Some(Role::Outcome) if outcome(values, value).is_some() => wrapper.outcome = value,
                 Some(Role::Unknown) => wrapper.is_unknown |= !is_empty(values, value),
@@ -51,7 +52,7 @@ impl Wrappers {
 }
 
 impl Wrapper {
-    /// Returns the result of a read. `map` is all of the wrapper.
+    /// Returns the result of a read. `map` is the map from which these parts were taken.
     pub fn of_read(&self, map: ValueId) -> ValueId {
         if self.is_missing {
             return ValueId::NIL;
@@ -81,7 +82,7 @@ impl Wrapper {
     }
 }
 
-/// Whether the error of a response is one. `OK` is none, and a missing key is a result.
+/// Whether an error field reports a failure. `OK` does not, and a missing key is a result.
 fn is_error(values: &Values, error: ValueId) -> bool {
     let text = values.as_text(error).unwrap_or_default();
     let letters: String =

@@ -19,12 +19,13 @@ const SHOWN_MAX: usize = 8;
 
 /// Operations that may have ended otherwise than the map says.
 pub struct Uncovered {
+    /// The positions of the operations in the history.
     pub places: Vec<usize>,
     /// What is open and what to do, as a noun phrase.
     pub cause: String,
 }
 
-/// The operations with each value of a field, by their function.
+/// For one field: the positions of the operations, by their function and then by its value.
 type Statuses = BTreeMap<u8, BTreeMap<ValueId, Vec<usize>>>;
 
 /// Lists the gaps of a map. The file is refused if its verdict depends on one.
@@ -40,6 +41,7 @@ enum OnlyStatus {
     IsOpen,
 }
 
+/// Lists the mistyped statuses, those without a rule, and the doubtful mismatches, in this order.
 fn gaps(history: &History, only: OnlyStatus) -> Vec<Uncovered> {
     let mut all = Vec::new();
     for (field, statuses) in by_field(history, MISTYPED) {
@@ -156,11 +158,12 @@ pub(super) fn reads_with_a_value(history: &History) -> Vec<bool> {
         is_empty(values, value)
             || matches!(values.shape(value), Shape::Integer(-1) | Shape::List([]))
     };
-    let all = history.operations().iter();
-    all.map(|it| {
-        reads[it.function as usize] && it.outcome == Outcome::Ok && !is_placeholder(it.value)
-    })
-    .collect()
+    let mut has_value = Vec::with_capacity(history.operations().len());
+    for operation in history.operations() {
+        let is_ok_read = reads[operation.function as usize] && operation.outcome == Outcome::Ok;
+        has_value.push(is_ok_read && !is_placeholder(operation.value));
+    }
+    has_value
 }
 
 /// Describes the statuses of a field that no rule covers; nothing if there are none.
@@ -176,6 +179,7 @@ fn describe(
         _ => describe_value(&history.values().json(value)),
     });
     let shown = Vec::from_iter(shown).join(" or ");
+
     let mut places =
         Vec::from_iter(statuses.into_values().flat_map(BTreeMap::into_values).flatten());
     places.sort_unstable();

@@ -20,16 +20,18 @@ const CACHED_BYTES_MAX: usize = 256;
 /// A record with the rules that apply to it.
 #[derive(Clone, Copy)]
 pub(super) struct Record<'a> {
+    /// The value of each field that the map uses. It is empty if the record lacks the field.
     pub(super) slots: &'a [&'a str],
     pub(super) rules: &'a Rules,
     /// The number of these rules, for [`Mapping::section`].
     pub(super) section: usize,
+    /// The fields that the map does not use.
     pub(super) others: &'a [Other<'a>],
 }
 
 /// Evaluates the terms of one mapping.
 pub(super) struct Evaluator {
-    /// The value so far.
+    /// The buffer to which the value of a term is written.
     json: String,
     /// The results of each call, by its arguments.
     caches: Vec<FxHashMap<Box<str>, Box<str>>>,
@@ -63,6 +65,7 @@ impl Evaluator {
         }
     }
 
+    /// Returns the value of a term. A plain field is not copied.
     pub(super) fn term<'a>(
         &'a mut self,
         slots: &[&'a str],
@@ -76,11 +79,13 @@ impl Evaluator {
         Ok(&self.json)
     }
 
+    /// Returns the value of a field. An absent one is `null`, and is recorded as missed.
     fn field<'a>(&mut self, slots: &[&'a str], slot: usize) -> &'a str {
         self.usage.missed[slot] |= slots[slot].is_empty();
         if slots[slot].is_empty() { "null" } else { slots[slot] }
     }
 
+    /// Appends the value of a term to the buffer.
     fn write(&mut self, slots: &[&str], term: &Term) -> Result<(), String> {
         match term {
             Term::Field(slot) => {
@@ -91,6 +96,7 @@ impl Evaluator {
             Term::List(terms) => self.write_list(slots, terms)?,
             Term::Call(call) => self.write_call(slots, call)?,
             Term::If(terms) => {
+                // The condition is written to the buffer only to be tested, and is then removed.
                 let start = self.json.len();
                 let [condition, then, otherwise] = &**terms;
                 self.write(slots, condition)?;
@@ -126,7 +132,8 @@ impl Evaluator {
         }
 
         let arguments = self.json.split_off(start);
-        let result = (call.function)(&parse::<Vec<_>>(&arguments)?)?.to_string();
+        let values: Vec<Value> = parse(&arguments)?;
+        let result = (call.function)(&values)?.to_string();
         self.json += &result;
         if cache.len() < CACHED_MAX && arguments.len() + result.len() <= CACHED_BYTES_MAX {
             cache.insert(arguments.into(), result.into());
@@ -139,6 +146,7 @@ pub(super) fn parse<T: serde::de::DeserializeOwned>(json: &str) -> Result<T, Str
     number::parse(json.as_bytes()).map_err(|error| reason(&error))
 }
 
+/// Interns a value. Serde parses those that the fast parser does not support.
 pub(super) fn intern(tables: &mut ChunkTables, json: &str) -> Result<ValueId, String> {
     match tables.value(json.as_bytes()) {
         Some(value) => Ok(value),

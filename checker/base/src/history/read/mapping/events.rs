@@ -27,7 +27,7 @@ pub(super) struct Events<'m> {
     tables: ChunkTables,
     events: Vec<Collected>,
     origin: Origin,
-    /// For each section of the map that has applied.
+    /// What takes the notes for each section of the map, once that section has applied.
     notes: Vec<Option<Notes<'m>>>,
     /// The first completion that is *info* only because no condition holds.
     first_default_info: Option<usize>,
@@ -40,7 +40,9 @@ pub(super) struct Events<'m> {
 /// How an operation ended, by the rules.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Ending {
+    /// The rules give this outcome.
     Stated(EventType),
+    /// The state of the object forbade it, as when a cas finds another value.
     Mismatch,
     /// It did not succeed, and no rule says more.
     NotOk,
@@ -101,7 +103,7 @@ impl<'m> Events<'m> {
         self.origin.ignored.clone_from(&self.mapping.ignored);
         self.origin.is_mapped = true;
         self.origin.succeeds_by_default =
-            ![Key::Ok, Key::Outcome].iter().any(|it| self.mapping.rules.has(*it));
+            !self.mapping.rules.has(Key::Ok) && !self.mapping.rules.has(Key::Outcome);
         *collector.origin() = self.origin;
         collector.take_all(self.events, self.tables, !self.mapping.rules.has(Key::Invocation));
         Ok(())
@@ -111,6 +113,7 @@ impl<'m> Events<'m> {
     fn push_operation(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {
         let record = self.with_own_rules(record)?;
         let start = self.time(record, Key::Start)?.ok_or_else(|| no_start(record))?;
+        // An end of 0 after a later start is a field that was never set.
         let end = match self.time(record, Key::End)? {
             Some(end) if end > 0 || start == 0 => Some(end),
             _ => self.time(record, Key::Duration)?.map(|time| start.saturating_add(time)),
@@ -146,6 +149,7 @@ impl<'m> Events<'m> {
         }
     }
 
+    /// Whether the record is a read with a result that is not empty.
     fn has_read(&mut self, record: Record<'_>) -> bool {
         self.evaluator.rule(record, Key::Op).is_ok_and(|op| is_read(&unquoted(op).to_lowercase()))
             && self.evaluator.rule(record, Key::Result).is_ok_and(is_true)
@@ -175,6 +179,7 @@ impl<'m> Events<'m> {
         let time = self.event_time(record)?;
         let mut fields = self.fields(record)?;
         let event = self.completion(record, ClientEvent { time, ..invocation }, &mut fields)?;
+        // An operation of unknown outcome may still take effect, so its process stays busy.
         if event.event_type != EventType::Info {
             self.processes.end(event.process.into());
         }
@@ -197,7 +202,7 @@ impl<'m> Events<'m> {
         let op = unquoted(self.evaluator.rule(record, Key::Op)?);
         let own =
             self.mapping.operations.iter().position(|(name, _)| name.eq_ignore_ascii_case(&op));
-        let section = own.map_or(0, |at| at + 1);
+        let section = own.map_or(0, |at| at + 1); // Section 0 is the top level.
         let rules = self.mapping.section(section);
         self.evaluator.usage.applied[section] = true;
         self.notes[section]
@@ -207,6 +212,7 @@ impl<'m> Events<'m> {
 
     fn invocation(&mut self, record: Record<'_>, time: u64) -> Result<ClientEvent, String> {
         let function = self.function(record)?;
+        // A key cannot be a boolean, a list or a map, so these are converted to text.
         let key = match self.value(record, Key::Key)? {
             key if key.is_scalar() && ![ValueId::TRUE, ValueId::FALSE].contains(&key) => key,
             key => self.tables.values.text(&self.tables.values.words(key)),
@@ -255,6 +261,7 @@ impl<'m> Events<'m> {
             let value = self.value(record, Key::Result)?;
             return Ok(ClientEvent { event_type: EventType::Ok, value, ..event });
         }
+
         let error = Some(self.evaluator.rule(record, Key::Error)?).filter(|it| is_true(it));
         let (event_type, error) = match (ending, error.map(unquoted)) {
             (Ending::Stated(event_type), error) => (event_type, error),
@@ -287,8 +294,8 @@ impl<'m> Events<'m> {
         }
     }
 
+    /// Whether `mismatch` saw only empty fields, while other fields show a failure. For example,
     /// `mismatch: not swapped` also holds for a request that the server refused without comparing.
-    /// So this is true if `mismatch` saw only empty fields, and other fields show a failure.
     fn may_be_failed_request(&mut self, record: Record<'_>) -> bool {
         let Record { rules, slots, .. } = record;
         let Some(mismatch) = rules.get(Key::Mismatch) else { return false };
@@ -351,6 +358,8 @@ impl<'m> Events<'m> {
         }))
     }
 
+    /// Evaluates `ok`. Without that rule, an operation succeeds if `outcome` says so or if it has
+    /// no error. The caller has dealt with all other values of `outcome`.
     fn is_ok(&mut self, record: Record<'_>) -> Result<bool, String> {
         if !record.rules.has(Key::Ok) {
             let is_stated = record.rules.has(Key::Outcome);
@@ -369,6 +378,7 @@ impl<'m> Events<'m> {
         intern(&mut self.tables, self.evaluator.rule(record, key)?)
     }
 
+    /// Lists the fields for the model and the notes on unused ones. Names and values alternate.
     fn fields(&mut self, record: Record<'_>) -> Result<Vec<ValueId>, String> {
         let mut entries = Vec::new();
         for (name, term) in &record.rules.fields {
@@ -429,6 +439,7 @@ fn unlisted_success(record: Record<'_>) -> Option<&str> {
     if lists_successes && is_success(&status) { Some(json) } else { None }
 }
 
+/// Builds the error for a missing start. It lists the unused fields, which may hold the start.
 fn no_start(record: Record<'_>) -> String {
     let others = Vec::from_iter(record.others.iter().map(|(field, _)| name(field)));
     if others.is_empty() {
@@ -438,16 +449,18 @@ fn no_start(record: Record<'_>) -> String {
     }
 }
 
+/// Returns the rule whose value joins an invocation and its completion.
 fn id_key(rules: &Rules) -> Key {
     if rules.has(Key::Id) { Key::Id } else { Key::Client }
 }
 
-/// Numbers the clients. Small numbers stay, unless a name has taken them.
+/// Numbers the clients. A client that is a small number keeps it, unless it is already assigned.
 #[derive(Default)]
 struct Clients {
     numbers: FxHashMap<Box<str>, u32>,
-    /// The numbers that stayed, and the bound below which all are taken.
+    /// The numbers that clients have kept.
     kept: FxHashSet<u32>,
+    /// All numbers below this one are taken.
     next: u32,
 }
 
@@ -463,7 +476,7 @@ impl Clients {
                 self.kept.insert(number);
                 number
             }
-            None => self.unused(),
+            None => self.take_unused(),
         };
         if client != "null" {
             self.numbers.insert(client.into(), number);
@@ -471,7 +484,7 @@ impl Clients {
         number
     }
 
-    fn unused(&mut self) -> u32 {
+    fn take_unused(&mut self) -> u32 {
         while self.kept.contains(&self.next) {
             self.next += 1;
         }

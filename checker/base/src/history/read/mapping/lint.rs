@@ -21,6 +21,7 @@ pub(super) struct Usage {
     held: Vec<[bool; Key::COUNT]>,
 }
 
+/// The type of a JSON value, as a bit. `Absent` sets none.
 #[derive(Clone, Copy)]
 enum Type {
     Absent = 0,
@@ -43,8 +44,11 @@ impl Usage {
         }
     }
 
+    /// Records the types that the fields have in one record.
     pub(super) fn note_fields(&mut self, slots: &[&str]) {
-        self.types.iter_mut().zip(slots).for_each(|(all, json)| *all |= Type::of(json) as u8);
+        for (types, json) in self.types.iter_mut().zip(slots) {
+            *types |= Type::of(json) as u8;
+        }
     }
 
     /// Notes that a condition held. An inherited one counts for the top level, which states it.
@@ -68,11 +72,13 @@ impl Usage {
         ))
     }
 
-    /// These are no errors, because a map serves many files, and this one may have no timeout.
+    /// Lists the rules that never applied, and the constants of a wrong type. These are no errors,
+    /// because a map serves many files, and this one may have no timeout.
     pub(super) fn warnings(&self, mapping: &Mapping) -> BTreeSet<String> {
         let mut warnings = BTreeSet::new();
         let operations = mapping.operations.iter().map(|(op, _)| format!(" for `{}`", name(op)));
-        for (section, place) in [String::new()].into_iter().chain(operations).enumerate() {
+        let top_level = [String::new()];
+        for (section, place) in top_level.into_iter().chain(operations).enumerate() {
             if !self.applied[section] {
                 warnings.insert(format!("the map has rules{place}, but no record has that `op`"));
                 continue;

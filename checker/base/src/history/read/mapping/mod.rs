@@ -44,6 +44,7 @@ impl Mapping {
         let tuples = if options.tuples == Tuples::Keys { Tuples::Keys } else { Tuples::Values };
         let mut collector = Collector::new(tuples, &options.fields, path);
         let dropped_line = self.decide_header(&mut records);
+
         let events =
             self.convert(&records, &records.spans).map_err(|(at, why)| no_event(path, at, &why))?;
         events.finish(&mut collector).map_err(|why| no_event(path, Place::row(1), &why))?;
@@ -61,8 +62,8 @@ impl Mapping {
         Ok(history)
     }
 
-    /// A map that takes columns by position needs no header, so the first line is a record if the
-    /// map can read it. Otherwise returns a warning.
+    /// Turns the first line of a table into a record, if the map takes all columns by position and
+    /// can read that line. Returns a warning if such a map cannot read it.
     fn decide_header(&self, records: &mut Records<'_>) -> Option<String> {
         let mut columns = self.fields.iter().filter_map(|(path, _)| path.first());
         if columns.any(|name| name.parse::<usize>().is_err()) {
@@ -70,6 +71,7 @@ impl Mapping {
         }
         let header = records.header.clone()?;
         let names = std::mem::take(&mut records.columns);
+        // This conversion is only a trial, and its events are discarded.
         let Err((Place { line, .. }, reason)) = self.convert(records, &[header]) else {
             records.take_header_as_record();
             return None;
@@ -78,10 +80,13 @@ impl Mapping {
         Some(format!("line {line} was taken as the header, because it is no record: {reason}"))
     }
 
-    /// Converts records to events, batch by batch. An empty last batch lets the loop push the rest.
+    /// Converts records to events, batch by batch.
     fn convert(&self, records: &Records<'_>, all: &[Span]) -> Result<Events<'_>, (Place, String)> {
         let paths = Paths::new(self.fields.iter().map(|(path, _)| &path[..]), &records.columns);
         let mut events = Events::new(self, all.len());
+
+        // Each round evaluates the previous batch while it parses the next. So the first round has
+        // nothing to evaluate, and an extra last round has nothing to parse.
         let mut spans = &all[..0];
         let mut batch = Batch::default();
         for next in all.chunks(BATCH).chain([spans]) {
@@ -99,7 +104,7 @@ impl Mapping {
         Ok(events)
     }
 
-    /// Says what the last column of a table holds.
+    /// Says what the last column of a table holds, and so what its truncation would falsify.
     fn last_word(&self, columns: &[String]) -> LastWord {
         let is_last = |(path, _): &(Vec<String>, bool)| path.first() == columns.last();
         if !self.fields.iter().any(is_last) {

@@ -12,9 +12,9 @@ pub(super) const UNUSED: &str = "unmapped";
 pub(super) const USED_ELSEWHERE: &str = "mapped_elsewhere";
 /// The fields that a condition tests, where it names another value.
 pub(super) const UNNAMED: &str = "unmapped_values";
-/// The same where the field need not be a status: `revision == 0`, `latency > 1000`.
+/// The tested fields that need not be statuses: `revision == 0`, `latency > 1000`.
 pub(super) const LOOSELY_TESTED: &str = "unmapped_measurements";
-/// The same where the map names the value with another type: `'503'` for 503.
+/// The tested fields whose value the map names in another type or case: `'503'` for 503.
 pub(super) const MISTYPED: &str = "mistyped_values";
 /// Marks a `mismatch` that may be a failed request.
 pub(super) const UNSURE_MISMATCH: &str = "unsure_mismatch";
@@ -36,7 +36,8 @@ pub(super) fn entries<'a>(
         .flat_map(|kind| history.field_entries().filter(move |(_, name, _)| *name == kind));
     notes.flat_map(move |(place, _, note)| {
         let fields = if let Shape::Map(fields) = values.shape(note) { fields } else { &[] };
-        fields.chunks_exact(2).map(move |it| (place, it[0], it[1]))
+        // Names and values alternate.
+        fields.chunks_exact(2).map(move |entry| (place, entry[0], entry[1]))
     })
 }
 
@@ -52,7 +53,7 @@ pub(super) struct Notes<'m> {
 struct Status {
     slot: usize,
     name: ValueId,
-    /// In JSON.
+    /// The constants that it is compared with, in JSON.
     constants: Vec<String>,
     /// Whether no filter stands between the field and the constants.
     is_direct: bool,
@@ -91,7 +92,8 @@ impl<'m> Notes<'m> {
         tables: &mut ChunkTables,
         fields: &mut Vec<ValueId>,
     ) {
-        // A field that the map does not need cannot make its record unreadable.
+        // A value that cannot be parsed becomes nil: a field that the map does not need must not
+        // make its record unreadable.
         let start = fields.len();
         for (name, json) in record.others {
             if !self.mapping.ignored.iter().any(|ignored| ignored == name) {

@@ -20,14 +20,17 @@ const RECORDS_PER_TASK_MIN: usize = 256;
 #[derive(Debug, Default)]
 pub(super) struct Paths {
     root: Node,
+    /// The number of wanted fields.
     slots: usize,
 }
 
+/// A wanted field, or a map or list that contains one.
 #[derive(Debug, Default)]
 struct Node {
     name: String,
     /// Its position if the parent is a list.
     index: Option<usize>,
+    /// Its slot, if its whole value is wanted.
     slot: Option<usize>,
     children: Vec<Self>,
     /// Its path and a dot, or nothing for the whole record.
@@ -41,6 +44,7 @@ struct Node {
 pub(super) struct Batch<'a> {
     /// The slots of one record after another.
     pub(super) slots: Vec<&'a str>,
+    /// The fields of each record that are not wanted.
     pub(super) others: Vec<Vec<Other<'a>>>,
 }
 
@@ -48,11 +52,12 @@ pub(super) struct Batch<'a> {
 pub(super) type Other<'a> = (Cow<'a, str>, &'a str);
 
 impl Paths {
-    /// The records of a table are lists, whose elements `columns` names.
+    /// Gives each path a slot. The records of a table are lists, whose elements `columns` names.
     pub(super) fn new<'a>(paths: impl Iterator<Item = &'a [String]>, columns: &[String]) -> Self {
         let mut all = Self::default();
         for path in paths {
-            path.iter().fold(&mut all.root, |node, name| node.child(name)).slot = Some(all.slots);
+            let leaf = path.iter().fold(&mut all.root, |node, name| node.child_or_insert(name));
+            leaf.slot = Some(all.slots);
             all.slots += 1;
         }
         for node in &mut all.root.children {
@@ -88,7 +93,7 @@ impl Paths {
     }
 }
 
-/// Formats a path as an expression.
+/// Formats a path as an expression: `reply.value`, `args[0]` or `record["start time"]`.
 pub(super) fn expression(path: &[String]) -> String {
     const RESERVED: &str = "record in is if else not and or none true false self";
     let mut text = String::new();
@@ -99,18 +104,19 @@ pub(super) fn expression(path: &[String]) -> String {
         let is_plain = is_identifier && !is_reserved;
         let position = name.parse::<u32>().ok().filter(|number| number.to_string() == *name);
         let subscript = position.map_or_else(|| name.as_str().into(), serde_json::Value::from);
-        text += &match (is_plain, text.is_empty(), subscript) {
-            (true, true, _) => name.clone(),
-            (true, false, _) => format!(".{name}"),
-            (false, true, quoted) => format!("record[{quoted}]"),
-            (false, false, quoted) => format!("[{quoted}]"),
+        let is_first = text.is_empty();
+        text += &match (is_plain, is_first) {
+            (true, true) => name.clone(),
+            (true, false) => format!(".{name}"),
+            (false, true) => format!("record[{subscript}]"),
+            (false, false) => format!("[{subscript}]"),
         };
     }
     text
 }
 
 impl Node {
-    fn child(&mut self, name: &str) -> &mut Self {
+    fn child_or_insert(&mut self, name: &str) -> &mut Self {
         let known = self.children.iter().position(|child| child.name == name);
         let at = known.unwrap_or_else(|| {
             let index = name.parse().ok();
@@ -121,6 +127,7 @@ impl Node {
         &mut self.children[at]
     }
 
+    /// Fills the slots of this node and those below it, and adds all other fields to `others`.
     fn extract<'a>(
         &'a self,
         json: &'a str,
@@ -145,8 +152,8 @@ impl Node {
         parser.end()
     }
 
-    /// `reply[0]` of a string is its first character. A slot borrows its text, so only those of
-    /// ASCII are possible.
+    /// Fills the slots that index a string: `reply[0]` is its first character. A slot borrows its
+    /// text from a static table, so only ASCII characters are possible.
     fn extract_characters(&self, json: &str, slots: &mut [&str]) -> serde_json::Result<()> {
         static ASCII: LazyLock<Vec<String>> =
             LazyLock::new(|| ('\0'..='\x7f').map(|it| serde_json::json!(it).to_string()).collect());

@@ -25,11 +25,13 @@ const DEPTH_MAX: usize = 4;
 /// The records of a file.
 pub(super) struct Records<'a> {
     path: &'a Path,
+    /// The JSON text of all records.
     pub(super) text: String,
+    /// Where each record is in the text.
     pub(super) spans: Vec<Span>,
     /// The header of a table, whose records are lists.
     pub(super) columns: Vec<String>,
-    /// The same line as a record, which it is if the table has no header.
+    /// The first line of a table as a record, in case it turns out to be no header.
     pub(super) header: Option<Span>,
     /// A truncated last record, which is left out.
     pub(super) cut_off: Option<Place>,
@@ -38,7 +40,8 @@ pub(super) struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    /// If a map `has_filter`, a line of plain text in a table is left to that filter.
+    /// Loads and splits a file. If the map `has_filter`, a line of plain text in a table is kept as
+    /// a record, for that filter to skip.
     pub(super) fn read(
         path: &'a Path,
         limits: &InputLimits,
@@ -56,6 +59,7 @@ impl<'a> Records<'a> {
             unfinished_row: None,
         };
         match form {
+            // A JSON list of lists looks like EDN at first.
             Some(Form::Edn) if first_value(&file).is_err() => records.split_edn(&file)?,
             Some(Form::Edn | Form::Objects | Form::JsonLines) => records.split_json(file)?,
             Some(Form::JepsenText) => return Err(no_event(path, Place::row(1), UNSUPPORTED)),
@@ -122,6 +126,7 @@ impl<'a> Records<'a> {
         })
     }
 
+    /// Converts each EDN value to a record in JSON. The values may stand in a vector or a list.
     fn push_edn(&mut self, file: &str) -> Result<(), SyntaxError> {
         let mut cursor = Cursor::new(file.as_bytes());
         let mut line = 1;
@@ -158,7 +163,7 @@ impl<'a> Records<'a> {
         self.push(Place::row(line), |text| write_row(columns.iter().map(String::as_str), text));
         self.header = self.spans.pop();
 
-        let in_quotes =
+        let cut_off_in_quotes =
             csv::each_row(separator, line, file.as_bytes(), path, |row, place, is_last| {
                 if is_last && row.len() < columns.len() {
                     self.cut_off = Some(place);
@@ -177,10 +182,11 @@ impl<'a> Records<'a> {
                 Ok(())
             })?;
         self.columns = columns;
-        self.cut_off = self.cut_off.or(in_quotes);
+        self.cut_off = self.cut_off.or(cut_off_in_quotes);
         Ok(())
     }
 
+    /// Adds the record that `write` appends to the text.
     fn push(&mut self, place: Place, write: impl FnOnce(&mut String)) {
         let start = self.text.len();
         write(&mut self.text);
@@ -249,7 +255,8 @@ fn write_row<'a>(cells: impl Iterator<Item = &'a str>, text: &mut String) {
     text.push(']');
 }
 
-/// Whether a table ends with a word that ends another row too, and begins no longer one.
+/// Whether the last cell of a table is evidently complete. It must be a word that also ends another
+/// row, and no row may end with a longer word that begins with it.
 fn ends_as_usual(file: &str, separator: u8) -> bool {
     let mut cells = file.lines().rev().filter_map(|line| line.rsplit(char::from(separator)).next());
     let last = cells.next().unwrap_or_default();

@@ -24,8 +24,8 @@ pub fn unused_fields(history: &History) -> Vec<Part> {
     for mut field in varying(history, USED_ELSEWHERE) {
         // Go writes every field of a struct, so a put has the `swapped: false` of a cas.
         let set = field.entries.iter().filter(|(_, value)| !is_empty(history.values(), *value));
-        let users: FxHashSet<_> = set.map(|(place, _)| function(*place)).collect();
-        field.entries.retain(|(place, _)| users.contains(&function(*place)));
+        let functions: FxHashSet<_> = set.map(|(place, _)| function(*place)).collect();
+        field.entries.retain(|(place, _)| functions.contains(&function(*place)));
         if !field.entries.is_empty() {
             fields.push(field);
         }
@@ -37,7 +37,7 @@ pub fn unused_fields(history: &History) -> Vec<Part> {
 /// were never written, but the reads have written values in the field of a write's argument.
 pub fn unused_results(history: &History) -> Option<String> {
     let mut fields = notes::entries(history, USED_ELSEWHERE).peekable();
-    fields.peek()?;
+    fields.peek()?; // Without such fields, there is no need to collect the written values.
     let written: FxHashSet<_> = history.recorded().iter().map(|it| it.argument).collect();
     let is_written = |value| !is_empty(history.values(), value) && written.contains(&value);
     let reads = reads_with_a_value(history);
@@ -85,7 +85,8 @@ fn varying(history: &History, kind: &str) -> Vec<Part> {
     fields.map(|field| Part { is_response: is_output(&field.name), ..field }).collect()
 }
 
-/// If every read that returned a value has `done: true`, a missing `done` is an omitted `false`.
+/// Adds the values `false` that a recorder omitted. If every read that returned a value has
+/// `done: true`, a missing `done` is such a `false`.
 fn add_omitted(history: &History, field: &mut Part) {
     // A recorder that omits `false` writes nothing but `true`.
     let is_always_true = field.entries.iter().all(|(_, value)| *value == ValueId::TRUE);

@@ -11,7 +11,7 @@ use super::rules::Mapping;
 pub struct FieldMap {
     /// Each meaning, with the name in the file.
     entries: Vec<(String, String)>,
-    /// Replaces the names, and all inference.
+    /// The rules of `--map`, which replace the entries and all inference.
     mapping: Option<Arc<Mapping>>,
 }
 
@@ -27,10 +27,10 @@ impl FieldMap {
         let entry =
             text.split_once('=').filter(|(meaning, name)| !meaning.is_empty() && !name.is_empty());
         let (meaning, name) = entry.ok_or("write MEANING=NAME, such as op=verb")?;
-        if self
+        let is_duplicate = self
             .entries()
-            .any(|(known_meaning, known_name)| known_meaning == meaning || known_name == name)
-        {
+            .any(|(known_meaning, known_name)| known_meaning == meaning || known_name == name);
+        if is_duplicate {
             return Err("each field and each meaning may be mapped only once".into());
         }
         self.entries.push((meaning.into(), name.into()));

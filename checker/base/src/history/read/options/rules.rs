@@ -24,6 +24,7 @@ pub struct Mapping {
     pub ignored: Vec<String>,
     /// The fields that terms use, and whether each may be absent from the whole file.
     pub(crate) fields: Vec<(Vec<String>, bool)>,
+    /// The number of [`Call`]s in all terms.
     pub(crate) calls: usize,
 }
 
@@ -103,6 +104,7 @@ type Function = dyn Fn(&[Value]) -> Result<Value, String> + Send + Sync;
 /// A pure function with its arguments. Its results are cached.
 #[derive(Clone)]
 pub struct Call {
+    /// Its number within the mapping, which selects its cache.
     pub(crate) number: usize,
     pub(crate) arguments: Vec<Term>,
     pub(crate) function: Arc<Function>,
@@ -121,7 +123,7 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Takes the number in a [`Term::Field`].
+    /// Creates a comparison of the field whose [`Term::Field`] has the number `slot`.
     pub fn new(slot: usize, constants: Vec<Value>, is_direct: bool, is_limit: bool) -> Self {
         Self { slot, constants, is_direct, is_limit }
     }
@@ -130,12 +132,13 @@ impl Comparison {
 impl Mapping {
     /// Returns the term for a field. Unless it is optional, some record must have it.
     pub fn field(&mut self, path: Vec<String>, is_optional: bool) -> Term {
-        let known = self.fields.iter().position(|field| field.0 == path);
+        let known = self.fields.iter().position(|(known, _)| *known == path);
         let slot = known.unwrap_or_else(|| {
             self.fields.push((path, false));
             self.fields.len() - 1
         });
-        self.fields[slot].1 |= is_optional;
+        let (_, may_be_absent) = &mut self.fields[slot];
+        *may_be_absent |= is_optional;
         Term::Field(slot)
     }
 
@@ -172,7 +175,8 @@ impl Rules {
 
     /// Sets or replaces a rule.
     pub fn set(&mut self, key: Key, term: Term) {
-        (self.terms[key as usize], self.inherited[key as usize]) = (Some(term), false);
+        self.terms[key as usize] = Some(term);
+        self.inherited[key as usize] = false;
     }
 
     /// Whether there is a rule.
@@ -205,8 +209,9 @@ impl Term {
             Self::Call(call) if is_condition => call.comparisons.iter().collect(),
             Self::List(terms) => terms.iter().flat_map(|it| it.comparisons(false)).collect(),
             Self::If(terms) => {
-                let branches = terms[1..].iter().flat_map(|it| it.comparisons(is_condition));
-                branches.chain(terms[0].comparisons(true)).collect()
+                let [condition, branches @ ..] = &**terms;
+                let of_branches = branches.iter().flat_map(|it| it.comparisons(is_condition));
+                of_branches.chain(condition.comparisons(true)).collect()
             }
             _ => Vec::new(),
         }
@@ -215,11 +220,15 @@ impl Term {
     /// Whether a field can become a part of the value, and does not only choose it.
     pub(crate) fn passes_on(&self, slot: usize) -> bool {
         match self {
-            Self::If(terms) => terms[1..].iter().any(|term| term.passes_on(slot)),
+            Self::If(terms) => {
+                let [_, then, otherwise] = &**terms;
+                then.passes_on(slot) || otherwise.passes_on(slot)
+            }
             _ => self.has_field(&|it| it == slot),
         }
     }
 
+    /// Whether the term reads a field whose slot `is_wanted` accepts.
     pub(crate) fn has_field(&self, is_wanted: &impl Fn(usize) -> bool) -> bool {
         let terms = match self {
             Self::Field(slot) => return is_wanted(*slot),

@@ -19,12 +19,17 @@ use crate::history::{Event, EventType, Process, field_name};
 
 /// The names of the field that distinguishes a call from a return.
 const KINDS: [&str; 6] = ["kind", "event", "event_type", "event_kind", "phase", "type"];
+/// Its values for a call.
 pub(crate) const CALLS: [&str; 6] = ["call", "invoke", "invocation", "request", "start", "begin"];
+/// Its values for a return.
 const RETURNS: [&str; 7] = ["return", "ret", "response", "reply", "end", "complete", "completion"];
+/// The names of the field that joins a call and its return.
 pub(crate) const IDS: [&str; 8] =
     ["id", "op_id", "opid", "operation_id", "request_id", "req_id", "call_id", "event_id"];
+/// The names of the field with the time of an event.
 pub(crate) const TIMES: [&str; 5] = ["time", "timestamp", "ts", "t", "at"];
 
+/// The names and values of the fields of an event.
 type Entries = Vec<(String, Value)>;
 
 /// Joins calls and returns.
@@ -42,7 +47,8 @@ pub(crate) struct Calls<'a> {
 }
 
 impl<'a> Calls<'a> {
-    /// Recognises such events by the first. Jepsen's invocations have an `f` and a `type`.
+    /// Returns a reader if the first event of a file is a call. An invocation in Jepsen's form is
+    /// none, unless the user has declared an `id`.
     pub(crate) fn of_first(entries: &Entries, map: &'a FieldMap) -> Option<Self> {
         let has = |wanted: &str| entries.iter().any(|(name, _)| map.in_event(name) == Some(wanted));
         let has_id = find(entries, map, &IDS).is_some();
@@ -58,11 +64,13 @@ impl<'a> Calls<'a> {
 
         let is_call = |(name, value): &&(String, Value)| {
             let meaning = field_name(map.meaning(name).unwrap_or(name));
-            let is_call =
+            // Porcupine's `Kind` is a boolean, and `false` for a call.
+            let says_call =
                 value.as_str().map_or(has_id && value == false, |word| is_one(&CALLS, word));
+            // An event of Jepsen's with a `type` such as `begin` is an error, and no call.
             let is_misspelt =
                 name == "type" && has("f") && has("process") && !has_id && value != "call";
-            is_call && !is_misspelt && KINDS.contains(&meaning.as_str())
+            says_call && !is_misspelt && KINDS.contains(&meaning.as_str())
         };
         let has_operation = entries.iter().any(|(name, value)| {
             let role = Role::of(map.meaning(name).unwrap_or(name));
@@ -102,17 +110,17 @@ impl<'a> Calls<'a> {
         place: Place,
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
-        let kind = entries.iter().position(|(name, _)| *name == self.kind);
-        let kind = take_value(&mut entries, kind);
-        let id = find(&entries, self.map, &IDS);
-        let id = take_value(&mut entries, id);
+        let kind_place = entries.iter().position(|(name, _)| *name == self.kind);
+        let kind = take_value(&mut entries, kind_place);
+        let id_place = find(&entries, self.map, &IDS);
+        let id = take_value(&mut entries, id_place);
 
         let word = kind.as_str().unwrap_or_default();
         let is_call = kind == false || is_one(&CALLS, word);
         let is_return =
             || kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some();
         let role = if is_call { Role::Begin } else { Role::End };
-        let time = self.time(&mut entries, role, events)?;
+        let time = self.take_time(&mut entries, role, events)?;
 
         let record = self.records.of(entries);
         let line = if is_call {
@@ -128,13 +136,14 @@ impl<'a> Calls<'a> {
         Ok(())
     }
 
-    /// Takes the time of an event: `time`, or the field with this role. Alone, `ret` is an output.
-    fn time(
+    /// Takes the time of an event: `time`, or the field with this role.
+    fn take_time(
         &mut self,
         entries: &mut Entries,
         role: Role,
         events: &mut Collector<'_>,
     ) -> Result<u64, String> {
+        // In an event, `ret` is the output. It is a time only beside the begin of an operation.
         for (name, _) in entries.iter_mut() {
             if is_one(&["ret", "return", "returned"], name) {
                 *name = "output".into();
@@ -210,6 +219,7 @@ impl<'a> Calls<'a> {
         let mut outcome = stated.or(outcome);
         let value = match (record.take(Role::Output), record.take(Role::Input)) {
             (Value::Null, value) | (value, Value::Null) => value,
+            // With both fields, the output may be a status: `{"result": "ok", "value": 1}`.
             (status, value)
                 if outcome.is_none()
                     && value != call.value
@@ -220,7 +230,7 @@ impl<'a> Calls<'a> {
             }
             (output, _) => output,
         };
-        record.take(Role::Node);
+        record.take(Role::Node); // The completion keeps the node of its call.
 
         let event_type = outcome.unwrap_or(EventType::Ok);
         if let Process::Client(process) = call.process
@@ -236,7 +246,7 @@ impl<'a> Calls<'a> {
         })
     }
 
-    /// Removes the call of a return. Clients may count their calls each for itself.
+    /// Removes the call of a return. Several clients may use the same id.
     fn take_call(&mut self, id: &Value, client: &Value) -> Result<Event, String> {
         let name = words(id.clone());
         let open = self.open.get_mut(&name).ok_or_else(|| format!("return {id} has no call"))?;
@@ -263,10 +273,13 @@ impl<'a> Calls<'a> {
 /// outcome.
 #[derive(Debug, Default)]
 pub(crate) struct Processes {
+    /// The latest process of each client.
     of_clients: FxHashMap<u64, u64>,
+    /// The processes with a call that is open, or whose outcome is unknown.
     busy: FxHashSet<u64>,
+    /// All processes so far.
     used: FxHashSet<u64>,
-    /// The last number that is no client's.
+    /// How many numbers after [`FIRST_SPARE`] are taken.
     spare: u64,
 }
 
@@ -274,6 +287,7 @@ pub(crate) struct Processes {
 const FIRST_SPARE: u64 = 1_000_000;
 
 impl Processes {
+    /// Returns the process for a client's next call, and marks it as busy.
     pub(crate) fn begin(&mut self, client: u64) -> u64 {
         let known =
             self.of_clients.get(&client).copied().filter(|process| !self.busy.contains(process));

@@ -22,7 +22,9 @@ pub(crate) struct Entries<'a> {
     map: &'a FieldMap,
     records: Records<'a>,
     operations: Operations,
+    /// The reader of calls and returns, if the first event was a call.
     calls: Option<Calls<'a>>,
+    /// Whether some line was an event, and no whole operation.
     has_events: bool,
 }
 
@@ -92,6 +94,7 @@ impl<'a> Entries<'a> {
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
         let has_type = entries.iter().any(|(name, _)| self.map.in_event(name) == Some("type"));
+        // An object without a type that holds a list of objects is likely a wrapper of the history.
         let list = entries
             .iter()
             .filter(|(_, value)| !has_type && value.get(0).is_some_and(Value::is_object))

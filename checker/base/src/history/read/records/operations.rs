@@ -45,6 +45,8 @@ impl Operations {
         } else {
             Value::Null
         };
+
+        // An output such as `timeout` is the outcome, unless the user declared it to be a result.
         let is_declared = record.fields.is_declared(Role::Output);
         let says_timeout = output == "info" || output == "timeout";
         let has_timed_out = says_timeout && !is_declared && !invocation.value.is_null();
@@ -97,6 +99,7 @@ impl Operations {
             let is_time = || matches!(moment::nanoseconds(value, 1), Ok(Some(_)));
             let may_replace_end = || !has_outcome && is_time();
             if let Some(may_be_end) = self.may_be_end.get_mut(name) {
+                // A field that stands beside an end is not the end.
                 *may_be_end &= !has_end;
             } else if has_end || may_replace_end() {
                 self.may_be_end.insert(name.clone(), !has_end);
@@ -120,6 +123,7 @@ impl Operations {
     }
 }
 
+/// Whether a value is a transaction, such as `[["r", "x", 1]]`.
 fn has_steps(value: &Value) -> bool {
     value.as_array().is_some_and(|steps| steps.iter().any(Value::is_array))
 }
@@ -137,17 +141,17 @@ fn says_how_it_ended(
         return false;
     }
     let f = invocation.f.to_lowercase();
-    let has_read = is_read(&f) && says_something(&invocation.value);
+    let has_read = is_read(&f) && shows_response(&invocation.value);
     match outcome.or_else(|| status::of_word(output.as_str()?)) {
         Some(outcome) => outcome != EventType::Info,
         None if has_error => false,
-        None => has_read || says_something(output),
+        None => has_read || shows_response(output),
     }
 }
 
-/// Whether a result is one. Go writes every field of a struct, so `""` and `false` may stand for
-/// none, and a transaction repeats its steps.
-fn says_something(result: &Value) -> bool {
+/// Whether a result shows that there was a response. Go writes every field of a struct, so `""` and
+/// `false` do not. A transaction repeats its steps, so one of its reads must have a value.
+fn shows_response(result: &Value) -> bool {
     let is_filled = |step: &Value| {
         matches!(step[0].as_str(), Some("r" | "read")) && step.get(2).is_some_and(|v| !v.is_null())
     };
@@ -155,7 +159,7 @@ fn says_something(result: &Value) -> bool {
         Value::Null | Value::Bool(false) => false,
         Value::String(text) => !text.is_empty(),
         Value::Array(steps) if steps.iter().any(Value::is_array) => steps.iter().any(is_filled),
-        Value::Object(parts) => parts.values().any(|part| part != 0 && says_something(part)),
+        Value::Object(parts) => parts.values().any(|part| part != 0 && shows_response(part)),
         _ => true,
     }
 }

@@ -26,12 +26,13 @@ impl Record {
         value.map_or(Value::Null, Value::take)
     }
 
+    /// Takes a value as text; nothing if it is absent or empty.
     pub(crate) fn text(&mut self, role: Role) -> Option<String> {
         Some(self.take(role)).filter(|value| !value.is_null() && value != "").map(words)
     }
 
-    /// Takes the outcome and the error. A status that is *info* only for lack of a better reading
-    /// becomes a part of the error, and is noted.
+    /// Takes the outcome and the error. A status whose meaning is unclear, such as `busy`, gives
+    /// *info*. It becomes a part of the error, and is noted in `origin`.
     pub(crate) fn ending(&mut self, origin: &mut Origin) -> (Option<EventType>, Option<String>) {
         let error = self.text(Role::Error);
         let status = match (self.take(Role::Unknown), self.take(Role::Outcome)) {
@@ -113,12 +114,13 @@ impl Record {
         if name.split_once('.').is_some_and(|(parent, _)| parent == self.fields.name(Role::Input)) {
             return inner.has(Role::Key) || inner.has(Role::Input);
         }
+
         let f = inner.place(Role::Function).and_then(|place| input.values().nth(place));
         // Beside a function of the line, `type` or `action` is a part of the argument.
         let outer = self.fields.place(Role::Function).map(|place| &self.values[place]);
         let is_weak = |name: &str| matches!(name.to_lowercase().as_str(), "type" | "kind");
-        let yields = is_weak(name) && !is_weak(inner.name(Role::Function));
-        let outer_agrees = outer.is_none() || outer == f || yields;
+        let inner_wins = is_weak(name) && !is_weak(inner.name(Role::Function));
+        let outer_agrees = outer.is_none() || outer == f || inner_wins;
         f.is_some() && outer_agrees
     }
 
@@ -171,7 +173,8 @@ impl<'a> Records<'a> {
         Record { fields, values: entries.into_iter().map(|(_, value)| value).collect() }
     }
 
-    /// Takes apart an input that has the function, as Porcupine's has: with key and value.
+    /// Moves the fields of a nested request to the top of its record. Porcupine's records have one:
+    /// `"input": {"op": "put", "key": "a", "value": 1}`.
     pub(crate) fn flatten(&mut self, mut record: Record, layout: &mut Layout) -> Record {
         let Some(place) = record.fields.place(Role::Input) else { return record };
         let Value::Object(input) = &record.values[place] else { return record };
@@ -198,9 +201,11 @@ impl<'a> Records<'a> {
 /// Numbers the clients. Operations without a client each have their own.
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
+    /// The JSON type of the first client. All must have it, or their numbers would collide.
     kind: Option<Discriminant<Value>>,
     names: HashMap<String, u64>,
-    without: u64,
+    /// How many operations had no client.
+    anonymous: u64,
 }
 
 impl Clients {
@@ -215,8 +220,8 @@ impl Clients {
         }
         match client {
             Value::Null => {
-                self.without += 1;
-                Ok(self.without - 1)
+                self.anonymous += 1;
+                Ok(self.anonymous - 1)
             }
             Value::String(name) => {
                 let next = self.names.len() as u64;

@@ -19,6 +19,7 @@ const UNICODE_ESCAPE_BYTES: usize = 6;
 /// A parser at a place in a text.
 pub(crate) struct Cursor<'a> {
     pub(crate) bytes: &'a [u8],
+    /// The offset of the next byte.
     pub(crate) at: usize,
 }
 
@@ -33,10 +34,12 @@ impl<'a> Cursor<'a> {
         self.bytes.get(self.at).copied()
     }
 
+    /// Fails at the current offset.
     pub(crate) fn wrong<T>(&self, reason: impl Into<String>) -> Read<T> {
         Err(SyntaxError::new(self.at, reason))
     }
 
+    /// Fails because the input ends within `what`.
     fn ended<T>(&self, what: &str) -> Read<T> {
         let reason = format!("the input ends within {what}");
         Err(SyntaxError { at: self.bytes.len(), reason, is_end: true })
@@ -74,7 +77,7 @@ impl<'a> Cursor<'a> {
         Ok(true)
     }
 
-    /// Reads the blanks before a value, and the value.
+    /// Reads the blanks before a value, and the value. `depth` counts the values around it.
     pub(crate) fn value(&mut self, depth: u32) -> Read<Value> {
         if depth > DEPTH_MAX {
             return self.wrong(format!("values are nested more than {DEPTH_MAX} deep"));
@@ -91,7 +94,7 @@ impl<'a> Cursor<'a> {
             b'#' => self.dispatch(depth),
             b'^' => {
                 self.at += 1;
-                self.value(depth + 1)?;
+                self.value(depth + 1)?; // Metadata is discarded.
                 self.value(depth + 1)
             }
             _ => self.atom(),
@@ -145,14 +148,17 @@ impl<'a> Cursor<'a> {
                 elements.sort_by(order);
                 Ok(Value::Array(elements))
             }
+            // A special number: `##NaN`.
             Some(b'#') => {
                 self.at += 2;
                 self.symbol().map(|name| Value::String(name.into()))
             }
+            // A regular expression: `#"a+"`.
             Some(b'"') => {
                 self.at += 1;
                 self.text().map(Value::String)
             }
+            // A var: `#'clojure.core/inc`.
             Some(b'\'') => {
                 self.at += 2;
                 self.value(depth + 1)
@@ -340,8 +346,9 @@ impl<'a> Cursor<'a> {
 }
 
 fn hexadecimal(digits: &str) -> Option<u16> {
-    let all = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    if !all {
+    // `from_str_radix` alone would accept a sign.
+    let is_valid = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+    if !is_valid {
         return None;
     }
     u16::from_str_radix(digits, 16).ok()
@@ -391,10 +398,12 @@ fn parse_number(symbol: &str) -> Option<Value> {
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let plain = symbol.strip_prefix('+').unwrap_or(symbol);
     let unsigned = plain.strip_prefix('-').unwrap_or(plain);
-    if let Some((above, below)) = unsigned.split_once('/') {
-        let is_ratio = digits(above) && digits(below);
+    if let Some((numerator, denominator)) = unsigned.split_once('/') {
+        let is_ratio = digits(numerator) && digits(denominator);
         return is_ratio.then(|| Value::String(plain.into()));
     }
+
+    // The suffixes `N` and `M` mark integers and decimals of arbitrary precision.
     if digits(unsigned.strip_suffix('N').unwrap_or(unsigned)) {
         return Some(number::exact(plain.strip_suffix('N').unwrap_or(plain)));
     }

@@ -16,7 +16,8 @@ pub(crate) struct ChunkTables {
     pub(crate) functions: Names,
     pub(crate) nodes: Names,
     pub(crate) errors: Names,
-    /// The first texts: the names of the steps of transactions are among them.
+    /// The first texts, which are found without hashing. They include the frequent names of the
+    /// steps of transactions.
     first_texts: Vec<(Box<[u8]>, ValueId)>,
     /// Elements of the lists that are being parsed.
     stack: Vec<ValueId>,
@@ -128,8 +129,8 @@ struct Fields {
 }
 
 impl Fields {
-    /// Reads the fields that stand before the value in most files. To find their names out takes
-    /// longer than to compare them.
+    /// Reads the fields that stand before the value in most files. Comparing the expected
+    /// names is faster than parsing each name and looking it up.
     #[inline]
     fn usual_beginning(cursor: &mut Cursor<'_>, tables: &mut ChunkTables) -> Option<Self> {
         let mut fields = Self::default();
@@ -147,6 +148,7 @@ impl Fields {
         Some(fields)
     }
 
+    /// Reads the value of the field with this name.
     #[inline]
     fn read(
         &mut self,
@@ -155,24 +157,25 @@ impl Fields {
         tables: &mut ChunkTables,
     ) -> Option<()> {
         match name {
-            b"index" => once(&mut self.index, cursor.integer()?),
-            b"time" => once(&mut self.time, cursor.integer()?),
-            b"process" => once(&mut self.process, u32::try_from(cursor.integer()?).ok()?),
-            b"type" => once(&mut self.event_type, event_type(cursor.text()?)?),
-            b"f" => once(&mut self.function, named(&mut tables.functions, cursor.text()?)?),
+            b"index" => set_once(&mut self.index, cursor.integer()?),
+            b"time" => set_once(&mut self.time, cursor.integer()?),
+            b"process" => set_once(&mut self.process, u32::try_from(cursor.integer()?).ok()?),
+            b"type" => set_once(&mut self.event_type, event_type(cursor.text()?)?),
+            b"f" => set_once(&mut self.function, named(&mut tables.functions, cursor.text()?)?),
             b"key" => {
                 let key = cursor.value(tables, 0)?;
                 if key.is_structure() || key == ValueId::TRUE || key == ValueId::FALSE {
                     return None;
                 }
-                once(&mut self.key, key)
+                set_once(&mut self.key, key)
             }
-            b"value" => once(&mut self.value, cursor.value(tables, DEPTH_MAX)?),
-            b"node" => once(&mut self.node, named(&mut tables.nodes, cursor.text()?)?),
+            b"value" => set_once(&mut self.value, cursor.value(tables, DEPTH_MAX)?),
+            b"node" => set_once(&mut self.node, named(&mut tables.nodes, cursor.text()?)?),
             b"error" => {
                 let text = std::str::from_utf8(cursor.text()?).ok()?;
-                once(&mut self.error, tables.errors.id_or_other(text))
+                set_once(&mut self.error, tables.errors.id_or_other(text))
             }
+            // The remaining fields of an event, such as `fault`, are left to serde.
             _ if Event::FIELDS.iter().any(|known| known.as_bytes() == name) => None,
             _ => {
                 let field = [tables.text(name)?, cursor.value(tables, DEPTH_MAX)?];
@@ -185,7 +188,7 @@ impl Fields {
 
 /// Sets a field; nothing if it was set before.
 #[inline]
-fn once<T>(field: &mut Option<T>, value: T) -> Option<()> {
+fn set_once<T>(field: &mut Option<T>, value: T) -> Option<()> {
     if field.is_some() {
         return None;
     }
@@ -215,6 +218,7 @@ fn named(names: &mut Names, name: &[u8]) -> Option<u8> {
 /// length.
 #[inline]
 fn short_integer(text: &[u8]) -> Option<(u64, usize)> {
+    // The XOR turns the ASCII digits, and no other bytes, into 0 to 9.
     let digits = u64::from_le_bytes(*text.first_chunk()?) ^ 0x3030_3030_3030_3030;
     // The highest bit of each byte that is above 9.
     let others = (digits.wrapping_add(0x7676_7676_7676_7676) | digits) & 0x8080_8080_8080_8080;
@@ -223,8 +227,11 @@ fn short_integer(text: &[u8]) -> Option<(u64, usize)> {
     if length == 0 || length == 8 || has_leading_zero {
         return None;
     }
-    // Zeros take the place of what follows, and come first.
+
+    // The shift drops the bytes after the number, and pads it to eight digits with leading zeros.
     let digits = digits << (64 - 8 * length);
+    // Neighbouring digits are combined into four numbers below 100. The multiplications weight
+    // these by 1,000,000, 10,000, 100 and 1, and add them up in the upper half.
     let pairs = digits.wrapping_mul(10).wrapping_add(digits >> 8);
     let first = pairs & 0x0000_00ff_0000_00ff;
     let second = (pairs >> 16) & 0x0000_00ff_0000_00ff;
@@ -323,6 +330,7 @@ impl<'a> Cursor<'a> {
         Some(value)
     }
 
+    /// Reads and interns a value that has at most `depth` levels of lists and maps.
     fn value(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
         match *self.rest.first()? {
             b'0'..=b'9' => {
@@ -391,6 +399,7 @@ impl<'a> Cursor<'a> {
             return Some(());
         }
         loop {
+            // The fast path for lists of small integers.
             if let Some((number, length)) = short_integer(self.rest)
                 && let next @ (b',' | b']') = self.rest[length]
             {

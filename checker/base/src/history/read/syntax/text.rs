@@ -9,9 +9,9 @@ use crate::history::read::error::Error;
 /// The place where something begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
-    /// From 1.
+    /// The number of the line, from 1.
     pub(crate) line: u32,
-    /// Bytes, from 1. Zero for a row of a table, whose cells have names.
+    /// The byte within the line, from 1. Zero for a row of a table, whose cells have names.
     pub(crate) column: u32,
 }
 
@@ -70,7 +70,8 @@ pub(crate) struct Text<'a> {
     /// How many of the bytes are consumed.
     at: usize,
     /// Whether the input has ended.
-    is_whole: bool,
+    has_input_ended: bool,
+    /// The place of the next byte.
     place: Place,
 }
 
@@ -80,7 +81,7 @@ const PIECE_BYTES: usize = 256 << 10;
 impl<'a> Text<'a> {
     pub(crate) fn new(input: Stream, path: &'a Path) -> Self {
         let place = Place::line(1);
-        Self { input, path, bytes: Vec::new(), at: 0, is_whole: false, place }
+        Self { input, path, bytes: Vec::new(), at: 0, has_input_ended: false, place }
     }
 
     /// The place of the next byte.
@@ -90,7 +91,7 @@ impl<'a> Text<'a> {
 
     /// Returns the next byte; nothing at the end.
     pub(crate) fn peek(&mut self) -> Result<Option<u8>, Error> {
-        if self.at == self.bytes.len() && !self.is_whole {
+        if self.at == self.bytes.len() && !self.has_input_ended {
             self.fill()?;
         }
         Ok(self.bytes.get(self.at).copied())
@@ -103,7 +104,8 @@ impl<'a> Text<'a> {
     }
 
     /// Parses and consumes an element. `parse` returns it with its length. It is called again with
-    /// more text if the element may go on behind what has been read.
+    /// more text if the element may go on beyond what has been read. The outer error is one of
+    /// reading, and the inner one of syntax.
     pub(crate) fn parse<T>(
         &mut self,
         parse: impl Fn(&[u8]) -> Result<(T, usize), SyntaxError>,
@@ -115,7 +117,7 @@ impl<'a> Text<'a> {
                 Ok((_, length)) => *length == rest.len(),
                 Err(wrong) => wrong.is_end,
             };
-            if may_go_on && !self.is_whole {
+            if may_go_on && !self.has_input_ended {
                 self.fill()?;
                 continue;
             }
@@ -126,18 +128,20 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// Consumes a line and returns it without its end, and whether it has one; nothing at the end.
+    /// Consumes a line. Returns it without its newline, and whether it had one. Returns nothing at
+    /// the end of the text.
     pub(crate) fn line(&mut self) -> Result<Option<(&[u8], bool)>, Error> {
         let mut searched = 0;
         let newline = loop {
             let rest = &self.bytes[self.at..];
             match memchr::memchr(b'\n', &rest[searched..]) {
                 Some(newline) => break Some(searched + newline),
-                None if self.is_whole => break None,
+                None if self.has_input_ended => break None,
                 None => searched = rest.len(),
             }
             self.fill()?;
         };
+
         let start = self.at;
         let length = newline.unwrap_or(self.bytes.len() - start);
         if newline.is_none() && length == 0 {
@@ -150,7 +154,7 @@ impl<'a> Text<'a> {
 
     /// Whether what is left is a single line without an end.
     pub(crate) fn is_last_line(&self) -> bool {
-        self.is_whole && memchr::memchr(b'\n', &self.bytes[self.at..]).is_none()
+        self.has_input_ended && memchr::memchr(b'\n', &self.bytes[self.at..]).is_none()
     }
 
     /// Builds the error for an invalid element that begins here.
@@ -169,14 +173,15 @@ impl<'a> Text<'a> {
         Error::Line { path: self.path.into(), line: line as usize, reason }
     }
 
-    /// Reads at least as much as is held.
+    /// Discards the consumed bytes, and reads more. The rest at least doubles, so that a long
+    /// element is parsed again only a few times.
     fn fill(&mut self) -> Result<(), Error> {
         self.bytes.drain(..self.at);
         self.at = 0;
         let wanted = self.bytes.len().max(PIECE_BYTES);
         let read = (&mut self.input).take(wanted as u64).read_to_end(&mut self.bytes);
         let read = read.map_err(|source| self.io(source))?;
-        self.is_whole = read < wanted;
+        self.has_input_ended = read < wanted;
         Ok(())
     }
 

@@ -16,8 +16,9 @@ use crate::sort::SharedSort;
 
 /// Where the operations of a file have their data.
 pub(super) struct Data<'a> {
-    /// One for each group.
+    /// The places of each group, in the order of the groups.
     pub(super) all: Vec<Places>,
+    /// The values that some operation writes.
     pub(super) written: HashSet<&'a Value>,
 }
 
@@ -35,22 +36,27 @@ pub(super) struct Places {
     pub(super) result: Option<Field>,
     /// The fields whose values fit the argument or the result equally well, so that none is chosen.
     tied: Vec<Field>,
-    /// The fields of requests and of responses that may hold data.
+    /// The fields of requests that may hold data.
     inputs: Vec<Field>,
+    /// The fields of responses that may hold data.
     outputs: Vec<Field>,
 }
 
 impl<'a> Data<'a> {
+    /// Finds the data among the fields that are not `used`: first by name, then by value.
     pub(super) fn of(groups: &[Group<'a>], used: &BTreeSet<Field>) -> Self {
         let all = groups.iter().map(|group| Places::by_name(group, used)).collect();
         let mut data = Self { all, written: HashSet::new() };
         data.split_argument_lists(groups);
         data.find_arguments(groups);
         data.find_swapped_values(groups);
+
+        // Results come last, because they are recognised by the written values.
         for (places, group) in data.all.iter_mut().zip(groups) {
             if is_read(&places.f) {
                 places.argument = None;
-                places.result = places.unless_tied(places.find_results(group, &data.written));
+                places.result =
+                    places.choose_or_record_tie(places.find_results(group, &data.written));
             } else if is_observer(&places.f) || places.f == "txn" {
                 places.result = places.named_results(group).first().map(|it| (*it).clone());
             }
@@ -64,7 +70,7 @@ impl<'a> Data<'a> {
         is_read(&places.f) && !is_empty(result) && self.written.contains(result)
     }
 
-    /// Reads `args: [key]` and `args: [key, value]`.
+    /// Splits `args: [key]`, `[key, value]` and `[key, old, new]`, if all groups have such a list.
     fn split_argument_lists(&mut self, groups: &[Group<'a>]) {
         let length = |(places, group): (&Places, &Group<'_>)| {
             if places.key.is_some() {
@@ -101,21 +107,27 @@ impl<'a> Data<'a> {
         }
     }
 
-    /// A write without a field of a known name has its value where reads find the most values.
+    /// Finds the arguments that no name reveals, and collects the written values. The argument of
+    /// a write is the field with the most values that reads return.
     fn find_arguments(&mut self, groups: &[Group<'a>]) {
         let reads = self.all.iter().zip(groups).filter(|(places, _)| is_read(&places.f));
-        let returned: HashSet<_> = reads
-            .flat_map(|(it, group)| it.outputs.iter().flat_map(|it| it.distinct(&group.responses)))
-            .collect();
+        let mut returned = HashSet::new();
+        for (places, group) in reads {
+            for field in &places.outputs {
+                returned.extend(field.distinct(&group.responses));
+            }
+        }
+
         for (places, group) in self.all.iter_mut().zip(groups) {
             let lacks_argument = places.argument.is_none() && places.needs_argument();
             // A cas has two values, which `find_swapped_values` distinguishes.
             if lacks_argument && !places.is_cas() {
                 let best = most_shared(&places.inputs, &group.requests, &returned);
-                places.argument = places.unless_tied(best);
+                places.argument = places.choose_or_record_tie(best);
             }
             if !is_read(&places.f) {
                 let values = places.argument.iter().flat_map(|it| it.distinct(&group.requests));
+                // A cas with the argument `[old, new]` writes the second element.
                 self.written.extend(
                     values.map(|it| if places.is_cas() && it.is_array() { &it[1] } else { it }),
                 );
@@ -123,7 +135,8 @@ impl<'a> Data<'a> {
         }
     }
 
-    /// A cas has its two values in fields that reads lack. It expects what others have written.
+    /// Finds the expected and the new value of a cas, in fields that reads lack. The expected value
+    /// is in the field with the most written values.
     fn find_swapped_values(&mut self, groups: &[Group<'a>]) {
         let of_writes: Vec<_> = self.all.iter().filter_map(|it| it.argument.clone()).collect();
         let others = self.all.iter().filter(|places| !places.is_cas());
@@ -146,7 +159,7 @@ impl<'a> Data<'a> {
                 if places.argument.is_none() && own.len() == 2 {
                     best.truncate(1);
                 }
-                places.old = places.unless_tied(best);
+                places.old = places.choose_or_record_tie(best);
             }
 
             // The new value.
@@ -154,7 +167,7 @@ impl<'a> Data<'a> {
             if let (None, [new]) = (&places.argument, &own[..]) {
                 // If both fields hold written values, either may be the expected one.
                 places.may_be_reversed =
-                    !is_named && shared(new, &group.requests, &self.written) > 0;
+                    !is_named && count_shared(new, &group.requests, &self.written) > 0;
                 self.written.extend(new.distinct(&group.requests));
                 places.argument = Some(new.clone());
             }
@@ -187,6 +200,7 @@ impl Places {
             || self.is_cas()
     }
 
+    /// Whether the argument is a list, such as the `[old, new]` of a cas.
     fn has_pair(&self, group: &Group<'_>) -> bool {
         self.argument.as_ref().is_some_and(|it| it.of(group.requests[0]).is_array())
     }
@@ -198,7 +212,8 @@ impl Places {
         let key = with_role(&of_request, Role::Key).cloned();
         let candidates = |mut fields: Vec<Field>, records| {
             fields.retain(|field| {
-                !used.iter().chain(&key).any(|it| it.overlaps(field)) && may_be_data(field, records)
+                let is_taken = used.iter().chain(&key).any(|it| it.overlaps(field));
+                !is_taken && may_be_data(field, records)
             });
             fields
         };
@@ -225,7 +240,7 @@ impl Places {
     }
 
     /// Returns the only candidate. Several are kept for the question to the user.
-    fn unless_tied(&mut self, mut candidates: Vec<Field>) -> Option<Field> {
+    fn choose_or_record_tie(&mut self, mut candidates: Vec<Field>) -> Option<Field> {
         if candidates.len() > 1 {
             self.tied = candidates;
             return None;
@@ -236,7 +251,7 @@ impl Places {
     /// Lists the fields that fit the result best.
     fn find_results(&self, group: &Group<'_>, written: &HashSet<&Value>) -> Vec<Field> {
         let named = self.named_results(group);
-        let has_written = |field: &&&Field| shared(field, &group.responses, written) > 0;
+        let has_written = |field: &&&Field| count_shared(field, &group.responses, written) > 0;
         // The elements of a set or a list are written values too, but its reads return all.
         let whole = Vec::from_iter(self.outputs.iter().filter(|it| !it.is_element()).cloned());
         let is_filled = |field: &&&Field| {
@@ -246,6 +261,7 @@ impl Places {
         if let Some(field) = by_name {
             return vec![(*field).clone()];
         }
+
         let by_values = most_shared(&whole, &group.responses, written);
         if by_values.is_empty() { named.into_iter().take(1).cloned().collect() } else { by_values }
     }
@@ -348,6 +364,7 @@ impl Draft {
         }
 
         let result = places.result.as_ref()?;
+        // A flag such as `found` says whether the result has a value.
         let is_flag = |field: &Field| {
             status::is_presence(field.name())
                 && field.distinct(&group.responses).iter().all(|it| it.is_boolean())
@@ -394,7 +411,7 @@ fn may_be_data(field: &Field, records: &[&Value]) -> bool {
 
 /// Lists the fields that have the most of `values`. A field that only repeats another is left out.
 fn most_shared(fields: &[Field], records: &[&Value], values: &HashSet<&Value>) -> Vec<Field> {
-    let counts = Vec::from_iter(fields.iter().map(|field| shared(field, records, values)));
+    let counts = Vec::from_iter(fields.iter().map(|field| count_shared(field, records, values)));
     let most = counts.iter().copied().max().unwrap_or(0);
     let mut best: Vec<Field> = Vec::new();
     for (field, count) in fields.iter().zip(counts) {
@@ -408,6 +425,6 @@ fn most_shared(fields: &[Field], records: &[&Value], values: &HashSet<&Value>) -
 }
 
 /// Counts the values of a field that are among `values`.
-fn shared(field: &Field, records: &[&Value], values: &HashSet<&Value>) -> usize {
+fn count_shared(field: &Field, records: &[&Value], values: &HashSet<&Value>) -> usize {
     field.distinct(records).iter().filter(|it| !is_empty(it) && values.contains(**it)).count()
 }

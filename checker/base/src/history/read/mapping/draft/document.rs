@@ -9,11 +9,16 @@ use crate::escape::escaped;
 /// A proposed map. It displays as YAML.
 #[derive(Debug, Default)]
 pub struct Draft {
+    /// The first record, which the header comment shows.
     pub(super) example: String,
+    /// The rules of the top level.
     pub(super) rules: Section,
+    /// The expressions of further fields for the model, by name.
     pub(super) fields: BTreeMap<String, String>,
+    /// The rules for each value of `op`.
     pub(super) operations: BTreeMap<String, Section>,
     pub(super) comments: Vec<String>,
+    /// The entries of `undecided`.
     pub(super) questions: Vec<String>,
     /// The fields that the rules read.
     pub(super) used: BTreeSet<Field>,
@@ -42,7 +47,8 @@ impl Draft {
         }
     }
 
-    /// A rule of the top level also serves operations that only other files have.
+    /// Moves a rule to the top level if every operation has one for its key. There it also serves
+    /// operations that only other files have.
     pub(super) fn move_common_rules_up(&mut self) {
         for key in ["key", "ok", "fail", "info"] {
             let own = |section: &Section| section.iter().find(|rule| rule.0 == key).cloned();
@@ -64,18 +70,34 @@ impl fmt::Display for Draft {
         for (key, expression) in &self.rules {
             writeln!(f, "{key}: {}", scalar(expression))?;
         }
-        f.write_str(if self.fields.is_empty() { "" } else { "fields:\n" })?;
+
+        if !self.fields.is_empty() {
+            writeln!(f, "fields:")?;
+        }
         for (name, expression) in &self.fields {
             writeln!(f, "  {name}: {}", scalar(expression))?;
         }
-        f.write_str(if self.operations.is_empty() { "" } else { "operations:\n" })?;
+
+        if !self.operations.is_empty() {
+            writeln!(f, "operations:")?;
+        }
         for (op, section) in &self.operations {
             writeln!(f, "  {}:", scalar(op))?;
-            section.iter().try_for_each(|(key, it)| writeln!(f, "    {key}: {}", scalar(it)))?;
+            for (key, expression) in section {
+                writeln!(f, "    {key}: {}", scalar(expression))?;
+            }
         }
-        self.comments.iter().try_for_each(|comment| writeln!(f, "# {}", escaped(comment)))?;
-        f.write_str(if self.questions.is_empty() { "" } else { "undecided:\n" })?;
-        self.questions.iter().try_for_each(|question| writeln!(f, "  - {}", scalar(question)))
+
+        for comment in &self.comments {
+            writeln!(f, "# {}", escaped(comment))?;
+        }
+        if !self.questions.is_empty() {
+            writeln!(f, "undecided:")?;
+        }
+        for question in &self.questions {
+            writeln!(f, "  - {}", scalar(question))?;
+        }
+        Ok(())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Drafts the rules that find the operations in a file: their names, clients and times.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::Value;
 
@@ -52,6 +52,7 @@ impl Draft {
         self.add_op(&pairs)
     }
 
+    /// Adds a rule to the section of one operation.
     pub(super) fn add_to(&mut self, group: &Group<'_>, key: &'static str, expression: String) {
         self.operations.entry(group.op.clone()).or_default().push((key, expression));
     }
@@ -102,6 +103,7 @@ impl Draft {
             self.add_unit(records, time.as_slice());
         }
 
+        // Pair the records as the drafted rules will.
         let mut open = HashMap::new();
         let mut pairs = Vec::new();
         for record in records.iter().copied() {
@@ -139,13 +141,14 @@ impl Draft {
         if let (Some(of_start), Some(of_end)) = (unit(start), unit(end))
             && of_start != of_end
         {
+            // A map has one unit, so the end is converted to that of the start.
             expression = format!("{end} * {of_end} / {of_start} if {end} is number else none");
         }
         self.rules.push((key, expression));
         self.add_unit(records, &[start, end]);
     }
 
-    /// As without a map, times with a decimal point and no unit are seconds.
+    /// Adds the rule `unit`. As without a map, times with a decimal point and no unit are seconds.
     fn add_unit(&mut self, records: &[&Value], times: &[&Field]) {
         let named = times.iter().find_map(|field| unit(field));
         let has_point = times.iter().any(|field| records.iter().any(|it| field.of(it).is_f64()));
@@ -212,21 +215,22 @@ pub(super) fn usual_name(op: &str) -> String {
 /// Finds the field with the most known names of operations, or else one that is called like `op`.
 /// Others follow it if they have as many, and disagree on which operations write.
 fn op_fields(mut fields: Vec<Field>, requests: &[&Value]) -> Vec<Field> {
-    let names = |field: &Field| {
-        std::collections::BTreeSet::from_iter(
-            requests.iter().filter_map(|it| op_name(field.of(it))),
-        )
-    };
+    let names =
+        |field: &Field| BTreeSet::from_iter(requests.iter().filter_map(|it| op_name(field.of(it))));
     fields.retain(|field| !field.is_output() && (1..=OPERATIONS_MAX).contains(&names(field).len()));
     let by_name = with_role(&fields, Role::Function);
     let rank = |field: &&Field| {
-        (names(field).iter().filter(|it| is_known(it)).count(), Some(*field) == by_name)
+        let known_operations = names(field).iter().filter(|it| is_known(it)).count();
+        let has_fitting_name = Some(*field) == by_name;
+        (known_operations, has_fitting_name)
     };
     // With neither a known operation nor a fitting name, the user is asked.
     let has_evidence = |field: &&Field| rank(field) > (0, false);
+    // `max_by_key` returns the last of equals, so the reversal prefers the outermost field.
     let Some(best) = fields.iter().rev().max_by_key(rank).filter(has_evidence) else {
         return Vec::new();
     };
+
     let access =
         |field: &Field, record| op_name(field.of(record)).map(|op| Access::of(&usual_name(&op)));
     let disagrees = |field: &Field| requests.iter().any(|it| access(field, it) != access(best, it));
@@ -234,7 +238,8 @@ fn op_fields(mut fields: Vec<Field>, requests: &[&Value]) -> Vec<Field> {
     [best].into_iter().chain(rivals).cloned().collect()
 }
 
-/// Rust writes a variant with data as a map of one entry: `{"Put":{"key":"a"}}`.
+/// Reads the name of an operation. It may be the only key of a map, because Rust writes a variant
+/// with data as `{"Put":{"key":"a"}}`.
 fn op_name(value: &Value) -> Option<String> {
     match value {
         Value::Object(variant) if variant.len() == 1 => variant.keys().next().cloned(),
@@ -263,7 +268,8 @@ fn marker<'a>(all: &'a [Field], records: &[&'a Value]) -> Option<(&'a Field, &'a
     })
 }
 
-/// Finds two fields whose values are mostly distinct, ordered, and closest for their size.
+/// Guesses the start and the end: the two fields with the smallest gap between their values. Only
+/// fields whose values are mostly distinct can be times.
 fn closest_times<'a>(records: &[&Value], fields: &'a [Field]) -> Option<(&'a Field, &'a Field)> {
     let fields = fields.iter().filter(|field| 2 * field.distinct(records).len() > records.len());
     let times = |field: &Field| Vec::from_iter(records.iter().map(|it| time(field.of(it))));
@@ -281,7 +287,8 @@ fn closest_times<'a>(records: &[&Value], fields: &'a [Field]) -> Option<(&'a Fie
     Some((start, end))
 }
 
-/// Returns nothing unless each operation has a start, and none ends before it.
+/// Returns the median of the durations, each relative to its end. Returns nothing unless each
+/// operation has a start, and none ends before it.
 fn median_gap(starts: &[Option<f64>], ends: &[Option<f64>]) -> Option<f64> {
     let mut gaps = Vec::new();
     for (start, end) in starts.iter().zip(ends) {

@@ -27,13 +27,14 @@ use crate::input::InputLimits;
 pub const DRAFT_HINT: &str = "to say what the records mean, run `faultline check HISTORY \
                               --draft-map > map.yaml`, edit that file, and add `--map map.yaml`";
 
-/// How much the comments show of the first record, and of each unused field.
+/// How much of the first record the header comment shows.
 const EXAMPLE_CHARS_MAX: usize = 600;
+/// How many values of an unused field its comment shows.
 const VALUES_MAX: usize = 6;
 
 /// Whether a regular file is JSON or CSV in no native format.
 pub fn may_need_map(path: &Path, limits: &InputLimits) -> bool {
-    let form = || decompress::open(path, limits, &FieldMap::default()).map(|opened| opened.0);
+    let form = || decompress::open(path, limits, &FieldMap::default()).map(|(form, _)| form);
     path.is_file() && matches!(form(), Ok(None | Some(Form::Objects | Form::Table(_))))
 }
 
@@ -54,6 +55,8 @@ impl Draft {
             escaped(&sample.records[0].to_string()).chars().take(EXAMPLE_CHARS_MAX).collect();
         let mut draft = Self { example, ..Self::default() };
         draft.rules.extend(sample.wrapper.as_ref().map(|list| ("records", list.to_string())));
+
+        // Each step chooses among the fields that the earlier steps have left unused.
         let groups = draft.add_layout(&sample.records);
         let data = Data::of(&groups, &draft.used);
         draft.add_data(&groups, &data);
@@ -66,6 +69,7 @@ impl Draft {
         Ok(draft)
     }
 
+    /// Passes on the unused fields that a model knows, and lists the others in comments.
     fn add_other_fields(&mut self, sample: &Sample, is_model_field: &dyn Fn(&str) -> bool) {
         let records = Vec::from_iter(&sample.records);
         for field in sample::fields(&records) {

@@ -14,12 +14,13 @@ use crate::history::read::interpretation::fields::Role;
 use crate::history::read::interpretation::status::{self, Hint};
 use crate::history::read::syntax::edn::words;
 
-/// How many values of a status a draft sorts. The check of the map names any others.
+/// How many values of a status a draft classifies. The check of the map names any others.
 const STATUSES_MAX: usize = 32;
 
 /// The field with the outcomes.
 struct Status<'a> {
     field: Field,
+    /// Its distinct values, at most [`STATUSES_MAX`].
     values: Vec<&'a Value>,
     /// Its values on reads that returned a written value.
     of_successes: HashSet<&'a Value>,
@@ -128,6 +129,7 @@ impl Draft {
         let is_own = |field: &Field| others.clone().all(|record| field.of(record) != true);
         let mut flags = fields(&group.responses);
         flags.retain(|it| is_flag(it, &group.responses) && !status::is_indefinite(it.name()));
+
         let is_named =
             |it: &&Field| it.is_output() && matches!(it.role(), Some(Role::Output | Role::Outcome));
         let named = flags.iter().find(is_named);
@@ -138,7 +140,7 @@ impl Draft {
 }
 
 impl<'a> Status<'a> {
-    /// Prefers a name such as `status` to a value such as `OK`, and both to a boolean output.
+    /// Finds the field with the strongest [`Evidence`] of holding the outcomes.
     fn find(groups: &[Group<'a>], data: &Data<'a>, responses: &[&'a Value]) -> Option<Self> {
         let mut all: Vec<(&Places, &'a Value)> = Vec::new();
         for (places, group) in data.all.iter().zip(groups) {
@@ -231,10 +233,12 @@ impl<'a> Status<'a> {
                 None => {}
             }
         }
-        values
-            .into_iter()
-            .map(|(key, it)| (key, vec![format!("{field} in {}", Value::from(it))]))
-            .collect()
+
+        let mut conditions = Conditions::new();
+        for (key, listed) in values {
+            conditions.insert(key, vec![format!("{field} in {}", Value::from(listed))]);
+        }
+        conditions
     }
 
     /// Lists the values that some operation has, and whose meaning for it is not known.

@@ -18,12 +18,16 @@ use crate::history::read::syntax::text::{Place, no_event};
 use crate::input::InputLimits;
 use crate::sort::SharedSort;
 
+/// How many records a draft examines.
 pub(super) const RECORDS_MAX: usize = 20_000;
-/// Limits on the fields, on their nesting, and on the lists whose elements are fields.
+/// How many fields it examines.
 const FIELDS_MAX: usize = 200;
+/// How deep these fields may be nested.
 const DEPTH_MAX: usize = 4;
+/// The longest list whose elements count as fields.
 const ELEMENTS_MAX: usize = 4;
 
+/// The records from which a map is drafted.
 pub(super) struct Sample {
     /// The list with the records, if the file wraps it.
     pub(super) wrapper: Option<Field>,
@@ -37,7 +41,8 @@ pub(super) struct Field(Vec<String>);
 
 impl Sample {
     pub(super) fn read(path: &Path, limits: &InputLimits) -> Result<Self, Error> {
-        let mut file = Records::read(path, limits, false)?;
+        let has_filter = false;
+        let mut file = Records::read(path, limits, has_filter)?;
         // No column is named by a number or a date.
         let lacks_header = file.columns.iter().any(|name| time(&name.as_str().into()).is_some());
         if lacks_header {
@@ -55,6 +60,7 @@ impl Sample {
 }
 
 impl Field {
+    /// Returns the value of this field in a record; `null` if it is absent.
     pub(super) fn of<'a>(&self, record: &'a Value) -> &'a Value {
         self.0.iter().fold(record, |value, name| match name.parse::<usize>() {
             Ok(index) if value.is_array() => &value[index],
@@ -72,6 +78,7 @@ impl Field {
             .collect()
     }
 
+    /// Returns the last part of the path.
     pub(super) fn name(&self) -> &str {
         self.0.last().map_or("", String::as_str)
     }
@@ -167,7 +174,7 @@ fn add_fields(value: &Value, parent: &Field, all: &mut BTreeSet<Field>) {
     }
 }
 
-/// Lists the well-formed records as maps.
+/// Lists the well-formed records as maps. A row of a table gets the names of its columns.
 fn parsed(file: &Records<'_>) -> impl Iterator<Item = Value> {
     let name = |at: usize| file.columns.get(at).cloned().unwrap_or_else(|| at.to_string());
     file.spans.iter().filter_map(move |span| match parse(span.of(&file.text)).ok()? {

@@ -73,6 +73,7 @@ pub fn open(path: &Path, limits: &InputLimits) -> io::Result<File> {
         let reason = format!("it is a pipe, and nothing was written to it within {seconds} s");
         return Err(io::Error::new(io::ErrorKind::TimedOut, reason));
     }
+    // Reads must block from here on.
     rustix::fs::fcntl_setfl(&pipe, OFlags::empty())?;
     Ok(pipe)
 }
@@ -85,6 +86,7 @@ fn has_input(pipe: &File, wait: Duration) -> io::Result<bool> {
 
 /// Whether a process has an empty pipe open for writing. Nothing is taken from the pipe.
 fn has_writer(pipe: &File) -> io::Result<bool> {
+    // On an empty pipe, `tee` returns 0 if there is no writer, and `EAGAIN` if there is one.
     let (_reader, copy) = rustix::pipe::pipe()?;
     Ok(rustix::pipe::tee(pipe, &copy, 1, SpliceFlags::NONBLOCK) != Ok(0))
 }
@@ -93,9 +95,8 @@ fn has_writer(pipe: &File) -> io::Result<bool> {
 pub fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
     let file = open(path, limits)?;
     let mut bytes = Vec::new();
-    bytes.try_reserve(
-        usize::try_from(file.metadata()?.len().min(limits.bytes_in_memory)).unwrap_or(0),
-    )?;
+    let expected_bytes = file.metadata()?.len().min(limits.bytes_in_memory);
+    bytes.try_reserve(usize::try_from(expected_bytes).unwrap_or(0))?;
     Limited::new(file, limits.bytes_in_memory).read_to_end(&mut bytes)?;
     Ok(bytes)
 }

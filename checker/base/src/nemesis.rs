@@ -24,9 +24,9 @@ pub mod dropped {
         "segmentation offload in a tunnel between nodes, such as VXLAN";
 }
 
-/// Whether the lack of support for something is a fault that never heals. A node gets no error for
-/// a dropped packet, so it cannot do without it as it can without a call. A signal may interrupt
-/// any later call too.
+/// Whether the lack of support for something is a fault that never heals. A node can work around an
+/// unsupported call, because it gets an error. It gets none for a dropped packet, and a signal may
+/// interrupt any later call too.
 pub fn is_lasting(unsupported: &str) -> bool {
     use self::dropped::{PROXIED_UDP, TUNNEL_OFFLOAD, UNKNOWN_OFFLOAD};
     matches!(unsupported, PROXIED_UDP | UNKNOWN_OFFLOAD | TUNNEL_OFFLOAD | INTERRUPTED_CALLS)
@@ -50,6 +50,8 @@ pub enum Effect {
     ChangesMembers,
 }
 
+/// Declares [`FaultKind`] from a table. A row has the variant, the names of the events that start
+/// and stop it, and its effects.
 macro_rules! fault_kinds {
     ($($kind:ident: $start:literal, $stop:literal, [$($effect:ident),*];)*) => {
         /// A kind of fault. The harness does not compile unless each of its faults has a variant.

@@ -213,12 +213,12 @@ impl CustomObject {
         let is_known = history.by_function(true, |f| self.operations.iter().any(|own| own == f));
         let mut operations = history.views();
         let unknown = operations.find(|view| !is_known[view.operation().function as usize]);
-        unknown.map_or(Ok(()), |view| {
-            let line = view.line();
-            let f = name(view.f());
-            let own = self.operations.join(", ");
-            Err(format!("line {line}: the object file defines no operation `{f}`, only {own}"))
-        })
+        let Some(view) = unknown else { return Ok(()) };
+
+        let line = view.line();
+        let f = name(view.f());
+        let own = self.operations.join(", ");
+        Err(format!("line {line}: the object file defines no operation `{f}`, only {own}"))
     }
 }
 

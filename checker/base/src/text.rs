@@ -63,12 +63,14 @@ pub fn describe_operation(operation: View<'_>) -> String {
             format!("{f} -> empty")
         }
         (_, Outcome::Ok) if has_result(operation.f(), &value) => format!("{f} -> {shown}"),
+        // These have no argument worth showing, and no known result.
         ("acquire" | "release", _) => f,
         _ if has_result(operation.f(), &value) => f,
         ("cas", _) => format!("cas {}", pair()),
         ("contains" | "add" | "remove", Outcome::Ok) if value[1].is_boolean() => {
             format!("{f} {}", pair())
         }
+        // A write of null is shown with its value.
         _ if value.is_null() && !matches!(operation.f(), "write" | "put") => f,
         _ => format!("{f} {shown}"),
     }

@@ -70,11 +70,12 @@ pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
     let mut traces = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(io)? {
         let path = entry.map_err(io)?.path();
-        // Packed traces are read by their plain names, so that none is read twice.
+        // Compressed traces are read by their plain names, so that none is read twice.
         let is_compressed = path.extension().is_some_and(|extension| extension == "gz");
         let plain = if is_compressed { path.with_extension("") } else { path };
         let is_trace = plain.extension().is_some_and(|extension| extension == "jsonl");
-        if is_trace && !(is_compressed && plain.exists()) {
+        let has_plain_copy = || is_compressed && plain.exists();
+        if is_trace && !has_plain_copy() {
             traces.push(read(&plain, limits)?);
         }
     }
@@ -83,7 +84,8 @@ pub fn read_dir_with(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Err
 }
 
 fn read(path: &Path, limits: &InputLimits) -> Result<Trace, Error> {
-    let (node, incarnation) = name(path).ok_or_else(|| Error::Name { path: path.to_path_buf() })?;
+    let (node, incarnation) =
+        parse_file_name(path).ok_or_else(|| Error::Name { path: path.to_path_buf() })?;
     let bytes = read_decompressed(path, limits)
         .map_err(|source| Error::Io { path: path.to_path_buf(), source })?;
     let mut trace = Trace { node, incarnation, lines: Vec::new() };
@@ -91,9 +93,10 @@ fn read(path: &Path, limits: &InputLimits) -> Result<Trace, Error> {
         let wrong = |reason| Error::Line { path: path.to_path_buf(), line, reason };
         match TraceLine::parse(text) {
             Ok(written) => {
-                fits(&trace, &written).map_err(wrong)?;
+                check_next_line(&trace, &written).map_err(wrong)?;
                 trace.lines.push(written.line);
             }
+            // The node may have been killed while it wrote its last line.
             Err(_) if !complete => {}
             Err(reason) => return Err(wrong(reason)),
         }
@@ -101,12 +104,14 @@ fn read(path: &Path, limits: &InputLimits) -> Result<Trace, Error> {
     Ok(trace)
 }
 
-fn name(path: &Path) -> Option<(String, u64)> {
+/// Splits `n1.2.jsonl` into the node and the incarnation.
+fn parse_file_name(path: &Path) -> Option<(String, u64)> {
     let (node, incarnation) = path.file_stem()?.to_str()?.rsplit_once('.')?;
     Some((node.to_string(), incarnation.parse().ok()?))
 }
 
-fn fits(trace: &Trace, line: &TraceLine) -> Result<(), String> {
+/// Checks that a line is the next one of this trace.
+fn check_next_line(trace: &Trace, line: &TraceLine) -> Result<(), String> {
     if (&line.node, line.incarnation) != (&trace.node, trace.incarnation) {
         return Err(format!("written by {}.{}, not by this node", line.node, line.incarnation));
     }

@@ -32,6 +32,7 @@ impl InitialValues {
         let mut states = states(history, model);
         states.retain(|key, state| operations(model, *key, state).is_ok());
 
+        // If all keys have the same state, one option gives it.
         let mut others = states.values();
         let first = others.next();
         let common = first.filter(|first| others.all(|other| other == *first)).cloned();
@@ -45,7 +46,9 @@ impl InitialValues {
     }
 }
 
-/// The first two events after which each key may have changed.
+/// The invocations of the first two operations that may have changed each key. The second one is
+/// needed because an operation such as a cas finds a state before its own change. `usize::MAX`
+/// stands for none.
 struct Changes(FxHashMap<ValueId, [usize; 2]>);
 
 impl Changes {
@@ -75,6 +78,7 @@ fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
     let changes = Changes::of(history, model);
     let mut states = FxHashMap::default();
     let mut elements = Elements::default();
+    // The keys that the current operation has changed so far.
     let mut changed = FxHashSet::default();
     for view in history.views().filter(|view| view.outcome() == Outcome::Ok) {
         changed.clear();
@@ -83,6 +87,7 @@ fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
             FoundElement(element) => elements.insert(key, element),
             FoundHeld if changes.is_early(key, &view) => _ = states.insert(key, "held".into()),
             FoundHeld => {}
+            // A later state is not the initial one, but it may hold elements that nothing added.
             Found(state) if changed.contains(&key) || !changes.is_early(key, &view) => {
                 values.list(state).into_iter().flatten().for_each(|at| elements.insert(key, *at));
             }
@@ -174,7 +179,7 @@ fn each_access(
     }
 }
 
-/// The same for an operation on one object.
+/// Visits the accesses of an operation that is no transaction.
 fn each_access_of_object(
     values: &Values,
     model: Model,

@@ -8,25 +8,27 @@ use crate::models::Model;
 use crate::models::lock::token_in;
 
 impl Model {
-    /// Returns the first model that has all operations of a history and fits their values. If none
-    /// has them, they may have other names for the same. If the values do not decide, returns the
-    /// first one that has the operations.
+    /// Returns the first model that has all operations of a history and fits their values. Models
+    /// that know the operations only by aliases come second. If the values fit no model, returns
+    /// the first one that has the operations.
     pub(crate) fn of_operations(history: &History) -> Self {
         if let Some(model) = of_transactions(history) {
             return model;
         }
+
         let has_all = |model: &Self| history.functions().all(|f| model.names(f));
         let reads_all = |model: &Self| history.functions().all(|f| model.reads(f));
         let known: Vec<_> = Self::all().filter(has_all).collect();
-        let others = || Self::all().filter(reads_all);
+        let by_aliases = || Self::all().filter(reads_all);
         let fits = |model: &Self| {
             canonical(Cow::Borrowed(history), *model).is_ok_and(|history| model.fits(&history))
         };
+
         let fitting = known.iter().copied().find(|model| model.fits(history));
-        let fitting = fitting.or_else(|| others().find(fits));
+        let fitting = fitting.or_else(|| by_aliases().find(fits));
         fitting
             .or_else(|| known.first().copied())
-            .or_else(|| others().next())
+            .or_else(|| by_aliases().next())
             .unwrap_or(Self::CasRegister)
     }
 
@@ -35,24 +37,25 @@ impl Model {
     pub(crate) fn fits(self, history: &History) -> bool {
         let values = history.values();
         let is_map = |id| matches!(values.shape(id), Shape::Map(_));
-        let micro = |names: &[&str]| history.views().any(|view| has_micro(history, view, names));
+        let has_step =
+            |names: &[&str]| history.views().any(|view| has_step_named(history, view, names));
         match self {
             Self::Register | Self::CasRegister => {
                 let has_changes = history.functions().any(|f| f != "read");
                 let only_reads_maps = !has_changes && responses(history, "read").any(is_map);
-                !only_reads_maps && !micro(&["r", "w", "append"])
+                !only_reads_maps && !has_step(&["r", "w", "append"])
             }
-            Self::MultiRegister => micro(&["read", "write"]),
-            Self::ListAppend => micro(&["append"]),
-            // A `delivery` has one message, where this has entries.
+            Self::MultiRegister => has_step(&["read", "write"]),
+            Self::ListAppend => has_step(&["append"]),
+            // A poll of a stream returns a list of entries, and that of `delivery` one message.
             Self::Stream => {
                 let is_list = |id: &ValueId| values.list(*id).is_some();
                 responses(history, "poll")
                     .all(|id| values.list(id).is_some_and(|list| list.iter().all(is_list)))
             }
-            // The steps of a `stream`.
-            Self::RwRegister => !micro(&["send", "poll"]),
-            Self::LongFork => history.function("txn").is_none() && micro(&["r", "w"]),
+            // These are the steps of a `stream`.
+            Self::RwRegister => !has_step(&["send", "poll"]),
+            Self::LongFork => history.function("txn").is_none() && has_step(&["r", "w"]),
             Self::Kv => {
                 let is_text = |id| matches!(values.shape(id), Shape::Nil | Shape::Text(_));
                 history.operations().iter().all(|operation| is_text(operation.value))
@@ -63,7 +66,7 @@ impl Model {
             // Messages that are broadcast arrive some time later.
             Self::Set if history.function("broadcast").is_some() => false,
             Self::Set | Self::SetFull | Self::List => {
-                !responses(history, "read").any(is_map) && !micro(&["r", "w"])
+                !responses(history, "read").any(is_map) && !has_step(&["r", "w"])
             }
             Self::Lock => {
                 let is_token = |id| values.as_integer(token_in(values, id).unwrap_or(id)).is_some();
@@ -84,7 +87,8 @@ impl Model {
 fn of_transactions(history: &History) -> Option<Model> {
     let mut functions = history.functions().peekable();
     functions.peek()?;
-    let micro = |names: &[&str]| history.views().any(|view| has_micro(history, view, names));
+    let has_step =
+        |names: &[&str]| history.views().any(|view| has_step_named(history, view, names));
     if !functions.all(|f| f != "txn" && has_steps(history, f)) {
         return None;
     }
@@ -93,7 +97,7 @@ fn of_transactions(history: &History) -> Option<Model> {
         (Model::MultiRegister, &["write"]),
         (Model::RwRegister, &["w"]),
     ];
-    models.into_iter().find(|(_, names)| micro(names)).map(|(model, _)| model)
+    models.into_iter().find(|(_, names)| has_step(names)).map(|(model, _)| model)
 }
 
 /// Returns the results of all successful operations of a function.
@@ -104,7 +108,7 @@ fn responses<'a>(history: &'a History, f: &'a str) -> impl Iterator<Item = Value
 }
 
 /// Whether a value is a list of steps, one of which has one of these names.
-fn has_micro(history: &History, view: View<'_>, names: &[&str]) -> bool {
+fn has_step_named(history: &History, view: View<'_>, names: &[&str]) -> bool {
     let values = history.values();
     let name = |step: &ValueId| values.as_text(*values.list(*step)?.first()?);
     let steps = values.list(view.id()).unwrap_or_default();

@@ -5,9 +5,9 @@
 //! a `write` of 5, an `add` of each element. So no algorithm needs to know of it. That is exact
 //! because these models keep to real time.
 //!
-//! Transactions may be checked by models that do not. There, and for `long-fork`, reads are checked
-//! without what was there at first: a read of the initial value counts as `null`, and a read of
-//! `null` returned what no transaction wrote.
+//! Transactions may be checked by models that ignore real time. There, and for `long-fork`, the
+//! initial state is removed from the reads instead. A read of the initial value counts as `null`,
+//! and a read of `null` counts as a value that no transaction wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -94,12 +94,16 @@ impl InitialValues {
             states.filter_map(|key| Some((key, self.of(history.values(), key)?))).collect();
         let mut earlier = Vec::new();
         for (key, state) in &states {
-            earlier.extend(operations(model, *key, state).map_err(|needed| {
+            let of_key = operations(model, *key, state).map_err(|needed| {
                 format!("a {model} begins with {needed}, not with {}", describe_value(state))
-            })?);
+            })?;
+            earlier.extend(of_key);
         }
+
         match model {
-            Model::LongFork | Model::ListAppend | Model::RwRegister => leave_out(history, &states),
+            Model::LongFork | Model::ListAppend | Model::RwRegister => {
+                remove_initial_states(history, &states)
+            }
             Model::MultiRegister => history.begin_with(&transaction(history.values(), &earlier)),
             _ => history.begin_with(&earlier),
         }
@@ -179,7 +183,8 @@ pub(super) fn steps(
     })
 }
 
-/// Returns the operations that put a new object into a state, or what the model begins with.
+/// Returns the operations that put a new object into a state. If the state does not fit the model,
+/// the error describes what would.
 pub(super) fn operations(
     model: Model,
     key: ValueId,
@@ -246,8 +251,11 @@ fn transaction(values: &Values, writes: &[EarlierOperation]) -> Vec<EarlierOpera
     vec![EarlierOperation { f: "txn", key: ValueId::NIL, value: steps.into() }]
 }
 
-/// Checks the reads of transactions without what was there at first.
-fn leave_out(history: &mut History, states: &[(ValueId, &Value)]) -> Result<(), String> {
+/// Removes the initial states from the values by which transactions are checked.
+fn remove_initial_states(
+    history: &mut History,
+    states: &[(ValueId, &Value)],
+) -> Result<(), String> {
     let values = history.values_mut();
     let impossible = values.impossible();
     let states = states.iter().map(|(key, state)| (*key, values.of(state))).collect();
@@ -292,7 +300,7 @@ impl Beginning {
         let mut changed = Vec::with_capacity(steps.len());
         for step in &steps {
             if let Some(key) = deleted(values, *step).filter(|key| self.states.contains_key(key)) {
-                // Reads of null from this key return the same.
+                // Reads of null from this key become `impossible`, so a delete must write that.
                 let write = values.text("w");
                 changed.push(values.push_list(&[write, key, self.impossible]));
                 continue;
@@ -305,6 +313,7 @@ impl Beginning {
                 changed.push(*step);
                 continue;
             };
+
             let is_read = matches!(values.as_text(f), Some("r" | "read"));
             let may_have_written = !is_read && outcome != Outcome::Fail;
             if is_read && outcome == Outcome::Ok {
@@ -319,7 +328,7 @@ impl Beginning {
         Ok(values.push_list(&changed))
     }
 
-    /// Returns what a read saw beyond the initial state.
+    /// Returns what a read saw beyond the initial state: after `[1]`, a read of `[1, 2]` saw `[2]`.
     fn seen(&self, values: &mut Values, state: ValueId, seen: ValueId) -> ValueId {
         let Some(first) = values.list(state).map(<[_]>::to_vec) else {
             return match seen {

@@ -15,7 +15,7 @@ pub struct Kv {
     prefixes: Prefixes<u8>,
     /// All texts that were read, each after a separator. The last reads come last.
     read: Vec<u8>,
-    /// The end of each text, and the last event that completes a read of it.
+    /// The offset in `read` at which each text ends, and the last event that completes its read.
     ends: Vec<(usize, u32)>,
 }
 
@@ -113,19 +113,21 @@ impl SequentialSpecification for Kv {
 
     #[inline]
     fn observable_until(&self, operation: &Operation) -> u32 {
+        // The texts are ordered by their reads, so the last match belongs to the last observer. The
+        // text of a put must begin a read, so it is searched together with the separator.
         let last = match operation {
             Operation::Put(text) => memmem::rfind(&self.read, &[&[SEPARATOR], &text[..]].concat()),
             Operation::Append(text) => memmem::rfind(&self.read, text),
             Operation::Get(_) => return NEVER,
         };
-        last.map_or(0, |place| {
-            let text = self.ends.partition_point(|(end, _)| *end <= place);
-            self.ends.get(text).map_or(NEVER, |(_, event)| *event)
-        })
+        let Some(place) = last else { return 0 };
+        let text = self.ends.partition_point(|(end, _)| *end <= place);
+        self.ends.get(text).map_or(NEVER, |(_, event)| *event)
     }
 }
 
 impl Kv {
+    /// Rebuilds `read` and `ends` from operations, each with the last event that completes it.
     fn set_read<'a>(&mut self, certain: impl Iterator<Item = (&'a Operation, u32)>) {
         self.read = Vec::new();
         self.ends = Vec::new();

@@ -167,16 +167,17 @@ const TABLE: [(Model, &str, Family, &[&str]); 32] = [
 impl Model {
     /// Returns every model that can be chosen by its name. [`Model::Described`] needs a file.
     pub fn all() -> impl Iterator<Item = Self> {
-        TABLE.iter().map(|row| row.0).filter(|model| *model != Self::Described)
+        TABLE.iter().map(|(model, ..)| *model).filter(|model| *model != Self::Described)
     }
 
     fn row(self) -> &'static (Self, &'static str, Family, &'static [&'static str]) {
-        TABLE.iter().find(|row| row.0 == self).expect("every model is in the table")
+        TABLE.iter().find(|(model, ..)| *model == self).expect("every model is in the table")
     }
 
     /// Returns the name on the command line and in `run.json`.
     pub fn name(self) -> &'static str {
-        self.row().1
+        let (_, name, _, _) = *self.row();
+        name
     }
 
     /// Returns what the model is: the doc comment of the variant.
@@ -186,22 +187,24 @@ impl Model {
 
     /// Returns the operations of the model; none if it accepts any.
     pub fn operations(self) -> &'static [&'static str] {
-        self.row().3
+        let (_, _, _, operations) = *self.row();
+        operations
     }
 
     /// Returns the part of the checker that handles the model.
     pub fn family(self) -> Family {
-        self.row().2
+        let (_, _, family, _) = *self.row();
+        family
     }
 
     /// Whether a history of this model may have the operation.
     pub fn has(self, f: &str) -> bool {
-        self.row().3 == ANY || self.names(f)
+        self.operations() == ANY || self.names(f)
     }
 
     /// Whether the operation is characteristic of the model.
     pub fn names(self, f: &str) -> bool {
-        self.row().3.contains(&f)
+        self.operations().contains(&f)
     }
 }
 
@@ -215,7 +218,7 @@ impl FromStr for Model {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        TABLE.iter().map(|row| row.0).find(|model| model.name() == name).ok_or_else(|| {
+        TABLE.iter().map(|(model, ..)| *model).find(|model| model.name() == name).ok_or_else(|| {
             let known: Vec<_> = Self::all().map(Self::name).collect();
             format!("unknown model `{name}`; expected one of {}", known.join(", "))
         })

@@ -58,7 +58,7 @@ impl SequentialSpecification for MultiRegister {
                 _ => return Err(malformed),
             }
         }
-        let transaction = transaction.done();
+        let transaction = transaction.finish();
         let has_consequence = recorded.is_certain || !transaction.writes.is_empty();
         Ok(has_consequence.then_some(transaction))
     }
@@ -98,7 +98,8 @@ impl SequentialSpecification for MultiRegister {
             // A key without a value is removed, so that equal maps are equal states.
             let held = &mut state.held;
             let new = self.seen_until(write).map(|_| *value);
-            match (held.binary_search_by_key(key, |(key, _)| *key), *value == ValueId::NIL) {
+            let is_delete = *value == ValueId::NIL;
+            match (held.binary_search_by_key(key, |(key, _)| *key), is_delete) {
                 (Ok(place), true) => drop(held.remove(place)),
                 (Ok(place), false) => held[place] = (*key, new),
                 (Err(_), true) => {}
@@ -141,11 +142,13 @@ impl SequentialSpecification for MultiRegister {
 
     #[inline]
     fn hides(later: &Transaction, earlier: &Transaction) -> bool {
-        let writes = |(key, _): &(ValueId, ValueId)| {
+        let is_overwritten_unread = |(key, _): &(ValueId, ValueId)| {
             later.writes.binary_search_by_key(key, |(key, _)| *key).is_ok()
                 && !later.reads.iter().any(|(read, _)| read == key)
         };
-        earlier.reads.is_empty() && !earlier.is_absurd && earlier.writes.iter().all(writes)
+        earlier.reads.is_empty()
+            && !earlier.is_absurd
+            && earlier.writes.iter().all(is_overwritten_unread)
     }
 
     #[inline]
@@ -168,6 +171,7 @@ impl SequentialSpecification for MultiRegister {
         let mut left = Map { held: Vec::new(), has_forgotten: state.has_forgotten };
         for (key, value) in &state.held {
             match value.filter(|value| is_read(*key, *value)) {
+                // A removed key reads as null, so it must stay while some read expects null.
                 None if !is_read(*key, ValueId::NIL) => left.has_forgotten = true,
                 value => left.held.push((*key, value)),
             }
@@ -200,7 +204,8 @@ struct Reader {
 }
 
 impl Reader {
-    /// A read of the transaction's own write says nothing about others.
+    /// Adds a read. After an own write or an earlier read of the key, it must return that value,
+    /// and says nothing more about other transactions.
     fn read(&mut self, key: ValueId, value: ValueId) {
         let expected = match self.writes.get(&key) {
             Some(own) => *own,
@@ -209,7 +214,7 @@ impl Reader {
         self.is_absurd |= expected != value;
     }
 
-    fn done(self) -> Transaction {
+    fn finish(self) -> Transaction {
         Transaction {
             reads: self.reads.into_iter().collect(),
             writes: self.writes.into_iter().collect(),

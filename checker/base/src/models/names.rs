@@ -13,7 +13,7 @@ use crate::models::Model::{
 /// What an operation of another name does with its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Meaning {
-    /// The same as the operation of the model.
+    /// It uses its value as the operation of the model does.
     Same,
     /// It has no argument and writes `null`. Its response is not checked.
     Nothing,
@@ -95,6 +95,7 @@ fn aliases(model: Model) -> impl Iterator<Item = (&'static str, Meaning, &'stati
 /// Returns the operation of the model that another name stands for, and what it means.
 pub fn meaning(model: Model, f: &str) -> Option<(&'static str, Meaning)> {
     let is_same = |name: &&str| name.eq_ignore_ascii_case(f);
+    // The model's own name in another case, such as `Read`, is an alias too.
     let capitalized = model.operations().iter().copied().find(is_same).filter(|own| *own != f);
     if let Some(own) = capitalized {
         return Some((own, Same));
@@ -124,20 +125,21 @@ pub fn others(model: Model) -> impl Iterator<Item = &'static str> {
 /// Gives every operation the name that the model has for it.
 pub fn canonical(history: Cow<'_, History>, model: Model) -> Result<Cow<'_, History>, String> {
     let is_txn = |f: &str| matches!(model, ListAppend | RwRegister) && has_steps(&history, f);
-    let other = |f: &str| match meaning(model, f) {
+    let replacement = |f: &str| match meaning(model, f) {
         _ if f == "txn" => None,
         // Its aliases differ from it in a consumer group, so the check needs their names.
         Some(("assign", _)) => None,
         None if is_txn(f) => Some(("txn", Same)),
         other => other,
     };
-    let others = history.by_function(None, other);
-    if others.iter().all(Option::is_none) {
+    let replacements = history.by_function(None, replacement);
+    if replacements.iter().all(Option::is_none) {
         return Ok(history);
     }
+
     let mut renamed = history.into_owned();
     renamed.change_operations(|values, operation| {
-        let (f, meaning) = others[operation.function as usize]?;
+        let (f, meaning) = replacements[operation.function as usize]?;
         Some((f, meaning.value(values, operation.value)))
     })?;
     Ok(Cow::Owned(renamed))
@@ -153,7 +155,7 @@ impl Meaning {
             (Decrement, ValueId::NIL) => values.integer(-1),
             (Increment, _) => value,
             (Decrement, _) => match values.as_integer(value).and_then(i64::checked_neg) {
-                Some(less) => values.integer(less),
+                Some(negated) => values.integer(negated),
                 None => value,
             },
         }

@@ -54,6 +54,9 @@ impl<T: Ord + Copy> Prefixes<T> {
         let start = first as usize;
         let length = length as usize;
         let before = &self.read[start][..length];
+
+        // Compares the beginning of a read with `before` followed by `more`, without joining them.
+        // The reads are sorted, so a binary search finds the first one that begins with both.
         let order = |read: &Arc<[T]>| {
             let (head, tail) = read.split_at(length.min(read.len()));
             let tail = &tail[..more.len().min(tail.len())];

@@ -22,10 +22,13 @@ pub struct Sequence<const LAST_IN_FIRST_OUT: bool> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Operation {
+    /// Adds an element at the back.
     Insert(ValueId),
+    /// Removes the next element, which must be this one.
     Take(ValueId),
-    /// Removes the next element, if there is one.
+    /// Removes the next element, whichever it is, because the result is unknown.
     TakeAny,
+    /// Finds that this is the next element.
     Peek(ValueId),
     /// Finds the collection empty.
     Empty,

@@ -18,6 +18,7 @@ pub struct Set {
     /// The elements that were found missing. Those that a read of the whole set lacks are missing
     /// too.
     missed: HashSet<ValueId, FxBuildHasher>,
+    /// Whether some operation reads the whole set.
     is_read: bool,
 }
 
@@ -65,9 +66,10 @@ impl SequentialSpecification for Set {
     }
 
     fn new(certain: &[&Operation], possible: &[&Operation]) -> Self {
-        let shrinks = |operation: &&Operation| matches!(operation, Remove(..) | Add(_, Some(true)));
+        let removes_or_reports_new =
+            |operation: &&Operation| matches!(operation, Remove(..) | Add(_, Some(true)));
         let mut set = Self {
-            only_grows: !certain.iter().chain(possible).any(shrinks),
+            only_grows: !certain.iter().chain(possible).any(removes_or_reports_new),
             seen: HashSet::default(),
             missed: HashSet::default(),
             is_read: false,
@@ -98,8 +100,8 @@ impl SequentialSpecification for Set {
     fn step(&self, set: &Vec<ValueId>, operation: &Operation) -> Option<Vec<ValueId>> {
         let holds = |element: &ValueId| set.binary_search(element).is_ok();
         let legal = match operation {
-            Add(element, Some(new)) => holds(element) != *new,
-            Remove(element, Some(old)) => holds(element) == *old,
+            Add(element, Some(was_new)) => holds(element) != *was_new,
+            Remove(element, Some(was_present)) => holds(element) == *was_present,
             Contains(element, is_in) => holds(element) == *is_in,
             Read(elements) => set[..] == elements[..],
             Add(_, None) | Remove(_, None) => true,

@@ -13,7 +13,10 @@ use serde_json::{Map, Value, json};
 use super::ProcessEnd;
 use crate::history::{Event, History};
 
-/// Declares the reader and the writer of a field.
+/// Declares the reader or the writer of a field.
+///
+/// A `read` or `write` rule maps a kind of field, such as `text`, to a Rust type and a conversion.
+/// It passes them to the `get` or `set` rule, which generates the method.
 macro_rules! field {
     (read $name:ident: text) => { field!(get $name: Option<&'a str> = Value::as_str); };
     (read $name:ident: flag) => { field!(get $name: Option<bool> = Value::as_bool); };
@@ -49,6 +52,8 @@ macro_rules! field {
     };
 }
 
+/// Declares a type of line with its fields. `Line<&Value>` has the readers, and `Line<Value>` has
+/// the writers, which can be chained: `NodeLine::new("n1").pid(7_u32)`.
 macro_rules! lines {
     ($(#[$doc:meta])* $line:ident { $($name:ident: $type:ident,)* }) => {
         $(#[$doc])*
@@ -200,6 +205,7 @@ impl NodeLine {
     }
 }
 
+/// Declares [`Note`] from its variants, each with the `f` of its lines.
 macro_rules! notes {
     ($($note:ident: $f:literal,)*) => {
         /// A nemesis line between the starts and ends of faults.

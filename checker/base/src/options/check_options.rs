@@ -13,7 +13,9 @@ use crate::options::{Guarantee, Options};
 /// `options.total = Some(100)`, or parse the JSON of `--options` (`docs/checks.md`).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CheckOptions {
+    /// The options that the released type has.
     released: Options,
+    /// The option `compacted` of `stream`, which was added later.
     compacted: bool,
     /// The names that the JSON had, also with a default as their value.
     named: BTreeSet<String>,
@@ -66,7 +68,7 @@ impl FromStr for CheckOptions {
     fn from_str(json: &str) -> Result<Self, String> {
         let reason = |error: serde_json::Error| error.to_string();
         let mut fields: Map<String, Value> = serde_json::from_str(json).map_err(reason)?;
-        let count = fields.len();
+        let has_compacted = fields.contains_key("compacted");
         let named = fields
             .iter()
             .filter(|(_, value)| !value.is_null())
@@ -74,11 +76,13 @@ impl FromStr for CheckOptions {
             .collect();
         let compacted = fields.remove("compacted").map_or(Ok(false), serde_json::from_value);
         let compacted = compacted.map_err(|error| format!("compacted: {error}"))?;
-        // Only the text shows a field that occurs twice.
-        let released = if count == fields.len() {
-            serde_json::from_str(json)
-        } else {
+
+        // Parsing the text is better, because only it shows a field that occurs twice. But
+        // `Options` would reject `compacted` in it.
+        let released = if has_compacted {
             serde_json::from_value(fields.into())
+        } else {
+            serde_json::from_str(json)
         };
         Ok(Self { released: released.map_err(reason)?, compacted, named })
     }
@@ -106,5 +110,6 @@ impl DerefMut for CheckOptions {
 
 /// Returns the options that differ from their defaults, by name.
 fn changed(options: &Options) -> Map<String, Value> {
+    // Serialization skips every field that has its default.
     serde_json::to_value(options).and_then(serde_json::from_value).unwrap_or_default()
 }

@@ -20,8 +20,11 @@ const LOST_UNACKNOWLEDGED: &str = "lost unacknowledged write";
 /// The violations found so far.
 #[derive(Debug, Default)]
 pub struct Findings {
+    /// The number of violations of each kind, in order of discovery.
     kinds: Vec<(&'static str, usize)>,
+    /// One group for each kind, except that lost writes have two.
     groups: Vec<ViolationGroup>,
+    /// The violations that are reported in full.
     violations: Vec<Violation>,
 }
 
@@ -41,7 +44,8 @@ impl Findings {
         self.violations.push(violation);
     }
 
-    /// The same if the operation at fault is known without a proof, which may be expensive.
+    /// Counts a violation with the operation at fault. So its time and node are recorded even if
+    /// its proof, which may be expensive, is not built.
     pub fn add_at(
         &mut self,
         kind: &'static str,
@@ -49,10 +53,10 @@ impl Findings {
         violation: impl FnOnce() -> Violation,
     ) {
         let place = self.count_in_group(kind, kind);
-        self.locate(place, culprit, violation);
+        self.add_to_group(place, culprit, violation);
     }
 
-    /// The same for a lost write, with the last operation that showed it to exist.
+    /// Counts a lost write, with the last operation that showed it to exist.
     pub fn add_lost(
         &mut self,
         is_acknowledged: bool,
@@ -62,7 +66,7 @@ impl Findings {
         let name = if is_acknowledged { LOST_ACKNOWLEDGED } else { LOST_UNACKNOWLEDGED };
         let place = self.count_in_group("lost", name);
         self.groups[place].is_loss = true;
-        self.locate(place, last_seen, violation);
+        self.add_to_group(place, last_seen, violation);
     }
 
     /// Counts a violation for its kind, and returns the index of its group.
@@ -77,19 +81,24 @@ impl Findings {
         })
     }
 
-    /// Keys are checked one by one, so the earliest violation may be found last.
-    fn locate(&mut self, group: usize, at: View<'_>, violation: impl FnOnce() -> Violation) {
+    /// Adds a violation to its group. In a full group, an earlier violation replaces the earliest
+    /// proof: keys are checked one by one, so the earliest may be found last.
+    fn add_to_group(&mut self, group: usize, at: View<'_>, violation: impl FnOnce() -> Violation) {
         let group = &mut self.groups[group];
         let is_earliest = group.add_operation(at);
         if group.count <= REPORTED_MAX {
-            group.proof = if is_earliest { self.violations.len() } else { group.proof };
+            if is_earliest {
+                group.proof = self.violations.len();
+            }
             self.violations.push(violation());
         } else if is_earliest {
             self.violations[group.proof] = violation();
         }
     }
 
+    /// Sorts the violations, and keeps each group pointing at its proof.
     fn sort_by_time(&mut self) {
+        // The sort is stable, so the new index of a proof is the number of smaller keys.
         let key = |index: usize| (self.violations[index].time, index);
         for group in &mut self.groups {
             group.proof =
@@ -115,8 +124,8 @@ impl Findings {
         let (verdict, detail) = if !self.kinds.is_empty() {
             let each: Vec<_> =
                 self.kinds.iter().map(|(kind, count)| format!("{kind}: {count}")).collect();
-            let only_read = self.groups.iter().find(|group| group.kind == LOST_UNACKNOWLEDGED);
-            let only_read = only_read.map_or_else(String::new, |group| {
+            let unacknowledged = self.groups.iter().find(|group| group.kind == LOST_UNACKNOWLEDGED);
+            let only_read = unacknowledged.map_or_else(String::new, |group| {
                 format!("; of the lost, a read had seen {} without an acknowledgement", group.count)
             });
             (Verdict::Invalid, format!("{}; {scope}{only_read}", each.join(", ")))

@@ -19,7 +19,7 @@ const UNITS: [&str; 5] = ["ns", "µs", "ms", "s", "min"];
 
 /// Separates the exit of a node from the signature of its crash.
 const BEFORE_EXIT_SIGNATURE: &str = " with ";
-/// The same for the pattern that a line of a log matches.
+/// Separates the pattern that a line of a log matches from the signature of the crash.
 pub const BEFORE_LOG_SIGNATURE: &str = " and reports ";
 /// Separates a signature from its detail, such as the last line of the process.
 pub const BEFORE_DETAIL: &str = " -- ";
@@ -28,6 +28,7 @@ pub const BEFORE_DETAIL: &str = " -- ";
 #[macro_export]
 macro_rules! fingerprint {
     ($($text:tt)*) => {{
+        // Any number will do, because it is masked. The `let` avoids a warning if `N` is unused.
         const N: u8 = 0;
         let _ = N;
         $crate::report::Fingerprint::new(&format!($($text)*))

@@ -1,7 +1,7 @@
 //! Groups violations by kind: how many there were, on which nodes, and from when to when.
 //!
-//! A check proves only a few violations. One that has counted more reports its own groups. For any
-//! other, the violations with the same fingerprint form a group.
+//! A check proves only a few violations. If it has counted more, it reports its own groups.
+//! Otherwise the violations with the same fingerprint form a group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,7 +40,8 @@ pub struct ViolationGroup {
 }
 
 impl ViolationGroup {
-    /// Returns the groups of a check that may stop at the first violation of each key.
+    /// Returns the groups of a check. If it `stops_early`, at the first violation of each key, its
+    /// counts are lower bounds.
     pub fn all(check: &Report, nodes: &[String], stops_early: bool) -> Vec<Self> {
         let has_counts = !check.groups.is_empty();
         let mut groups =
@@ -70,6 +71,7 @@ impl ViolationGroup {
         Self { kind: kind.into(), ..Self::default() }
     }
 
+    /// Groups violations by their fingerprints.
     pub fn by_fingerprint(violations: &[Violation]) -> Vec<Self> {
         let mut groups = BTreeMap::new();
         for (index, violation) in violations.iter().enumerate() {
@@ -88,7 +90,7 @@ impl ViolationGroup {
         self.add(Some(time), operation.last_node())
     }
 
-    /// The same for a violation with its proof.
+    /// Counts a violation with its proof. Returns whether it is the earliest so far.
     pub fn add_proven(&mut self, violation: &Violation) -> bool {
         let culprit = violation.operations.iter().rfind(|it| it.completed == violation.time);
         self.add(violation.time, culprit.and_then(|it| it.node.as_deref()))
@@ -97,7 +99,8 @@ impl ViolationGroup {
     fn add(&mut self, time: Option<u64>, node: Option<&str>) -> bool {
         let from = self.from.into_iter().chain(time).min();
         let is_earliest = self.count == 0 || from != self.from;
-        (self.from, self.to) = (from, self.to.max(time));
+        self.from = from;
+        self.to = self.to.max(time);
         self.count += 1;
         self.located += 1;
         self.nodes.extend(node.map(String::from));
@@ -105,7 +108,8 @@ impl ViolationGroup {
     }
 }
 
-/// A summary names a node as `n1`, or one of its processes as `n1.2`.
+/// Whether the summary of a violation without operations names a node as `n1`, or one of its
+/// processes as `n1.2`.
 fn names(violation: &Violation, node: &str) -> bool {
     let is_separator = |it: char| !it.is_alphanumeric() && !"-_".contains(it);
     violation.operations.is_empty() && violation.summary.split(is_separator).any(|it| it == node)

@@ -100,8 +100,8 @@ impl Flat<'_> {
         Ok(match self.event {
             Kind::Started => Event::Started { voters: self.voters },
             Kind::Restarted => Event::Restarted {
-                last_index: needed(self.last_index, "last_index")?,
-                last_term: needed(self.last_term, "last_term")?,
+                last_index: required(self.last_index, "last_index")?,
+                last_term: required(self.last_term, "last_term")?,
                 snapshot: self.snapshot,
                 last_hashes: self.last_hashes,
                 voters: self.voters,
@@ -112,17 +112,17 @@ impl Flat<'_> {
             Kind::BecamePreCandidate => Event::BecamePreCandidate,
             Kind::BecameCandidate => Event::BecameCandidate,
             Kind::BecameLeader => Event::BecameLeader {
-                last_index: needed(self.last_index, "last_index")?,
-                last_term: needed(self.last_term, "last_term")?,
+                last_index: required(self.last_index, "last_index")?,
+                last_term: required(self.last_term, "last_term")?,
             },
             Kind::VoteGranted => {
-                Event::VoteGranted { candidate: needed(self.candidate, "candidate")? }
+                Event::VoteGranted { candidate: required(self.candidate, "candidate")? }
             }
             Kind::Appended => Event::Appended { at: self.position()? },
-            Kind::Truncated => Event::Truncated { from: needed(self.from, "from")? },
+            Kind::Truncated => Event::Truncated { from: required(self.from, "from")? },
             Kind::Installed => Event::Installed {
                 at: self.position()?,
-                log_ends: needed(self.log_ends, "log_ends")?,
+                log_ends: required(self.log_ends, "log_ends")?,
             },
             Kind::Configured => Event::Configured {
                 voters: self.voters,
@@ -130,33 +130,33 @@ impl Flat<'_> {
                 learners: self.learners,
             },
             Kind::Acked => Event::Acked {
-                leader: needed(self.leader, "leader")?,
-                match_index: needed(self.match_index, "match_index")?,
+                leader: required(self.leader, "leader")?,
+                match_index: required(self.match_index, "match_index")?,
             },
             Kind::Committed => Event::Committed { at: self.position()? },
             Kind::Applied => Event::Applied { at: self.position()?, state: self.state },
             Kind::ConnectionRefused => Event::ConnectionRefused {
-                address: needed(self.address, "address")?,
+                address: required(self.address, "address")?,
                 dialled: self.dialled,
-                reason: needed(self.reason, "reason")?,
+                reason: required(self.reason, "reason")?,
             },
             Kind::StateDigest => Event::StateDigest {
-                index: needed(self.index, "index")?,
-                state: needed(self.state, "state")?,
+                index: required(self.index, "index")?,
+                state: required(self.state, "state")?,
             },
         })
     }
 
     fn position(&self) -> Result<Position, String> {
         Ok(Position {
-            index: needed(self.index, "index")?,
-            entry_term: needed(self.entry_term, "entry_term")?,
-            hash: needed(self.hash, "hash")?,
+            index: required(self.index, "index")?,
+            entry_term: required(self.entry_term, "entry_term")?,
+            hash: required(self.hash, "hash")?,
         })
     }
 }
 
-fn needed<T>(field: Option<T>, name: &str) -> Result<T, String> {
+fn required<T>(field: Option<T>, name: &str) -> Result<T, String> {
     field.ok_or_else(|| format!("missing field `{name}`"))
 }
 
@@ -171,9 +171,10 @@ impl<'de> Deserialize<'de> for Hash {
             }
 
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Hash, E> {
-                let digits = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+                // `from_str_radix` alone would accept a sign.
+                let has_only_digits = text.bytes().all(|byte| byte.is_ascii_hexdigit());
                 match u64::from_str_radix(text, 16) {
-                    Ok(hash) if digits => Ok(Hash(hash)),
+                    Ok(hash) if has_only_digits => Ok(Hash(hash)),
                     _ => Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
                 }
             }

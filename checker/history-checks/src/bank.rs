@@ -39,13 +39,16 @@ pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> 
     banks.report()
 }
 
+/// The results of the banks checked so far. A history has one bank for each key.
 struct Banks<'a> {
     history: &'a History,
+    /// Whether balances may be negative.
     negative_balances: bool,
     findings: Findings,
     doubts: Vec<String>,
     reads: usize,
     accounts: usize,
+    /// The expected total of each bank.
     totals: Vec<String>,
     /// For each kind of error: the count, the lowest and the highest value.
     extremes: BTreeMap<&'static str, (usize, i128, i128)>,
@@ -59,7 +62,8 @@ struct Reference<'a> {
 }
 
 impl<'a> Reference<'a> {
-    /// The first read has the total, unless it alone differs from several others.
+    /// Chooses the total of the options, or else that of the first read. If the first read alone
+    /// differs from several others, the second has the total.
     fn of(sums: &[(View<'a>, i128)], total: Option<i128>) -> Option<Self> {
         let first_is_outlier = match sums {
             [(_, first), (_, second), rest @ ..] if !rest.is_empty() => {
@@ -107,7 +111,8 @@ impl<'a> Banks<'a> {
                 continue;
             };
             self.reads += 1;
-            let Some(sum) = self.read(view, balances, &mut accounts) else { continue };
+            let Some(sum) = self.check_read(view, balances, &mut accounts) else { continue };
+            // The first complete read defines the accounts.
             if sums.is_empty() {
                 accounts.known = accounts.read.len();
             }
@@ -127,7 +132,7 @@ impl<'a> Banks<'a> {
     }
 
     /// Checks the balances of a read and returns their sum, unless one is missing.
-    fn read(
+    fn check_read(
         &mut self,
         view: View<'a>,
         balances: Balances<'a>,
@@ -219,12 +224,12 @@ impl<'a> Banks<'a> {
 /// The accounts that reads may have.
 struct Accounts<'a> {
     values: &'a Values,
-    /// Those that reads had so far.
+    /// The accounts of all reads so far, numbered in order of appearance.
     read: Elements<'a>,
-    /// How many of them the first read had.
+    /// The number of accounts up to the first complete read; 0 before it.
     known: usize,
-    /// Those that transfers name. A system may create them with the first transfer. The keys of a
-    /// JSON object are strings, so accounts are compared as text.
+    /// The accounts that transfers name. A system may create them with the first transfer. The keys
+    /// of a JSON object are strings, so accounts are compared as text.
     transferred: FxHashSet<String>,
 }
 
@@ -241,6 +246,7 @@ impl<'a> Accounts<'a> {
         Self { values, read: Elements::new(values, 64), known: 0, transferred }
     }
 
+    /// Records an account of a read. Returns whether neither the first read nor a transfer has it.
     fn is_unexpected(&mut self, name: ValueId) -> bool {
         let is_new = self.read.number(name) >= self.known && self.known > 0;
         is_new && !self.transferred.contains(&self.values.words(name))
@@ -269,6 +275,7 @@ fn balances(history: &History, value: ValueId) -> Option<Balances<'_>> {
     }
 }
 
+/// Builds the violation of a read that returned `what`.
 fn wrong(read: View<'_>, what: &str) -> Violation {
     let fingerprint = fingerprint!("{} read {what}", describe_process(read));
     let summary = format!("{} read {what}", describe_process(read));
@@ -286,16 +293,16 @@ fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violatio
     let fingerprint = fingerprint!("{} read a total of {N}, not {N}", describe_process(read));
     let summary = format!("{} read a total of {sum}, not {total}", describe_process(read));
     let expected = match first {
-        Some(first) => format!(
-            "The total was {total} in {} by {}, {}.",
-            if first.invoked() < read.invoked() {
+        Some(first) => {
+            let source = if first.invoked() < read.invoked() {
                 "the first read,"
             } else {
                 "every later read, as in that"
-            },
-            describe_process(*first),
-            describe_interval(*first)
-        ),
+            };
+            let process = describe_process(*first);
+            let interval = describe_interval(*first);
+            format!("The total was {total} in {source} by {process}, {interval}.")
+        }
         None => format!("The total is {total}."),
     };
     let steps = vec![

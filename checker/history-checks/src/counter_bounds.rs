@@ -20,6 +20,10 @@ use serde_json::json;
 
 /// Name of the check.
 pub const NAME: &str = "counter-bounds";
+
+const TOO_LOW: &str = "below the lower bound";
+const TOO_HIGH: &str = "above the upper bound";
+
 /// A violation lists the adds one by one up to this number.
 const LISTED_ADDS_MAX: usize = 8;
 
@@ -41,18 +45,17 @@ pub fn check(history: &History) -> Report {
             widest = widest.max(bounds.upper - bounds.lower);
             let read = history.view(bounds.place as usize);
             if bounds.read < bounds.lower {
-                findings
-                    .add_at("below the lower bound", read, || outside(history, &object, &bounds));
+                findings.add_at(TOO_LOW, read, || outside(history, &object, &bounds));
             } else if bounds.read > bounds.upper {
-                findings
-                    .add_at("above the upper bound", read, || outside(history, &object, &bounds));
+                findings.add_at(TOO_HIGH, read, || outside(history, &object, &bounds));
             }
         }
     }
     if objects.is_empty() {
         doubts.push("no counter was used".into());
     }
-    let errors = findings.count("below the lower bound") + findings.count("above the upper bound");
+
+    let errors = findings.count(TOO_LOW) + findings.count(TOO_HIGH);
     let figures = BTreeMap::from([
         ("adds".to_string(), json!(adds)),
         ("reads".to_string(), json!(reads)),
@@ -109,13 +112,14 @@ impl Counter {
         counter
     }
 
-    /// Sweeps over the events. The lower bound of a read is fixed when it begins, the upper bound
-    /// when it ends.
+    /// Sweeps over the events. The adds that certainly count for a read are fixed when it begins,
+    /// and those that may count when it ends.
     fn sweep(&mut self, history: &History, object: &Object<'_>) {
         let add = history.function("add");
         let mut certain = Sums::default();
         let mut possible = Sums::default();
         let mut is_sum_known = true;
+        // For each open read, the certain sums at its invocation.
         let mut begun: HashMap<u32, Sums, FxBuildHasher> = HashMap::default();
         for (event, place) in steps(object, add) {
             let operation = &history.operations()[place as usize];
@@ -127,7 +131,9 @@ impl Counter {
                 is_sum_known &= !is_add;
                 continue;
             };
-            match (is_add, event == operation.invoked) {
+
+            let is_invocation = event == operation.invoked;
+            match (is_add, is_invocation) {
                 (true, true) => {
                     self.adds += 1;
                     possible.add(amount);
@@ -140,6 +146,8 @@ impl Counter {
                 (false, false) => {
                     let before = begun.remove(&place).unwrap_or_default();
                     self.reads += 1;
+                    // The lowest sum has only the certain increments, and all possible decrements.
+                    // The highest has it the other way round.
                     self.bounds.push(Bounds {
                         place,
                         read: amount,
@@ -179,6 +187,7 @@ fn steps(object: &Object<'_>, add: Option<u8>) -> Vec<(u32, u32)> {
     steps
 }
 
+/// Explains a read that is outside its bounds.
 fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation {
     let read = history.view(bounds.place as usize);
     let Bounds { read: value, lower, upper, .. } = bounds;
@@ -193,6 +202,7 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
         describe_process(read),
         interval(*lower, *upper)
     );
+
     let adds = adds_before(history, object, read);
     let (certain, open): (Vec<View<'_>>, Vec<_>) = adds.iter().partition(|add| {
         add.outcome() == Outcome::Ok && add.completed().is_some_and(|end| end < read.invoked())
@@ -210,7 +220,7 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
     violation(read, fingerprint, &summary, steps, shown)
 }
 
-/// Where there are too many adds: those that may count, or the last that certainly do.
+/// Chooses the adds to list if there are too many: first the open ones, then the last certain ones.
 fn open_or_last<'a>(certain: Vec<View<'a>>, mut open: Vec<View<'a>>) -> Vec<View<'a>> {
     open.truncate(LISTED_ADDS_MAX);
     let room = LISTED_ADDS_MAX - open.len();

@@ -94,12 +94,15 @@ impl Rules {
         let messages = ByMessage::of(traffic);
         let mut replies = Replies::of(traffic);
         cumulative::apply(traffic, &mut replies);
+
         let mut totals = Totals { strays: replies.strays.len(), ..Totals::default() };
         for (queue, _) in (0..).zip(&traffic.queues).filter(|(_, queue)| queue.is_nameless) {
             let doubt = "a `publish` does not record its message";
             totals.doubts.push(at_queue(traffic, queue) + doubt);
         }
         messages.iter().for_each(|copies| totals.count(&copies, &replies.fates, self));
+
+        // At-most-once delivery may lose messages.
         if self.is_complete && self.guarantee != Guarantee::AtMostOnce {
             let drain = Drain::of(traffic, self.redelivers_within);
             let doubts = missing::check(traffic, &messages, &replies, &drain, &mut totals.findings);
@@ -108,6 +111,7 @@ impl Rules {
                 totals.doubts.extend(sharing::doubts(&messages, &replies));
             }
         }
+
         if totals.delivered == 0 {
             totals.doubts.insert(0, "no message was delivered".into());
         } else if totals.acknowledged == 0 {
@@ -152,6 +156,7 @@ impl Totals {
         }
     }
 
+    /// Counts a redelivery after an ack, and reports the repeats that the guarantee forbids.
     fn count_repeats(&mut self, copies: &Copies<'_>, fates: &[Fate], guarantee: Guarantee) {
         let again = copies.after_ack(fates, |fate| fate.confirmed);
         self.after_ack += usize::from(again.is_some());
@@ -163,6 +168,7 @@ impl Totals {
                 self.findings.add("delivered after its ack", || copies.again(ack, delivery));
             }
             (Guarantee::ExactlyOnce, None, _) => {
+                // An ack that is only probably about this copy proves no violation.
                 let presumed = copies.after_ack(fates, |fate| fate.presumed);
                 self.doubts.extend(presumed.map(|(ack, _)| copies.maybe_again(ack)));
             }

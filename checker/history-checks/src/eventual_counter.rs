@@ -62,9 +62,9 @@ struct Counter<'a> {
     key: String,
     /// The number of additions that may have taken effect.
     adds: usize,
-    /// Those of unknown outcome, with their amounts.
+    /// The additions of unknown outcome, with their amounts.
     uncertain: Vec<(View<'a>, i128)>,
-    /// The sum of the acknowledged ones.
+    /// The sum of the acknowledged additions.
     certain: i128,
     /// Whether an addition is not a number, so that the sum is unknown.
     has_non_integer_add: bool,
@@ -74,7 +74,7 @@ struct Counter<'a> {
     doubt: Option<String>,
     /// Whether the last reads must be equal.
     must_agree: bool,
-    /// Why they prove a loss.
+    /// The sentence that says why the last reads had to return everything.
     why_late: &'static str,
 }
 
@@ -95,6 +95,7 @@ impl<'a> Counter<'a> {
             why_late: last.why_late(),
             doubt: last.doubt,
         };
+
         let add = history.function("add");
         for (place, operation) in object.iter() {
             if Some(operation.function) == add && operation.outcome != Outcome::Fail {
@@ -103,6 +104,7 @@ impl<'a> Counter<'a> {
         }
         let amounts = counter.uncertain.iter().map(|(_, amount)| *amount);
         counter.sums = PossibleSums::new(counter.certain, amounts);
+
         match &last.marked {
             None => counter.take_reads(&last.reads),
             Some(marked) => counter.take_marked_reads(object, marked),
@@ -171,7 +173,7 @@ impl<'a> Counter<'a> {
     }
 
     /// Returns the amount of an addition or the value of a read. A counter that is not there reads
-    /// as zero.
+    /// as zero. Records a doubt if the value is not an integer.
     fn number(&mut self, operation: View<'_>) -> Option<i128> {
         let number = match operation.id() {
             ValueId::NIL if operation.f() == "read" => Some(0),
@@ -260,6 +262,7 @@ impl PossibleSums {
         let mut amounts: Vec<_> = amounts.filter(|amount| *amount != 0).collect();
         amounts.sort_unstable_by_key(|amount| (amount.abs(), *amount));
         for amount in amounts {
+            // Each sum so far is possible with this amount and without it.
             let with = ranges.iter().map(|(low, high)| (low + amount, high + amount));
             let mut all: Vec<_> = ranges.iter().copied().chain(with).collect();
             all.sort(); // Two ascending lists, which takes linear time.

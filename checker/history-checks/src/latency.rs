@@ -24,24 +24,25 @@ pub fn check(history: &History, limits: &Limits) -> Report {
     let mut findings = Findings::default();
     let mut doubts = Vec::new();
     let measured = measure(history);
-    let mut each = Vec::new();
+    let mut summaries = Vec::new();
     let mut figures = BTreeMap::new();
     for (f, quantiles) in &measured {
         if let (Some(median), Some(p99), Some(longest)) =
             (quantiles.named("p50"), quantiles.named("p99"), quantiles.named("max"))
         {
             let [median, p99, longest] = [median, p99, longest].map(duration);
-            each.push(format!("{f}: p50 {median}, p99 {p99}, max {longest}"));
+            summaries.push(format!("{f}: p50 {median}, p99 {p99}, max {longest}"));
         }
         figures.insert(format!("{f}_latency_ns"), quantiles.json());
     }
-    if each.is_empty() {
+    if summaries.is_empty() {
         doubts.push("no operation succeeded".into());
     }
-    for (f, quantile, limit) in limits
+
+    let all_limits = limits
         .iter()
-        .flat_map(|(f, limits)| limits.iter().map(move |(name, limit)| (f, name, *limit)))
-    {
+        .flat_map(|(f, limits)| limits.iter().map(move |(name, limit)| (f, name, *limit)));
+    for (f, quantile, limit) in all_limits {
         let value = measured.get(f.as_str()).and_then(|quantiles| quantiles.named(quantile));
         match value {
             Some(value) if value > limit => {
@@ -56,9 +57,10 @@ pub fn check(history: &History, limits: &Limits) -> Report {
             None => doubts.push(format!("there is no quantile `{quantile}`")),
         }
     }
-    let mut scope = each.join("; ");
+
+    let mut scope = summaries.join("; ");
     if limits.is_empty() {
-        scope += if each.is_empty() { "no limit was set" } else { "; no limit was set" };
+        scope += if summaries.is_empty() { "no limit was set" } else { "; no limit was set" };
     }
     findings.report(NAME, scope, &doubts, figures)
 }
@@ -73,9 +75,11 @@ fn measure(history: &History) -> BTreeMap<&str, Quantiles> {
             times[operation.function as usize].push(history.time(end) - history.time(begin));
         }
     }
+    // No function has the id 0, so that entry is skipped.
     history.functions().zip(times.into_iter().skip(1).map(Quantiles::of)).collect()
 }
 
+/// Explains a quantile that exceeds its limit, with the slowest operations as evidence.
 fn too_slow(history: &History, f: &str, quantile: &str, value: u64, limit: u64) -> Violation {
     let took = |operation: &View<'_>| {
         operation.completed_time().map_or(0, |end| end - operation.invoked_time())
@@ -86,6 +90,7 @@ fn too_slow(history: &History, f: &str, quantile: &str, value: u64, limit: u64) 
     let above = slow.len();
     slow.truncate(SLOW_MAX);
     let worst = slow[0];
+
     let steps = vec![
         format!("{} took longer than {}.", counted(above, "operation"), duration(limit)),
         format!(

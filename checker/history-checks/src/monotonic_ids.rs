@@ -25,11 +25,12 @@ pub fn check(history: &History) -> Report {
     let objects = Objects::of(history);
     for number in 0..objects.len() {
         let object = objects.get(number);
-        let is_received = |(_, operation): &(u32, &Operation)| is_received(operation, generate);
-        let received: Vec<_> = object.iter().filter(is_received).collect();
-        acknowledged += received.len();
+        let has_id = |(_, operation): &(u32, &Operation)| returned_identifier(operation, generate);
+        let with_id: Vec<_> = object.iter().filter(has_id).collect();
+        acknowledged += with_id.len();
         doubts.extend(without_identifier(history, &object, generate));
-        let Some(received) = ranked(history.values(), &received) else {
+
+        let Some(received) = ranked(history.values(), &with_id) else {
             doubts.push(format!("the identifiers cannot be compared: {COMPARABLE}"));
             continue;
         };
@@ -50,7 +51,7 @@ pub fn check(history: &History) -> Report {
     findings.report(NAME, scope, &doubts, figures)
 }
 
-fn is_received(operation: &Operation, generate: Option<u8>) -> bool {
+fn returned_identifier(operation: &Operation, generate: Option<u8>) -> bool {
     Some(operation.function) == generate
         && operation.outcome == Outcome::Ok
         && operation.value != ValueId::NIL
@@ -71,6 +72,7 @@ fn without_identifier(
 
 /// Whether real time orders any two of the identifiers.
 fn are_ordered(received: &[Received<'_>]) -> bool {
+    // It is enough to compare the first completion with the last invocation.
     let first = received.iter().min_by_key(|id| id.operation.completed);
     first.zip(received.last()).is_some_and(|(first, last)| precedes(first, last))
 }

@@ -122,6 +122,7 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget)
     let mut path: Vec<(M::Step, M::Undo)> = Vec::new();
     let mut dead_ends = DeadEnds::default();
     let mut furthest = 0;
+    // The step that was just taken back. The next one from this state must be worse.
     let mut tried = None;
     let mut work = 0;
     let mut steps = 0;
@@ -144,7 +145,7 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget)
         // No step is left here, so take the last one back.
         dead_ends.add(&machine, deadline, &mut work);
         let Some((step, undo)) = path.pop() else { return Search::Impossible(furthest) };
-        if work > work_max.min(dead_ends.work_limit(furthest, work)) {
+        if work > work_max.min(dead_ends.update_work_limit(furthest, work)) {
             return Search::GaveUp(furthest);
         }
         machine.undo(step, undo);
@@ -155,6 +156,7 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget)
 
 /// Finds the first event from `start` on that is not before a time. It is usually near.
 pub(super) fn first_event_from(times: &[u64], start: usize, time: u64) -> u32 {
+    // An exponential search: double the range until it holds the event, then bisect it.
     let later = &times[start..];
     let mut length = 1;
     while later.get(length).is_some_and(|at| *at < time) {
@@ -203,8 +205,10 @@ impl DeadEnds {
         self.fingerprints.insert(machine.fingerprint(work));
     }
 
-    /// A long history does not get more work at one place than a short one.
-    fn work_limit(&mut self, furthest: u32, work: u64) -> u64 {
+    /// Records the progress of the search, and returns the work at which it gives up. That is
+    /// [`WORK_MAX`] after its last progress, so a long history gets no more work at one place than
+    /// a short one.
+    fn update_work_limit(&mut self, furthest: u32, work: u64) -> u64 {
         if furthest > self.furthest {
             self.furthest = furthest;
             self.work_at_furthest = work;
@@ -223,6 +227,8 @@ fn contradiction_near<P: Problem>(
     let mut all = witnesses(problem, items);
     all.sort_by_cached_key(|at| problem.witness(&items[*at as usize]).map(|e| e.abs_diff(event)));
     all.truncate(NEAREST_MAX);
+
+    // Try 2, 8, 32, … witnesses, up to the first count that covers all.
     let counts = std::iter::successors(Some(2), |count| Some(4 * count));
     let mut counts = counts.take_while(|count| count / 4 < all.len());
     counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())], budget))
@@ -234,7 +240,7 @@ fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>, budget: &Budget) -> Vec
     if witnesses.len() > WITNESSES_MAX {
         return part;
     }
-    // The latest go first, so that the earliest contradiction remains.
+    // The latest are removed first, so that the earliest contradiction remains.
     let witnesses = witnesses.into_iter().rev().collect();
     let impossible = |witnesses: Vec<u32>| {
         Some(Core { part: contradiction(problem, &part, &witnesses, budget)?, witnesses })

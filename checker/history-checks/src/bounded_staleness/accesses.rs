@@ -23,10 +23,12 @@ pub(super) enum Kind {
 /// An operation that has or may have an effect, or that observed something.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Access {
+    /// The position of the operation in the history.
     pub(super) place: u32,
     pub(super) kind: Kind,
-    /// Its events.
+    /// The event of its invocation.
     pub(super) invoked: u32,
+    /// The event of its completion; `NEVER` if its outcome is unknown.
     pub(super) completed: u32,
     /// A read may return a value that was replaced just before this event, or later.
     pub(super) earliest: u32,
@@ -102,9 +104,12 @@ pub(super) fn initial_value(history: &History, object: &Object<'_>) -> Option<Va
     is_initial.then_some(first.value)
 }
 
+/// Converts operations to their [`Kind`].
 struct Reader<'a> {
     history: &'a History,
+    /// Numbers the values.
     values: Elements<'a>,
+    // The ids of these functions and of this error, if the history has them.
     read: Option<u8>,
     write: Option<u8>,
     cas: Option<u8>,
@@ -114,7 +119,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(history: &'a History, operations: usize, initial: ValueId) -> Self {
         let mut values = Elements::new(history.values(), operations);
-        values.number(initial);
+        values.number(initial); // The first value gets the number `INITIAL`.
         Self {
             history,
             values,

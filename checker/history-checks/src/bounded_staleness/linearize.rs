@@ -29,6 +29,7 @@ pub(super) fn linearize(
         return Some(Conclusion::Explained);
     }
 
+    // The process of each operation is the index of its access.
     let Proof::Core(core) = &proofs.first()?.proof else { return None };
     let access = |place: &u32| accesses[history.operations()[*place as usize].process as usize];
     let mut part: Vec<_> = core.iter().map(access).collect();
@@ -51,7 +52,7 @@ fn events(accesses: &[Access], begin: fn(&Access) -> u32) -> Vec<(u32, bool, u32
     events
 }
 
-/// Each access is a process of its own.
+/// Builds an event of the access with this index, which is also its process.
 fn event(index: u64, access: u32, kind: Kind, is_completion: bool) -> Event {
     let json = |value: u32| if value == INITIAL { Value::Null } else { value.into() };
     let (f, value) = match kind {

@@ -46,11 +46,13 @@ pub fn check_within(history: &History, options: &Options, limits: &Limits) -> Re
     let times = history.times();
     let mut totals = Totals::default();
     for object in (0..objects.len()).map(|number| objects.get(number)) {
-        let wrong_reads = totals.wrong_reads;
+        let wrong_before = totals.wrong_reads;
         let register = Register::new(history, &times, &object);
         register.reads().for_each(|found| totals.evaluate(&register, &found, options));
         drop(register);
-        if totals.wrong_reads == wrong_reads {
+
+        // The search is needed only if no read is a violation by itself.
+        if totals.wrong_reads == wrong_before {
             totals.check_order(history, &object, &times, options, &budget);
         }
     }
@@ -74,6 +76,7 @@ struct Totals {
 }
 
 impl Totals {
+    /// Counts a read, and reports it if its value is too old or was never written.
     fn evaluate(&mut self, register: &Register<'_>, found: &Found<'_>, options: &Options) {
         self.reads += 1;
         if let Some(oldest) = &found.oldest {
@@ -81,7 +84,7 @@ impl Totals {
             self.possible = Some((age.max(oldest.age), missed.max(oldest.missed)));
         }
         let is_too_old = match &found.value {
-            Value::Replaced(staleness) => self.compare(register, found, staleness, options),
+            Value::Replaced(staleness) => self.check_limits(register, found, staleness, options),
             Value::Unwritten | Value::Current => false,
         };
         let is_unwritten = !is_too_old && register.is_unwritten(found);
@@ -93,8 +96,8 @@ impl Totals {
         self.wrong_reads += usize::from(is_too_old || is_unwritten);
     }
 
-    /// Returns whether a read is too old.
-    fn compare(
+    /// Records a stale read, and reports each limit that it exceeds. Returns whether there is one.
+    fn check_limits(
         &mut self,
         register: &Register<'_>,
         found: &Found<'_>,
@@ -107,8 +110,9 @@ impl Totals {
         let stale = |fingerprint, summary: String, writes| {
             register.stale(found.read, staleness, fingerprint, &summary, writes)
         };
-        let age_max = options.staleness_max.filter(|limit| age > *limit);
-        if let Some(limit) = age_max {
+
+        let exceeded_age = options.staleness_max.filter(|limit| age > *limit);
+        if let Some(limit) = exceeded_age {
             self.findings.add_at("read that was too old", register.view(found.read.place), || {
                 let age = duration(age);
                 let limit = duration(limit);
@@ -119,8 +123,9 @@ impl Totals {
                 stale(fingerprint, summary, 1)
             });
         }
-        let missed_max = options.versions_behind_max.filter(|limit| missed > *limit);
-        if let Some(limit) = missed_max {
+
+        let exceeded_versions = options.versions_behind_max.filter(|limit| missed > *limit);
+        if let Some(limit) = exceeded_versions {
             self.findings.add_at(
                 "read that missed too many writes",
                 register.view(found.read.place),
@@ -133,9 +138,10 @@ impl Totals {
                 },
             );
         }
-        age_max.or(missed_max).is_some()
+        exceeded_age.or(exceeded_versions).is_some()
     }
 
+    /// Searches for one order of the writes that keeps all reads of a register within the limits.
     fn check_order(
         &mut self,
         history: &History,
@@ -144,7 +150,7 @@ impl Totals {
         options: &Options,
         budget: &Budget,
     ) {
-        let Some(limits) = limits(options) else { return };
+        let Some(limits) = describe_limits(options) else { return };
         let behind = options.versions_behind_max.map(|it| u32::try_from(it).unwrap_or(u32::MAX));
         let bounds =
             Bounds { limits_age: options.staleness_max.is_some(), versions_behind_max: behind };
@@ -210,7 +216,7 @@ impl Totals {
 }
 
 /// Formats the limits, if there are any: `2.000 s and 3 versions`.
-fn limits(options: &Options) -> Option<String> {
+fn describe_limits(options: &Options) -> Option<String> {
     let versions = options.versions_behind_max.map(|limit| counted(limit as usize, "version"));
     let limits = options.staleness_max.map(duration).into_iter().chain(versions);
     limits.reduce(|age, versions| format!("{age} and {versions}"))

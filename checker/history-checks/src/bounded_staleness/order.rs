@@ -49,8 +49,9 @@ impl Problem for Bounds {
         Some(renumbered(kept.map(|(access, _)| access)))
     }
 
-    /// A history is within a limit of the age exactly if it is linearizable with earlier reads. It
-    /// is within all limits if it is linearizable as it is.
+    /// Decides by linearizability. A history is within an age limit exactly if it is linearizable
+    /// when each read is invoked that much earlier. It is within all limits if it is linearizable
+    /// as it is.
     fn fall_back(&self, accesses: &[Access], budget: &Budget) -> Option<Conclusion<Access>> {
         if self.limits_age {
             let found = linearize(accesses, |access| access.earliest, budget)?;
@@ -58,6 +59,8 @@ impl Problem for Bounds {
                 return Some(found);
             }
         }
+
+        // A history that is not linearizable is wrong only if no read may miss any write.
         let is_exact = self.versions_behind_max == Some(0);
         let found = linearize(accesses, |access| access.invoked, budget);
         found.filter(|found| is_exact || matches!(found, Conclusion::Explained))
@@ -100,10 +103,12 @@ fn renumbered<'a>(accesses: impl Iterator<Item = &'a Access>) -> Vec<Access> {
     accesses.map(|access| Access { kind: access.kind.map(&mut number), ..*access }).collect()
 }
 
-/// The indices of all writes in order of invocation, and by value.
+/// An index of the writes among some accesses.
 struct Writers<'a> {
     accesses: &'a [Access],
+    /// The indices of all writes, in order of invocation.
     all: Vec<u32>,
+    /// The value and the index of each write, sorted.
     by_value: Vec<(u32, u32)>,
 }
 
@@ -126,6 +131,8 @@ impl<'a> Writers<'a> {
             _ => self.by_value[first(value)..first(value + 1)].iter().map(|(_, at)| *at).collect(),
         };
 
+        // The latest invocation of a fitting write that completed before the observer began. That
+        // write hides all that had completed by then.
         let mut since = 0;
         for at in candidates.iter().rev() {
             let write = &self.accesses[*at as usize];

@@ -25,14 +25,17 @@ pub(super) struct Write {
     pub(super) due: u32,
     /// The next write of the same value.
     pub(super) next: u32,
-    /// What it is too late for.
+    /// The demand on its value by the observers that completed before this write was invoked. Other
+    /// writes of the value must meet it.
     pub(super) demand_before: Demand,
 }
 
 /// The facts about a value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Value {
+    /// The index of its first write, or [`NONE`]. [`Write::next`] links the others.
     pub(super) first_write: u32,
+    /// The index of its first read, or [`NONE`].
     pub(super) first_read: u32,
     /// What all its observers demand.
     pub(super) demand: Demand,
@@ -41,7 +44,7 @@ pub(super) struct Value {
 
 /// The facts about all accesses, by index, and about all values, by number.
 pub(super) struct Outlook {
-    /// For a read, `next` is the next read of its value.
+    /// One entry for each access. For a read, `next` is the next read of its value.
     pub(super) writes: Vec<Write>,
     pub(super) values: Vec<Value>,
     /// The reads and mismatches, in order of completion.
@@ -55,10 +58,13 @@ impl Outlook {
         let mut outlook = Self::linked(accesses);
         let access = |at: &u32| &accesses[*at as usize];
         let all = 0..accesses.len() as u32;
+
+        // An observer may make the write of its value due earlier.
         let mut observers: Vec<_> = all.clone().filter(|at| is_observer(access(at))).collect();
         observers.sort_by_key(|at| access(at).completed);
-        observers.iter().for_each(|at| outlook.settle(accesses, access(at)));
+        observers.iter().for_each(|at| outlook.tighten_due(accesses, access(at)));
         observers.retain(|at| access(at).kind.written().is_none());
+
         let due = |at: &u32| outlook.writes[*at as usize].due;
         let mut required: Vec<_> = all.filter(|at| due(at) != NEVER).collect();
         required.sort_by_key(due);
@@ -87,6 +93,8 @@ impl Outlook {
         let write = Write { due: NEVER, next: NONE, demand_before: demand };
         let mut values = vec![value; count];
         let mut writes = vec![write; accesses.len()];
+
+        // Going backwards, each access is put at the head of its list.
         for (at, (access, write)) in accesses.iter().zip(&mut writes).enumerate().rev() {
             if let Some(value) = access.kind.observed() {
                 values[value as usize].is_observed = true;
@@ -106,7 +114,7 @@ impl Outlook {
 
     /// If only one write can have written what an operation observed, it is due with that
     /// operation. If it is a cas, so is the write before it.
-    fn settle(&mut self, accesses: &[Access], observer: &Access) {
+    fn tighten_due(&mut self, accesses: &[Access], observer: &Access) {
         let is_invoked = |at: u32| at != NONE && accesses[at as usize].invoked < observer.completed;
         let mut observed = observer.kind.observed().filter(|value| observer.kind.accepts(*value));
         while let Some(value) = observed.filter(|value| *value != INITIAL) {
@@ -120,10 +128,13 @@ impl Outlook {
         }
     }
 
+    /// Computes the demands in one sweep. Before each write, it adds the reads and the cas that
+    /// have ended by then, and stores the demand on the written value so far.
     fn add_demands(&mut self, accesses: &[Access]) {
         let mut reads = self.reads.iter().peekable();
         let mut required = self.required.iter().peekable();
         let writes = accesses.iter().enumerate().filter(|(_, it)| it.kind.written().is_some());
+        // The final `None` adds the observers that end after the last write began.
         for write in writes.map(Some).chain([None]) {
             let now = write.map_or(NEVER, |(_, write)| write.invoked);
             while let Some(at) = reads.next_if(|at| accesses[**at as usize].completed < now) {

@@ -14,7 +14,7 @@ use super::outlook::{Demand, NONE, Outlook};
 use super::spares::Spares;
 use super::versions::{Bounds, Versions};
 
-/// The next write.
+/// A choice of the next write. The search tries steps in ascending order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Step {
     class: Class,
@@ -22,11 +22,14 @@ pub(super) struct Step {
     write: u32,
 }
 
+/// How promising a write is, from the most to the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Class {
     /// It writes what the operation at the deadline needs.
     Wanted,
+    /// It must take effect by some event.
     Required,
+    /// Its outcome is unknown, and it need not take effect.
     Spare,
 }
 
@@ -34,6 +37,7 @@ enum Class {
 pub(super) struct Undo {
     progress: Progress,
     first_unwritten: u32,
+    /// The length of [`Primary::limits`].
     limits: u32,
 }
 
@@ -52,18 +56,21 @@ pub(super) struct Primary<'a> {
     versions: Versions<'a>,
     versions_behind_max: Option<u32>,
     spares: Spares,
-    /// The required writes that are left.
+    /// The required writes that are left, in order of invocation.
     by_invocation: Links,
+    /// The required writes that are left, in the order in which they are due.
     by_due: Links,
     /// The position of each required write among all of them, by due date.
     ranks: Vec<u32>,
     /// By rank: the greatest version that a write may get, since a read of an earlier one follows.
     limits: Vec<u32>,
     is_written: Vec<bool>,
-    /// By value: its first write that is left, and how many cas have replaced it.
+    /// By value: its first write that is left.
     first_unwritten: Vec<u32>,
+    /// By value: how many cas have replaced it.
     replacements: Vec<u32>,
     progress: Progress,
+    /// The XOR of the hashes of all writes that have taken effect.
     written: u128,
 }
 
@@ -102,6 +109,8 @@ impl<'a> Primary<'a> {
         }
 
         let Some(behind) = self.versions_behind_max else { return };
+        // The writes that are due before the last read of the current value begins must all fit
+        // into the next `behind` versions.
         let read = self.demand(self.versions.current(), NONE).invoked;
         while let Some(at) = self.outlook.required.get(self.limits.len()).copied()
             && self.due(at) < read
@@ -183,6 +192,7 @@ impl<'a> Primary<'a> {
         let due = self.due(write);
         let [first_due, second_due] = now.dues;
         let next_due = if write == now.first { second_due } else { first_due };
+        // The next write would replace the value too early for one of its reads.
         if next_due < demand.earliest {
             return None;
         }
@@ -255,8 +265,9 @@ struct Situation {
     needs_cas: bool,
     /// The operation at the deadline, unless the current value suits it.
     wanted: Option<Kind>,
-    /// The write that is due first, and when the first two are due.
+    /// The write that is due first.
     first: u32,
+    /// When the first two writes are due.
     dues: [u32; 2],
 }
 
@@ -272,6 +283,7 @@ impl Machine for Primary<'_> {
     fn next_step(&self, after: Option<Step>, work: &mut u64) -> Option<Step> {
         let now = self.situation()?;
         let best = self.best(&now, after, NONE, work)?;
+        // If writes that are due earlier need all the next versions, one of them must go first.
         match self.tight_rank(self.ranks[best.write as usize], work) {
             Some(rank) => self.best(&now, after, rank, work),
             None => Some(best),

@@ -101,7 +101,7 @@ pub(super) struct Register<'a> {
     times: &'a [u64],
     /// Whether the options give it a first value, so that it never had `null` before.
     has_initial_value: bool,
-    /// In order of invocation, behind the initial value.
+    /// The initial value, and then the writes in order of invocation.
     writes: Vec<Write>,
     /// In order of values, and then of invocation.
     sources: Vec<Source>,
@@ -138,18 +138,18 @@ impl<'a> Register<'a> {
                 let value = values.number(operation.value);
                 register.reads.push(Read { place, operation, value });
             } else if f == write {
-                register.take_write(place, operation, values.number(operation.value));
+                register.add_write(place, operation, values.number(operation.value));
             } else if f == cas
                 && let Some((_, new)) = history.values().pair(operation.value)
             {
-                register.take_write(place, operation, values.number(new));
+                register.add_write(place, operation, values.number(new));
             }
         }
         register.order();
         register
     }
 
-    fn take_write(&mut self, place: u32, operation: &Operation, value: usize) {
+    fn add_write(&mut self, place: u32, operation: &Operation, value: usize) {
         if operation.outcome == Outcome::Fail {
             self.failed.entry(value).or_insert(place);
             return;
@@ -163,7 +163,10 @@ impl<'a> Register<'a> {
     /// Sorts the writes by value, and fills [`Self::first_over`].
     fn order(&mut self) {
         self.sources.sort_unstable();
-        self.note_reads();
+        self.tighten_ends();
+
+        // A read may have got its value from any earlier write of it. So each source points to the
+        // one that may have taken effect last, which makes the read least stale.
         for number in 1..self.sources.len() {
             let before = self.sources[number - 1];
             let source = self.sources[number];
@@ -173,6 +176,7 @@ impl<'a> Register<'a> {
             }
         }
 
+        // A running minimum of `over`, from the last write to the first.
         self.first_over = (0..self.writes.len()).collect();
         for number in (1..self.writes.len()).rev() {
             let after = self.first_over[number];
@@ -182,9 +186,9 @@ impl<'a> Register<'a> {
         }
     }
 
-    /// A value that was read was there by then. If only one write can have written it, that one had
-    /// taken effect, whatever its own end says.
-    fn note_reads(&mut self) {
+    /// Moves the end of a write back to that of a read, if no other write can have written what
+    /// the read returned. The write had taken effect by then.
+    fn tighten_ends(&mut self) {
         for number in 0..self.reads.len() {
             let Read { place, operation, value } = self.reads[number];
             let Some(last) = self.last_source(value, over(operation)) else { continue };
@@ -245,7 +249,7 @@ impl<'a> Register<'a> {
             return None;
         }
         let age = self.time(at) - self.time(since);
-        Some(Staleness { source, replaced_by, age, missed: done.from(later) })
+        Some(Staleness { source, replaced_by, age, missed: done.count_from(later) })
     }
 
     fn time(&self, position: Position) -> u64 {
@@ -288,7 +292,7 @@ impl<'a> Register<'a> {
         violation(read, fingerprint, summary, steps, shown)
     }
 
-    /// Describes a write, and the read that shows that it had taken effect.
+    /// Describes a write, and the read that shows that it had taken effect. Adds both to `shown`.
     fn written(&self, what: &str, number: usize, shown: &mut Vec<View<'a>>) -> String {
         let write = &self.writes[number];
         let Some(operation) = write.place.map(|place| self.view(place)) else { return what.into() };
@@ -349,18 +353,23 @@ impl Done {
         let mut place = write + 1;
         while let Some(count) = self.counts.get_mut(place) {
             *count += 1;
-            place += place & place.wrapping_neg();
+            place += lowest_bit(place);
         }
     }
 
     /// Returns how many of the writes from this number on have taken effect.
-    fn from(&self, write: usize) -> u64 {
+    fn count_from(&self, write: usize) -> u64 {
         let mut place = write;
         let mut earlier = 0;
         while place > 0 {
             earlier += self.counts[place];
-            place -= place & place.wrapping_neg();
+            place -= lowest_bit(place);
         }
         (self.total - earlier).into()
     }
+}
+
+/// Returns the lowest set bit of a position in a Fenwick tree: the number of writes that it covers.
+fn lowest_bit(place: usize) -> usize {
+    place & place.wrapping_neg()
 }

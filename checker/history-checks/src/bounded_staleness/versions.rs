@@ -18,8 +18,9 @@ struct Version {
     value: u32,
     /// It was written just before this event.
     written: u32,
-    /// The last earlier version with the same value, and with another one.
+    /// The last earlier version with the same value.
     same: u32,
+    /// The last earlier version with another value.
     other: u32,
     /// The entry of [`Versions::unexplained`] that its write changed, as it was before.
     unexplained: u32,
@@ -36,6 +37,7 @@ pub(super) struct Versions<'a> {
     /// For each value, the first read that no closed version explains. A version is closed once it
     /// is certain which reads it explains. Orders that agree in this have the same future.
     unexplained: Vec<u32>,
+    /// A hash of `unexplained`, which is updated with each change.
     closed: u128,
 }
 
@@ -60,6 +62,7 @@ impl<'a> Versions<'a> {
         self.all.len() as u32
     }
 
+    /// Returns the value of the latest version.
     pub(super) fn current(&self) -> u32 {
         self.latest().value
     }
@@ -80,6 +83,8 @@ impl<'a> Versions<'a> {
         let other = if value == self.current() { self.latest().other } else { number - 1 };
         let same = std::mem::replace(&mut self.last[value as usize], number);
         self.all.push(Version { value, written, same, other, unexplained: 0 });
+
+        // This write may close an earlier version. Skip the reads that that version explains.
         let Some(closed) = self.closed_last() else { return };
         let value = self.all[closed as usize].value;
         let mut read = self.unexplained[value as usize];
@@ -108,11 +113,13 @@ impl<'a> Versions<'a> {
             let (replaced, _) = self.ends(number);
             hash(3, number, replaced) ^ hash(4, number, self.all[number as usize].value)
         };
+        // A mismatch may have seen the last other value, even if its version is closed.
         let other = Some(self.latest().other).filter(|other| self.has_mismatch && *other != NONE);
         let (replaced, outdated) = other.map_or((0, 0), |other| self.ends(other));
         open.fold(self.closed ^ hash(5, replaced, outdated), |sum, number| sum ^ of_version(number))
     }
 
+    /// Whether a read may return this version within the bounds.
     fn is_recent(&self, version: u32, read: &Access) -> bool {
         let (replaced, outdated) = self.ends(version);
         read.earliest <= replaced && read.invoked < outdated
@@ -129,7 +136,8 @@ impl<'a> Versions<'a> {
         (replaced, too_far_behind)
     }
 
-    /// Returns the version that the last write closed.
+    /// Returns the version that the last write closed: the one that it replaced, or with a limit of
+    /// versions, the one that it put too far behind.
     fn closed_last(&self) -> Option<u32> {
         self.len().checked_sub(2)?.checked_sub(self.bounds.versions_behind_max.unwrap_or(0))
     }

@@ -44,11 +44,13 @@ impl<'a> ByMessage<'a> {
     /// Lists the messages of the queues that can be checked.
     pub(super) fn iter(&self) -> impl Iterator<Item = Copies<'_>> {
         let traffic = self.traffic;
-        let mut rest = (&self.publishes[..], &self.deliveries[..]);
+        let mut publishes_left = &self.publishes[..];
+        let mut deliveries_left = &self.deliveries[..];
+        // Both lists are sorted by message, so each message takes its share from the front.
         let all = traffic.messages.iter().map(move |message| {
             let (publishes, deliveries);
-            (publishes, rest.0) = rest.0.split_at(message.attempts as usize);
-            (deliveries, rest.1) = rest.1.split_at(message.delivered as usize);
+            (publishes, publishes_left) = publishes_left.split_at(message.attempts as usize);
+            (deliveries, deliveries_left) = deliveries_left.split_at(message.delivered as usize);
             Copies { traffic, message, publishes, deliveries }
         });
         all.filter(|copies| !traffic.queues[copies.message.queue as usize].is_nameless)
@@ -79,10 +81,12 @@ impl Copies<'_> {
         let end = |ack: Option<u32>| ack.map_or(NEVER, |ack| self.traffic.operation(ack).completed);
         let mut deliveries = self.deliveries.to_vec();
         deliveries.sort_unstable();
+
         let mut copy = 0;
         let mut previous_ack = None;
         let mut ack = None;
         for delivery in deliveries {
+            // After the ack of the current copy, a delivery must be of the next one.
             if end(ack) < self.traffic.receive(delivery).invoked {
                 copy += 1;
                 previous_ack = ack.take();

@@ -31,6 +31,7 @@ pub(super) fn apply(traffic: &Traffic<'_>, replies: &mut Replies) {
     channels.doubt(&cumulative, replies);
 }
 
+/// The deliveries that each consumer has open, as the replies are applied in order.
 struct Channels<'a> {
     traffic: &'a Traffic<'a>,
     /// Whether a process has one channel for all queues, as in AMQP.
@@ -39,6 +40,7 @@ struct Channels<'a> {
     is_numbered: bool,
     /// By process and queue.
     open: FxHashMap<(u32, u32), Channel>,
+    /// How many deliveries have been added to their channels.
     delivered: u32,
 }
 
@@ -84,7 +86,9 @@ impl<'a> Channels<'a> {
             && rank <= limit
         {
             channel.pop_first();
-            if replies.fates[delivery as usize].returned.is_some_and(|nack| nack < reply.place) {
+            let returned = replies.fates[delivery as usize].returned;
+            let is_already_requeued = returned.is_some_and(|nack| nack < reply.place);
+            if is_already_requeued {
                 continue;
             }
             // That the channel is shared is inferred, so this proves no violation.
@@ -98,13 +102,15 @@ impl<'a> Channels<'a> {
         }
     }
 
-    /// A reply that names no delivery to its own process may be for any channel, or for none.
+    /// Marks the deliveries that a reply with an unknown target may cover as doubtful. Such a reply
+    /// may be for any channel, or for none.
     fn doubt(&self, cumulative: &[(Reply, Target)], replies: &mut Replies) {
         let values = self.traffic.history.values();
         let settles = |(reply, target): &&(Reply, Target)| {
             *target == Target::Unknown && reply.kind != ReplyKind::Requeue
         };
         let mut later = cumulative.iter().rev().filter(settles).map(|(reply, _)| reply).peekable();
+        // Going backwards: the highest rank that a later reply covers.
         let mut limit = None;
         for (number, delivery) in self.traffic.deliveries.iter().enumerate().rev() {
             while let Some(reply) = later.next_if(|reply| reply.place > delivery.place) {

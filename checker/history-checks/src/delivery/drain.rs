@@ -20,13 +20,14 @@ pub(super) struct Looks {
 /// The end of a history.
 pub(super) struct Drain<'a> {
     traffic: &'a Traffic<'a>,
-    /// `redelivers_within`.
+    /// The option `redelivers_within`, in nanoseconds.
     pub(super) limit: Option<u64>,
     /// The time of the last fault.
     healed: u64,
     /// For each queue, the empty responses that count.
     empty: Vec<&'a [u32]>,
-    /// In a run, consumers may keep their messages until the queue is drained.
+    /// Whether the harness recorded the history. Its consumers may keep their messages until the
+    /// queue is drained.
     is_run: bool,
 }
 
@@ -79,6 +80,7 @@ impl<'a> Drain<'a> {
         let Some((limit, looks)) = self.limit.zip(self.looks_after(queue, event)) else {
             return false;
         };
+        // In a run, only the time in which the queue was empty counts.
         if self.is_run {
             return looks.first != looks.last && self.watched(&looks) >= limit;
         }

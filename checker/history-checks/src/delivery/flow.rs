@@ -6,8 +6,9 @@ const NONE: u32 = u32::MAX;
 pub(super) const SINK: u32 = 0;
 /// The capacity of an edge without a limit.
 pub(super) const UNLIMITED: u32 = u32::MAX / 2;
-/// How many edges all searches may visit for each edge of the network, and beyond that.
+/// How many edges all searches together may visit for each edge of the network.
 const WORK_PER_EDGE: usize = 32;
+/// How many they may visit in addition, however small the network is.
 const WORK_MIN: usize = 1 << 20;
 /// Marks a node from which no path leads to the sink. More flow never changes that.
 const DEAD: u32 = u32::MAX;
@@ -15,22 +16,26 @@ const DEAD: u32 = u32::MAX;
 /// A directed graph with capacities.
 pub(super) struct Network {
     nodes: Vec<Node>,
-    /// Each edge is followed by its reverse.
+    /// Each edge is followed by its reverse, so `edge ^ 1` is the other one of a pair.
     edges: Vec<Edge>,
+    /// The number of the current search.
     searches: u32,
+    /// How many edges all searches have visited.
     work: usize,
 }
 
 #[derive(Clone, Copy)]
 struct Node {
     first_edge: u32,
-    /// The last search that reached it, and by which edge.
+    /// The last search that reached it, or [`DEAD`].
     search: u32,
+    /// The edge by which that search reached it.
     reached_by: u32,
 }
 
 struct Edge {
     to: u32,
+    /// The next edge from the same node.
     next: u32,
     capacity: u32,
 }
@@ -68,6 +73,8 @@ impl Network {
             reached.iter().for_each(|node| self.nodes[*node as usize].search = DEAD);
             return Some(false);
         }
+
+        // Walk the path backwards. The reverse edges let a later unit reroute this one.
         let mut node = SINK;
         while node != source {
             let edge = self.nodes[node as usize].reached_by as usize;
@@ -98,6 +105,7 @@ impl Network {
         reached
     }
 
+    /// Adds a node to `reached`, unless it is dead or this search has reached it before.
     fn reach(&mut self, number: u32, edge: u32, reached: &mut Vec<u32>) {
         let node = &mut self.nodes[number as usize];
         if node.search < self.searches {

@@ -23,6 +23,7 @@ pub(super) fn readings(history: &History) -> Vec<Reading<'_>> {
     if all.len() == 1 {
         return all;
     }
+
     let mut left: Vec<_> = all.into_iter().map(|it| (Misfit::of(&it.traffic), it)).collect();
     left.shared_sort_by_key(|(misfit, _)| 2 * misfit.senseless + misfit.all);
     let (best, _) = left[0];
@@ -51,17 +52,18 @@ pub(super) fn ambiguity(history: &History, a: Layout, b: Layout) -> String {
 
 /// Whether the replies of a history name messages rather than tags. Numbers may be both.
 pub(super) fn replies_name_messages(traffic: &Traffic<'_>) -> bool {
-    let [tags, messages] = unknown_names(traffic, false);
+    let [tags, messages] = unknown_names(traffic, Receiver::Any);
     if tags != messages || tags == traffic.replies.len() {
         return messages < tags;
     }
     // One reply for another process may equal a message by chance.
-    let [tags, messages] = unknown_names(traffic, true);
+    let [tags, messages] = unknown_names(traffic, Receiver::SameProcess);
     messages + 1 < tags
 }
 
 /// Lists the layouts in which the history reads differently, the default first.
 fn layouts(history: &History) -> Vec<Layout> {
+    // The harness records the default layout.
     if history.phase("drive").is_some() {
         return vec![Layout::default()];
     }
@@ -108,7 +110,7 @@ fn open_lists<'a>(
 struct Misfit {
     /// The number of values that make no sense, such as messages that were never published.
     senseless: usize,
-    /// Those, and the messages that came too often or never, as they do from real brokers.
+    /// That number, plus the messages that came too often or never, as they do from real brokers.
     all: usize,
 }
 
@@ -124,13 +126,14 @@ impl Misfit {
             message.delivered.saturating_sub(message.attempts)
                 + message.acknowledged.saturating_sub(message.delivered)
         });
-        let names = unknown_names(traffic, false).into_iter().min().unwrap_or_default();
+        let names = unknown_names(traffic, Receiver::Any).into_iter().min().unwrap_or_default();
         let forms = traffic.odd_values + repeats_in_batches(traffic) + false_pairs(traffic);
         let senseless = unpublished + names + forms;
         Self { senseless, all: senseless + miscounts.sum::<u32>() as usize }
     }
 
-    /// Anomalies alone decide only by a wide margin, or the kindest reading would hide them.
+    /// Whether this layout fits clearly better than another. Anomalies alone decide only by a wide
+    /// margin, or the kindest reading would hide them.
     fn rules_out(&self, other: &Self) -> bool {
         match other.senseless.saturating_sub(self.senseless) {
             0 => 2 * self.all + 5 < other.all,
@@ -140,10 +143,19 @@ impl Misfit {
     }
 }
 
+/// Whose deliveries a reply may name.
+#[derive(Clone, Copy)]
+enum Receiver {
+    Any,
+    SameProcess,
+}
+
 /// Counts the replies whose name is no earlier tag, and those whose name is no earlier message.
-/// With `own`, only deliveries to the same process count.
-fn unknown_names(traffic: &Traffic<'_>, own: bool) -> [usize; 2] {
-    let process = |place| if own { traffic.operation(place).process } else { 0 };
+fn unknown_names(traffic: &Traffic<'_>, receiver: Receiver) -> [usize; 2] {
+    let process = |place| match receiver {
+        Receiver::Any => 0,
+        Receiver::SameProcess => traffic.operation(place).process,
+    };
     let mut tags = FxHashSet::default();
     let mut messages = FxHashSet::default();
     let mut deliveries = traffic.deliveries.iter().peekable();
@@ -179,6 +191,7 @@ pub(super) fn is_zero(name: ValueId) -> bool {
 
 /// Counts the messages that one response has more often than they were published.
 fn repeats_in_batches(traffic: &Traffic<'_>) -> usize {
+    // For each message: the last response that had it, and how often.
     let mut counts = vec![(u32::MAX, 0); traffic.messages.len()];
     let is_repeat = |delivery: &&Delivery| {
         let (place, count) = &mut counts[delivery.message as usize];

@@ -27,10 +27,14 @@ pub(super) fn check(
     if unsettled.is_empty() {
         return Vec::new();
     }
+
+    // Equal copies of a message give one violation.
     let missing = certainly_missing(messages, replies, drain);
     for equal in missing.chunk_by(|a, b| std::ptr::eq(a.copies.message, b.copies.message)) {
         report(&equal[0], replies, drain, findings);
     }
+
+    // For each queue and doubt: the number of copies, and the longest time that it was seen empty.
     let mut doubts = BTreeMap::new();
     for copy in &unsettled {
         let (doubt, watched) = Doubt::about(copy, replies, drain);
@@ -54,7 +58,10 @@ fn unsettled<'a>(messages: &'a ByMessage<'a>, replies: &Replies) -> Vec<Unsettle
     if left.is_empty() || replies.slots.is_empty() {
         return left;
     }
-    fill_slots(remaining(messages, is_acknowledged, is_certain), replies, false, is_certain)
+
+    // The likely assignment leaves copies over, but another one of the ambiguous replies may not.
+    let with_strays = false;
+    fill_slots(remaining(messages, is_acknowledged, is_certain), replies, with_strays, is_certain)
 }
 
 /// Returns the copies that remain with the benefit of every doubt.
@@ -70,7 +77,9 @@ fn certainly_missing<'a>(
         let fate = &replies.fates[delivery as usize];
         fate.settled != Evidence::None || drain.may_hold(delivery, fate)
     };
-    let mut left = fill_slots(remaining(messages, is_due, is_excused), replies, true, is_excused);
+    let with_strays = true;
+    let unexcused = remaining(messages, is_due, is_excused);
+    let mut left = fill_slots(unexcused, replies, with_strays, is_excused);
     left.retain(|copy| copy.is_proved);
     left
 }
@@ -79,6 +88,7 @@ fn is_acknowledged(copies: &Copies<'_>, publish: u32) -> bool {
     copies.traffic.operation(publish).outcome == Outcome::Ok
 }
 
+/// Reports a copy as not delivered again if it has an open delivery, and otherwise as lost.
 fn report(copy: &Unsettled<'_>, replies: &Replies, drain: &Drain<'_>, findings: &mut Findings) {
     let Unsettled { copies, publish, .. } = *copy;
     let Some(looks) = drain.looks(copies.message.queue, publish) else { return };

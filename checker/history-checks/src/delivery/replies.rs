@@ -15,11 +15,11 @@ use super::traffic::{Reply, ReplyKind, Traffic};
 pub(super) struct Fate {
     /// Whether the consumer asked the broker to remove the message.
     pub(super) settled: Evidence,
-    /// Whether it did, if each reply is about the last delivery that fits.
+    /// Whether it is settled on the assumption that each reply is about the last fitting delivery.
     pub(super) is_likely_settled: bool,
     /// The first successful `ack` that is certainly about this copy of the message.
     pub(super) confirmed: Option<u32>,
-    /// The first one that probably is.
+    /// The first successful `ack` that is probably about it.
     pub(super) presumed: Option<u32>,
     /// The first `nack` that gave it back.
     pub(super) returned: Option<u32>,
@@ -72,7 +72,8 @@ pub(super) enum Target {
 }
 
 impl Replies {
-    /// Resolves what each reply names. What cumulative ones cover beside that is left to do.
+    /// Resolves what each reply names. `cumulative.rs` then applies the cumulative replies to the
+    /// earlier deliveries.
     pub(super) fn of(traffic: &Traffic<'_>) -> Self {
         let replies =
             Self { fates: vec![Fate::default(); traffic.deliveries.len()], ..Self::default() };
@@ -144,6 +145,7 @@ struct Scope {
 /// Process, queue and name. Those that do not matter are 0 or nil.
 type PoolKey = (u32, u32, ValueId);
 
+/// Matches replies with deliveries.
 struct Resolver<'a> {
     traffic: &'a Traffic<'a>,
     replies: Replies,
@@ -242,7 +244,8 @@ impl<'a> Resolver<'a> {
         });
     }
 
-    /// Groups deliveries, in order of invocation, and replies, in the order of their ends.
+    /// Visits each *pool*: the deliveries and the replies with the same [`PoolKey`]. Its deliveries
+    /// are in order of invocation, and its replies in the order of their ends.
     fn for_each_pool(
         &mut self,
         scope: Scope,
@@ -262,6 +265,8 @@ impl<'a> Resolver<'a> {
         let reply_key = |reply: &Reply| key(reply.place, reply.queue, reply.name);
         replies.sort_by_cached_key(|reply| (reply_key(reply), traffic.ends[reply.place as usize]));
         let (keys, deliveries) = self.sorted_deliveries(scope.naming, key);
+
+        // Both lists are sorted by key, so one pass pairs them up.
         let mut start = 0;
         for pool in replies.chunk_by(|a, b| reply_key(a) == reply_key(b)) {
             let key = reply_key(&pool[0]);
@@ -271,7 +276,8 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// A reply without a name is about a delivery that no other reply names.
+    /// Returns the keys and the numbers of the deliveries that can be named in this way, sorted by
+    /// key. A reply without a name is about a delivery that no other reply names.
     fn sorted_deliveries(
         &self,
         naming: Naming,
@@ -298,8 +304,8 @@ impl<'a> Resolver<'a> {
         keyed.into_iter().unzip()
     }
 
-    /// A process that got a tag several times means the last: its channel may have been reopened.
-    /// The messages of a batch may share a tag.
+    /// Applies each reply to the last delivery with its tag. A process may get a tag several times,
+    /// because its channel may have been reopened. The messages of a batch may share a tag.
     fn bind_last(&mut self, deliveries: &[u32], replies: &[Reply]) {
         let traffic = self.traffic;
         let place = |delivery: &u32| traffic.deliveries[*delivery as usize].place;
@@ -316,7 +322,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Gives each reply another delivery. A *run* ends when each delivery so far has its reply.
+    /// Gives each reply its own delivery. A *run* ends when each delivery so far has its reply.
     fn share(&mut self, scope: Scope, deliveries: &[u32], replies: &[Reply]) {
         let new = || Run { is_own: scope.is_own, ..Run::default() };
         let mut run = new();
@@ -364,6 +370,8 @@ impl<'a> Resolver<'a> {
         self.note_cumulative(reply, Target::Unknown);
     }
 
+    /// Records the replies that are still open as strays, with slots for what they may settle.
+    ///
     /// An ack with a name that no delivery has settles nothing. One with the tag of another
     /// consumer, or with a message where others have tags, may settle that delivery. One whose name
     /// says nothing may settle any one.
@@ -459,6 +467,8 @@ impl Run {
         }
     }
 
+    /// Adds a slot that all deliveries so far fit. Only the new ones need a link, because the
+    /// others reach it through the previous slot.
     fn add_slot(&mut self, replies: &mut Replies, is_stray: bool) {
         let slot = replies.slots.len();
         if let Some(last) = self.last_slot.replace(slot) {

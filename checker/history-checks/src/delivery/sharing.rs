@@ -10,7 +10,7 @@ use super::words::at_queue;
 
 /// Messages with more copies or deliveries are checked for each rule by itself.
 const SEARCHED_MAX: usize = 16;
-/// The same holds if the search takes more steps.
+/// A search that takes more steps gives up, and raises no doubt.
 const STEPS_MAX: usize = 4096;
 
 /// Names the messages for which no assignment keeps both rules.
@@ -38,7 +38,7 @@ pub(super) fn doubts(messages: &ByMessage<'_>, replies: &Replies) -> Vec<String>
 /// What the deliveries of one copy show.
 #[derive(Clone, Copy)]
 struct State {
-    /// The event at which the last one began.
+    /// The event at which its last `receive` began.
     last_request: u32,
     /// The event at which the first ack ended.
     first_ack: u32,
@@ -60,21 +60,28 @@ impl Search<'_> {
     fn assign(&mut self, next: usize, states: &mut [State]) -> bool {
         let Some(&delivery) = self.copies.deliveries.get(next) else { return self.is_done(states) };
         self.steps += 1;
+        if self.steps > STEPS_MAX {
+            return true;
+        }
+
+        // Try the copies that were published in time, and first those that are not settled yet.
         let mut order: Vec<_> = (0..states.len()).collect();
         order.retain(|copy| self.copies.follows(self.copies.publishes[*copy], delivery));
         order.sort_by_key(|copy| states[*copy].is_settled);
-        self.steps > STEPS_MAX
-            || order.into_iter().any(|copy| {
-                let before = states[copy];
-                let after = self.with(states[copy], delivery);
-                states[copy] = after;
-                let is_found =
-                    after.last_request < after.first_ack && self.assign(next + 1, states);
-                states[copy] = before;
-                is_found
-            })
+        for copy in order {
+            let before = states[copy];
+            let after = self.with(before, delivery);
+            states[copy] = after;
+            let is_found = after.last_request < after.first_ack && self.assign(next + 1, states);
+            states[copy] = before;
+            if is_found {
+                return true;
+            }
+        }
+        false
     }
 
+    /// Returns the state of a copy with one more delivery.
     fn with(&self, copy: State, delivery: u32) -> State {
         let traffic = self.copies.traffic;
         let fate = &self.fates[delivery as usize];
@@ -86,6 +93,7 @@ impl Search<'_> {
         }
     }
 
+    /// Whether every copy whose publish was acknowledged is settled.
     fn is_done(&self, states: &[State]) -> bool {
         let is_owed = |publish: u32| self.copies.traffic.operation(publish).outcome == Outcome::Ok;
         self.copies.publishes.iter().zip(states).all(|(it, copy)| copy.is_settled || !is_owed(*it))

@@ -68,18 +68,18 @@ fn reject_envelopes(history: &History) -> Result<(), String> {
             && it.outcome == Outcome::Ok
             && has_map(values, recorded.response)
     });
-    match envelope {
-        Some(place)
-            if !operations.any(|it| Some(it.function) == publish && has_map(values, it.value)) =>
-        {
-            Err(format!(
-                "line {}: this receive returned a map, and no message is one; record it as \
-             [tag, message], or as a list of such pairs",
-                history.view(place).line()
-            ))
-        }
-        _ => Ok(()),
+    let Some(place) = envelope else { return Ok(()) };
+
+    let publishes_maps =
+        operations.any(|it| Some(it.function) == publish && has_map(values, it.value));
+    if publishes_maps {
+        return Ok(());
     }
+    Err(format!(
+        "line {}: this receive returned a map, and no message is one; record it as \
+         [tag, message], or as a list of such pairs",
+        history.view(place).line()
+    ))
 }
 
 /// Whether a value is a map, or a list that ends with one. A tag, which comes first, may be a map.
@@ -91,6 +91,8 @@ fn has_map(values: &Values, value: ValueId) -> bool {
     }
 }
 
+/// Reads an output. Only a `receive` has a result. For any other operation, `false` leaves the
+/// outcome unknown, unless it repeats the argument.
 fn complete(_: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
     match (f, response) {
         ("receive", _) => Completion::Ok(response),

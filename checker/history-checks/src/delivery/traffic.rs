@@ -171,13 +171,17 @@ pub(super) fn acks_return_only_zero(history: &History) -> bool {
     acks.peek().is_some() && acks.all(|(place, _)| Some(outputs.get(place)) == ValueId::integer(0))
 }
 
+/// Builds the traffic: first the publishes, then the deliveries, then the replies.
 struct Reader<'a> {
     traffic: Traffic<'a>,
     layout: Layout,
     /// The field `batch`, which overrides the layout for one operation.
     batch: Field,
+    /// Gives equal lists and maps one id.
     structures: Elements<'a>,
+    /// The number of each queue, by its key.
     queues: FxHashMap<ValueId, u32>,
+    /// The number of each message, by its queue and value.
     messages: FxHashMap<(u32, ValueId), u32>,
     /// Whether a message is a list or a map. Comparing those is slow.
     has_structures: bool,
@@ -193,7 +197,8 @@ struct Reader<'a> {
     has_flat_pairs: bool,
     /// Whether any returned two equal values.
     has_twins: bool,
-    /// How many returned a list of messages. A client would hardly record both.
+    /// How many returned a list of messages. A client would hardly record both such lists and
+    /// `[tag, message]`.
     flat_batches: usize,
 }
 
@@ -368,7 +373,8 @@ impl<'a> Reader<'a> {
         !self.is_published(queue, tag) && self.is_published(queue, message)
     }
 
-    /// Whether `[a, b]`, which is read as a tag with its message, looks like two messages.
+    /// Whether `[a, b]`, which is read as a tag with its message, looks like two messages. Also
+    /// updates `has_twins`.
     fn looks_like_batch(&mut self, queue: u32, value: ValueId, a: ValueId, b: ValueId) -> bool {
         // A tag may equal another message by chance only if both are numbers.
         let is_number = self.traffic.history.values().as_integer(a).is_some();
@@ -426,6 +432,7 @@ impl<'a> Reader<'a> {
             let arguments = self.arguments(operation.value, &names);
             let discards =
                 flag(requeue.get(place)).or_else(|| flag(arguments.requeue)) == Some(false);
+            // Where outputs are counts, an ack that returned 0 had no effect.
             let found_none = has_counts && Some(outputs.get(place)) == ValueId::integer(0);
             let is_ack = Some(operation.function) == ack;
             let acked_nothing = is_ack && found_none;
@@ -526,6 +533,7 @@ impl<'a> Reader<'a> {
         number.is_some_and(|number| self.traffic.messages[*number as usize].publish.is_some())
     }
 
+    /// Returns the number of a message, and adds it if it is new.
     fn message(&mut self, queue: u32, value: ValueId) -> u32 {
         let value = self.canonical(value);
         let messages = &mut self.traffic.messages;
@@ -535,6 +543,7 @@ impl<'a> Reader<'a> {
         })
     }
 
+    /// Returns the number of a queue, and adds it if it is new.
     fn queue(&mut self, key: ValueId) -> u32 {
         let queues = &mut self.traffic.queues;
         *self.queues.entry(key).or_insert_with(|| {

@@ -53,7 +53,8 @@ impl<'a> Names<'a> {
         ))
     }
 
-    /// Clients differ in the order of their flags. One that is false changes nothing in an ack.
+    /// Whether a reply has flags whose meaning is unknown, as in `[tag, true]`: clients differ in
+    /// the order of their flags. One that is false changes nothing in an ack.
     fn has_unread_flags(&mut self, reply: &View<'_>) -> bool {
         let values = self.history.values();
         let Arguments { tag, multiple, requeue } = Arguments::of(values, reply.id());
@@ -89,7 +90,8 @@ impl<'a> Names<'a> {
         ))
     }
 
-    /// In a batch, messages stand anywhere. In tuples, one column has them and another has none.
+    /// Whether rows of equal width are tuples, and not batches. In tuples, one column has only
+    /// messages and another has none. A pair counts only in the order `[message, tag]`.
     fn are_tuples(&mut self, rows: &[(usize, &[ValueId])]) -> bool {
         let values = self.history.values();
         let (_, first_row) = rows[0];

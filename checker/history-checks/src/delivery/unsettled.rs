@@ -48,6 +48,9 @@ pub(super) fn fill_slots<'a>(
     if left.is_empty() || replies.slots.is_empty() {
         return left;
     }
+
+    // This is a matching, solved as a flow. Each copy sends one unit through a delivery and a slot
+    // to the sink. It enters at the first delivery that ended after its publish began.
     let mut network = Network::new();
     let slots = add_slots(&mut network, replies, with_strays);
     let mut sources = Vec::with_capacity(left.len());
@@ -60,9 +63,11 @@ pub(super) fn fill_slots<'a>(
             entries.get(first).copied()
         }));
     }
+
     // Late deliveries fit the fewest slots. If they choose first, the searches stay short.
     let mut order: Vec<_> = sources.into_iter().zip(0..).collect();
     order.sort_unstable_by_key(|(source, _)| Reverse(*source));
+    // Whether each copy has found a slot; nothing if the work was used up.
     let mut outcomes = vec![Some(false); left.len()];
     for (source, copy) in order {
         outcomes[copy] = source.map_or(Some(false), |(_, node)| network.send(node));

@@ -13,13 +13,13 @@ use super::traffic::Traffic;
 const LISTED_MAX: usize = 8;
 
 impl<'a> Copies<'a> {
-    /// A copy that was never delivered.
+    /// Explains a copy that was never delivered.
     pub(super) fn lost(&self, publish: u32, drain: &Drain<'_>, looks: &Looks) -> Violation {
         let words = self.words();
         let publish = self.traffic.view(publish);
         let never = match self.deliveries {
             [] => "It was never delivered.".into(),
-            _ => format!("It was never delivered: {}", self.equal_ones()),
+            _ => format!("It was never delivered: {}", self.describe_equal_copies()),
         };
         let steps = vec![published(publish, &words), never, self.empty(drain, looks)];
         let fingerprint = fingerprint!("message {words} is lost");
@@ -27,8 +27,8 @@ impl<'a> Copies<'a> {
         violation(self.traffic.view(looks.last), fingerprint, &summary, steps, vec![publish])
     }
 
-    /// A delivery that no consumer acknowledged, and that was never redelivered. It is contested if
-    /// acks fit it that other messages need.
+    /// Explains a delivery that no consumer acknowledged, and that was never redelivered. It is
+    /// contested if acks fit it that other messages need.
     pub(super) fn not_redelivered(
         &self,
         publish: u32,
@@ -52,7 +52,7 @@ impl<'a> Copies<'a> {
         violation(self.traffic.view(looks.last), fingerprint, &summary, steps, shown)
     }
 
-    /// A message that came without having been published.
+    /// Explains a message that came without having been published.
     pub(super) fn unexpected(&self) -> Violation {
         let words = self.words();
         let publish = self.message.publish.map(|it| self.traffic.view(it));
@@ -76,7 +76,8 @@ impl<'a> Copies<'a> {
         violation(first, fingerprint, &summary, steps, publish.into_iter().collect())
     }
 
-    /// A message that came more often than it had been published, first by this delivery.
+    /// Explains a message that came more often than it had been published. `surplus` is the
+    /// position of the first delivery too many.
     pub(super) fn twice(&self, surplus: usize) -> Violation {
         let words = self.words();
         let times = self.deliveries.len();
@@ -88,13 +89,13 @@ impl<'a> Copies<'a> {
         if self.publishes.len() > 1 {
             steps.push(format!("Only {surplus} of its publishes had begun by then."));
         }
-        shown.extend(self.some_publishes(surplus));
+        shown.extend(self.latest_publishes(surplus));
         let fingerprint = fingerprint!("message {words} was delivered {N} times");
         let summary = format!("message {words} was delivered {times} times");
         violation(self.receive(self.deliveries[last]), fingerprint, &summary, steps, shown)
     }
 
-    /// A message that came again after the broker had confirmed its acknowledgement.
+    /// Explains a message that came again after the broker had confirmed its acknowledgement.
     pub(super) fn again(&self, ack: u32, delivery: u32) -> Violation {
         let words = self.words();
         let ack = self.traffic.view(ack);
@@ -116,7 +117,7 @@ impl<'a> Copies<'a> {
             fingerprint,
             &summary,
             steps,
-            self.some_publishes(begun).chain([ack]).collect(),
+            self.latest_publishes(begun).chain([ack]).collect(),
         )
     }
 
@@ -141,11 +142,11 @@ impl<'a> Copies<'a> {
     }
 
     /// Lists the last ones of the first `count` publishes.
-    fn some_publishes(&self, count: usize) -> impl Iterator<Item = View<'a>> {
+    fn latest_publishes(&self, count: usize) -> impl Iterator<Item = View<'a>> {
         self.publishes[..count].iter().rev().take(LISTED_MAX).map(|it| self.traffic.view(*it))
     }
 
-    fn equal_ones(&self) -> String {
+    fn describe_equal_copies(&self) -> String {
         format!(
             "{} publishes of this value succeeded, and each of its deliveries ({}) came earlier or \
              is needed for another one.",

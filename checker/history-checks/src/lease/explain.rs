@@ -1,4 +1,4 @@
-//! Words for the violations of leases.
+//! Explains the violations of leases.
 
 use checker_base::history::{History, ValueId, View};
 use checker_base::report::findings::violation;
@@ -124,7 +124,7 @@ impl<'a> Explainer<'a> {
         }
     }
 
-    /// Describes a request with what its value may not show.
+    /// Describes a request with its lock, owner and token, which its value may not show.
     fn sentence(&self, request: &Request) -> String {
         let owner = match self.lease.owners[request.owner as usize] {
             Owner::Named(name) => name,

@@ -16,29 +16,36 @@ pub(super) struct Hold<'a> {
     pub(super) until: u64,
 }
 
-/// Lists the holds that begin during one of another owner, each behind that one.
+/// Lists the pairs `(earlier, later)` in which a hold begins during one of another owner.
 pub(super) fn overlapping<'a>(lease: &'a Lease, times: &[u64]) -> Vec<(Hold<'a>, Hold<'a>)> {
     let mut longest = Longest::default();
-    let with_rival = |hold| {
-        let rival = longest.rival(&hold);
+    let mut pairs = Vec::new();
+    for hold in holds(lease, times) {
+        if let Some(rival) = longest.rival(&hold) {
+            pairs.push((rival, hold));
+        }
         longest.add(hold);
-        Some((rival?, hold))
-    };
-    holds(lease, times).into_iter().filter_map(with_rival).collect()
+    }
+    pairs
 }
 
 /// Counts the times that the lease was acquired and never given up, so that it had to expire.
 pub(super) fn expired(lease: &Lease) -> usize {
     let mut is_given_up = vec![false; lease.owners.len()];
-    let is_expired = |request: &&Request| {
-        is_given_up[request.owner as usize] |= request.effect.gives_up();
-        request.effect == Effect::Acquired && !is_given_up[request.owner as usize]
-    };
-    lease.requests.iter().rev().filter(is_expired).count()
+    let mut count = 0;
+    for request in lease.requests.iter().rev() {
+        let owner = request.owner as usize;
+        is_given_up[owner] |= request.effect.gives_up();
+        if request.effect == Effect::Acquired && !is_given_up[owner] {
+            count += 1;
+        }
+    }
+    count
 }
 
 /// Lists all holds, in the order in which they begin.
 fn holds<'a>(lease: &'a Lease, times: &[u64]) -> Vec<Hold<'a>> {
+    // Going backwards: the next time at which each owner gives up its lease.
     let mut given_up = vec![u64::MAX; lease.owners.len()];
     let mut holds = Vec::new();
     for (request, is_released_late) in lease.requests.iter().zip(released_late(lease)).rev() {
@@ -95,7 +102,10 @@ impl<'a> Longest<'a> {
                 }
             }
             Some(first) if first.request.owner == hold.request.owner => self.first = Some(hold),
-            first => (self.other, self.first) = (first, Some(hold)),
+            first => {
+                self.other = first;
+                self.first = Some(hold);
+            }
         }
     }
 }

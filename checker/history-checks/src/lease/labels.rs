@@ -104,9 +104,10 @@ impl<'a> Labels<'a> {
         let Shape::Map(entries) = self.values.shape(value) else { return whole };
         let mut parts = Parts::default();
         for entry in entries.chunks_exact(2) {
+            let part = entry[1];
             match self.role(entry[0]) {
-                Some(Role::Key | Role::Name) if !is_lock(entry[1]) => parts.add(None, entry[1]),
-                role => parts.add(role, entry[1]),
+                Some(Role::Key | Role::Name) if !is_lock(part) => parts.add(None, part),
+                role => parts.add(role, part),
             }
         }
         match parts.unknown_keys {
@@ -135,6 +136,7 @@ impl<'a> Labels<'a> {
         token.or_else(|| self.number_in(response, true)).unwrap_or_default()
     }
 
+    /// Finds the first number under a token's label, or with `any_label` under an unknown one too.
     fn number_in(&mut self, value: ValueId, any_label: bool) -> Option<ValueId> {
         let values = self.values;
         match values.shape(value) {

@@ -8,12 +8,12 @@ use super::lines::{Action, Ending, Line, LockGuess, first};
 
 /// Groups lines by lock. Afterwards no argument names a lock.
 pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
-    if arguments_are_no_owners(&lines) {
+    if arguments_differ_from_owners(&lines) {
         let has_keys = history.operations().iter().any(|operation| operation.key != ValueId::NIL);
         take_arguments(&mut lines, has_keys);
     }
     if lines.iter().any(|line| line.lock != ValueId::NIL) {
-        fill_in(history, &mut lines);
+        fill_in_locks(history, &mut lines);
     }
     let lock = |line: &Line| (history.operations()[line.place as usize].key, line.lock);
     if lines.iter().all(|line| lock(line) == lock(&lines[0])) {
@@ -32,8 +32,8 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
     groups
 }
 
-/// A plain argument is likely the owner. If several processes acquire with the same one and nothing
-/// else names a lock or an owner, it may be the lock.
+/// Applies a guess to plain arguments, as in `acquire "a"`. Such an argument is likely the owner.
+/// It may be the lock if several processes share it, and nothing else names a lock or an owner.
 pub(super) fn guess_from_arguments(history: &History, lines: &mut [Line], lock_guess: LockGuess) {
     let key = |line: &Line| history.operations()[line.place as usize].key;
     let is_named = |line: &Line| first([key(line), line.lock, line.owner]) != ValueId::NIL;
@@ -77,7 +77,7 @@ fn shared_argument(history: &History, lines: &[Line]) -> Option<usize> {
 
 /// Whether an `acquire` has an owner, and something else as its argument. If that equals its token,
 /// another operation has to show that it is not the token.
-fn arguments_are_no_owners(lines: &[Line]) -> bool {
+fn arguments_differ_from_owners(lines: &[Line]) -> bool {
     let others = lines.iter().filter(|line| {
         line.owner != ValueId::NIL && ![ValueId::NIL, line.owner].contains(&line.argument)
     });
@@ -97,6 +97,7 @@ fn take_arguments(lines: &mut [Line], has_keys: bool) {
     let names: FxHashSet<_> = acquires.clone().map(|line| line.argument).collect();
     let tokens: FxHashSet<_> = acquires.map(|line| line.token).collect();
 
+    // Renewals and releases name either the lock or the token. The majority decides.
     let later = lines.iter().filter(|line| line.refers_back() && line.argument != ValueId::NIL);
     let named = later.clone().filter(|line| names.contains(&line.argument)).count();
     let by_token =
@@ -122,15 +123,16 @@ enum Client {
     Process(u32),
 }
 
-/// An operation that names no lock means the one that gave its client its token, or else the last
-/// one that its client asked for.
-fn fill_in(history: &History, lines: &mut [Line]) {
+/// Gives a lock to each operation that names none: the one that gave its client its token, or else
+/// the last one that its client asked for.
+fn fill_in_locks(history: &History, lines: &mut [Line]) {
     let mut locks: FxHashMap<(Client, ValueId), ValueId> = FxHashMap::default();
     for line in lines {
         let process = history.operations()[line.place as usize].process;
         let has_owner = line.owner != ValueId::NIL;
         let clients =
             [has_owner.then_some(Client::Owner(line.owner)), Some(Client::Process(process))];
+        // The keys go from the most specific to the least. A nil token stands for any.
         let tokens = [first([line.token, line.argument]), ValueId::NIL];
         let keys = tokens
             .into_iter()

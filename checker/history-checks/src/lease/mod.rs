@@ -69,10 +69,12 @@ pub fn check_so_far(history: &History, options: &Options, limits: &Limits) -> Re
     Run { history, options, budget: Budget::start(limits), goes_on: true }.report()
 }
 
+/// One check of a history.
 struct Run<'a> {
     history: &'a History,
     options: &'a Options,
     budget: Budget,
+    /// Whether the history is still being recorded.
     goes_on: bool,
 }
 
@@ -86,7 +88,8 @@ struct Found {
 }
 
 impl Run<'_> {
-    /// A verdict must not depend on a guess about what names the lock.
+    /// Checks the history with each guess about what names the lock. The verdict is unknown if it
+    /// depends on the guess.
     fn report(&self) -> Report {
         let unknown = |reason: String| Report::new(NAME, Verdict::Unknown, reason);
         let Found { report, guess, .. } = match self.check(LockGuess::KeyOrName) {
@@ -103,6 +106,7 @@ impl Run<'_> {
         let is_unsure = match (report.verdict, other.verdict) {
             (Verdict::Valid, Verdict::Invalid) | (Verdict::Invalid, Verdict::Valid) => true,
             (Verdict::Valid | Verdict::Invalid, _) if is_ambiguous => true,
+            // The time limit may have hidden a violation under the other guess.
             (Verdict::Valid, Verdict::Unknown) => self.budget.left().time.is_zero(),
             _ => false,
         };
@@ -114,7 +118,8 @@ impl Run<'_> {
         self.unknown(report, place, reason)
     }
 
-    /// Nor must it depend on a guess about which responses are refusals.
+    /// Checks the history as it is recorded, and again with its doubtful responses as refusals. The
+    /// verdict is unknown if only one of the two is invalid.
     fn check(&self, lock_guess: LockGuess) -> Result<Found, String> {
         let mut lines = reader::read(self.history, lock_guess)?;
         locks::guess_from_arguments(self.history, &mut lines, lock_guess);
@@ -125,6 +130,7 @@ impl Run<'_> {
         let refusal = refusals::reread(self.history, &mut reread).map(|place| (place, reread));
         let report = self.check_lines(lines)?;
         let Some((place, reread)) = refusal else { return found(report, false) };
+
         let other = self.check_lines(reread).ok().filter(|it| it.verdict == Verdict::Invalid);
         match (report.verdict, other) {
             (Verdict::Invalid, Some(other)) => found(other, false),
@@ -146,7 +152,9 @@ impl Run<'_> {
         tokens::validate_writes(history, &locks.lines)?;
         let mut totals = Totals::new(history, &self.budget);
         totals.doubts.extend(tokens::doubt_writes(history, &locks.lines));
+        // If the values of writes seem to be data, only writes with an explicit token are checked.
         let writes_are_data = !totals.doubts.is_empty();
+
         for lines in std::mem::take(&mut locks.lines) {
             let mut lease = locks.lease(&lines, &totals.times, self.goes_on)?;
             drop(lines);
@@ -196,6 +204,7 @@ impl<'a> Totals<'a> {
             self.findings.add(TWO_HOLDERS, || explain.two_holders(&first, &second));
         }
         let ranks = self.check_tokens(&explain);
+        // The search is needed only if no pair of operations is a violation by itself.
         if pairs(self) == before {
             self.check_order(&explain, &ranks);
         }
@@ -213,7 +222,7 @@ impl<'a> Totals<'a> {
         self.doubts.extend(lease.orphan.map(|(place, why)| lines::at(self.history, place, why)));
     }
 
-    /// Returns the rank of the token of each request, or 0.
+    /// Reports the grants whose token did not grow. Returns the rank of each request's token, or 0.
     fn check_tokens(&mut self, explain: &Explainer<'_>) -> Vec<u32> {
         let requests = &explain.lease.requests;
         let granted = tokens::granted(self.history, explain.lease);
@@ -234,6 +243,7 @@ impl<'a> Totals<'a> {
         ranks
     }
 
+    /// Reports the writes that the storage accepted after one with a greater token.
     fn check_writes(&mut self, explain: &Explainer<'_>) {
         let writes = &explain.lease.writes;
         let ranking = self.rank(writes.iter().map(|line| (line.place, tokens::of_write(line))));
@@ -245,6 +255,7 @@ impl<'a> Totals<'a> {
         }
     }
 
+    /// Ranks tokens. If they cannot be compared, records a doubt and returns an empty ranking.
     fn rank(&mut self, tokens: impl Iterator<Item = (u32, ValueId)>) -> Ranking {
         Ranking::of(self.history, tokens).unwrap_or_else(|| {
             self.doubts.push(format!("the tokens cannot be compared: {COMPARABLE}"));

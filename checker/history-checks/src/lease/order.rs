@@ -14,12 +14,13 @@ const WORK_MAX: u64 = 100_000;
 
 /// Whether the requests to a lock have an order.
 pub(super) enum Order {
+    /// An order explains all requests.
     Exists,
-    /// These calls have none, but they would if their tokens were in another order.
+    /// These calls have no order, but they would if their tokens were ignored.
     ContradictsTokens(Vec<Call>),
-    /// These calls have none.
+    /// These calls have no order.
     Impossible(Vec<Call>),
-    /// There is one only if the lock counts how often its holder acquired it.
+    /// There is an order only if the lock counts how often its holder acquired it.
     NeedsReentrancy,
     /// The search gave up at this event.
     Unknown(u32),
@@ -33,6 +34,7 @@ pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64], budget: &Budget)
     };
     let mut calls: Vec<_> = lease.requests.iter().zip(ranks).map(call).collect();
     let mut found = conclude(&Leases, &calls, budget);
+    // A reentrant lock may explain a contradiction.
     if matches!(found, Conclusion::Contradiction(_)) && weaken_nested(&mut calls) {
         found = conclude(&Leases, &calls, budget);
         if matches!(found, Conclusion::Explained) {
@@ -62,21 +64,35 @@ fn first_holders(calls: &[Call]) -> Vec<Option<u32>> {
     if owners.is_empty() { vec![None] } else { owners }
 }
 
+/// Whether calls that have no order would have one without their tokens.
 fn is_about_tokens(calls: &[Call], budget: &Budget) -> bool {
     let unranked: Vec<_> = calls.iter().map(|call| Call { rank: 0, ..*call }).collect();
     Leases.search(&unranked, WORK_MAX, budget) == Search::Explained
 }
 
+/// What one owner holds of a reentrant lock.
+#[derive(Default)]
+struct Held {
+    /// How many of its acquisitions it has not released.
+    depth: u32,
+    token: ValueId,
+    /// The event at which its last grant expires.
+    until: u32,
+}
+
 /// Lets a release keep the lease if its holder had acquired it more than once. Returns whether
 /// there is such a release.
 fn weaken_nested(calls: &mut [Call]) -> bool {
-    let mut held: FxHashMap<u32, (u32, ValueId, u32)> = FxHashMap::default();
+    let mut held: FxHashMap<u32, Held> = FxHashMap::default();
     let mut is_weakened = false;
     for Call { request, expires, .. } in calls {
-        let (depth, token, until) = held.entry(request.owner).or_default();
+        let Held { depth, token, until } = held.entry(request.owner).or_default();
         match request.effect {
             Effect::Acquired if *token == request.token && request.invoked < *until => *depth += 1,
-            Effect::Acquired => (*depth, *token) = (1, request.token),
+            Effect::Acquired => {
+                *depth = 1;
+                *token = request.token;
+            }
             Effect::Released if *depth > 1 => {
                 *depth -= 1;
                 request.effect = Effect::Abandoned;
@@ -92,6 +108,7 @@ fn weaken_nested(calls: &mut [Call]) -> bool {
     is_weakened
 }
 
+/// The search for an order of the calls to one lock.
 struct Leases;
 
 impl Problem for Leases {
@@ -155,12 +172,14 @@ fn starts(calls: &[Call], witnesses: &[&Request]) -> FxHashMap<u32, Start> {
             start.renewal = Some(**request);
         }
     }
+
     let requests = calls.iter().rev().map(|call| &call.request);
     for request in requests.filter(|request| request.effect == Effect::Acquired) {
         let Some(start) = starts.get_mut(&request.owner).filter(|it| it.keeps(request)) else {
             continue;
         };
         start.event = start.event.min(request.invoked);
+        // This acquisition explains the renewal if it came before it, with a fitting token.
         start.renewal.take_if(|renewal| {
             request.completed < renewal.invoked
                 && [ValueId::NIL, request.token].contains(&renewal.token)

@@ -31,7 +31,7 @@ pub(super) fn take_tokens(lines: &mut [Line]) {
 /// The owners of one lock.
 pub(super) struct Owners<'a> {
     history: &'a History,
-    /// Those that an `acquire` names.
+    /// The owners that some `acquire` names.
     names: FxHashSet<ValueId>,
     /// Whether an argument that is both a name and a token means the token.
     prefers_tokens: bool,
@@ -50,6 +50,7 @@ impl<'a> Owners<'a> {
         let names = acquires.clone().map(|line| first([line.owner, line.argument])).collect();
         let by_name = Evidence::of(history, lines, &names, |line| line.argument);
         let mut prefers_tokens = false;
+        // Arguments are read as tokens only if names explain them poorly.
         if by_name.known < by_name.all || by_name.own == 0 {
             let tokens = acquires.map(|line| line.token).collect();
             let by_token = Evidence::of(history, lines, &tokens, |line| line.token);
@@ -72,7 +73,7 @@ impl<'a> Owners<'a> {
     }
 
     /// Returns the owner of the next operation, and the token of the lease that it is about. That
-    /// is nil if it means any lease of the owner.
+    /// is nil if it means any lease of the owner. Records both for the operations that follow.
     pub(super) fn resolve(&mut self, line: &Line) -> (Owner, ValueId) {
         let process = self.history.operations()[line.place as usize].process;
         let (owner, token) = match (line.action, first([line.owner, line.argument])) {
@@ -145,6 +146,7 @@ impl<'a> Owners<'a> {
 /// How well one reading fits the arguments of renewals and releases.
 #[derive(Default)]
 struct Evidence {
+    /// The number of renewals and releases with an argument.
     all: usize,
     /// How many are among the values of acquisitions.
     known: usize,

@@ -18,13 +18,15 @@ const REFUSAL_WORDS: &str = "no not nil none null false err error fail failed fa
 const RESULT_KEYS: &str = "ok success succeeded acquired granted locked renewed accepted status \
                            result outcome state code token fencing_token fence revision";
 
-/// Rereads the lines as if these responses were refusals. Returns the place of the first one.
+/// Changes the lines as if the doubtful responses were refusals. Returns the place of the first
+/// changed operation, and prefers one that is no longer a success.
 pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
     let mut found = if states_refusals(history) {
         Vec::new()
     } else {
         refuse_other_holders(history.values(), lines)
     };
+
     let mut grants_say_yes = false;
     for action in [Action::Acquire, Action::Renew, Action::Write] {
         let responses = Responses::of(history, lines, action, grants_say_yes);
@@ -159,9 +161,11 @@ impl Kind {
 /// The responses to the successful operations of one action.
 #[derive(Default)]
 struct Responses {
-    /// By index of the line.
+    /// The index of each line, with the kind of its response.
     kinds: Vec<(usize, Kind)>,
+    /// The number of responses of each kind.
     counts: FxHashMap<Kind, usize>,
+    /// Whether the action is `acquire`.
     are_grants: bool,
     /// Whether null stands out, even if this action returns nothing else.
     expects_word: bool,
@@ -180,12 +184,16 @@ impl Responses {
             let Recorded { argument, response } = history.recorded()[place];
             Recorded { argument, response: first([response, outputs.get(place)]) }
         };
+
+        // A response that only repeats its argument says nothing about the result.
         let repeats = |at: usize| {
             let Recorded { argument, response } = recorded(at);
             argument != ValueId::NIL && values.same(argument, response)
         };
-        let has_news = own.clone().any(|at| !repeats(at) && recorded(at).response != ValueId::NIL);
+        let has_informative_response =
+            own.clone().any(|at| !repeats(at) && recorded(at).response != ValueId::NIL);
         let mut all = Self { are_grants: action == Action::Acquire, ..Self::default() };
+
         // Protobuf omits a flag that is false: `{"revision":5}` beside `{"succeeded":true,…}`.
         let is_map = |at: usize| matches!(values.shape(recorded(at).response), Shape::Map(_));
         let says_yes = |at: usize| match values.shape(recorded(at).response) {
@@ -195,7 +203,7 @@ impl Responses {
         let has_flag = own.clone().any(says_yes);
         let omits_flag = |at: usize| has_flag && is_map(at) && !says_yes(at);
 
-        for at in own.filter(|at| has_news || !repeats(*at)) {
+        for at in own.filter(|at| has_informative_response || !repeats(*at)) {
             let kind = match Kind::of(values, recorded(at).response) {
                 Kind::Null if all.are_grants && lines[at].token != ValueId::NIL => Kind::Number,
                 Kind::Text(_) | Kind::No | Kind::Other if repeats(at) => continue,

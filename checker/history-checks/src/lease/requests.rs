@@ -26,7 +26,8 @@ pub(super) enum Effect {
     Refused,
     /// A release failed. Its owner may still have the lease, but no longer relies on it.
     Abandoned,
-    /// It may take effect at any time after its invocation, or never.
+    /// Like the other `Maybe` effects, it may take effect at any time after its invocation, or
+    /// never.
     MaybeAcquired,
     MaybeRenewed,
     MaybeReleased,
@@ -81,7 +82,7 @@ pub(super) struct Lease {
     pub(super) orphan: Option<(u32, &'static str)>,
 }
 
-/// A history whose lines can be read.
+/// The lines of a history, grouped by lock.
 pub(super) struct Locks<'a> {
     history: &'a History,
     lengths: Lengths,
@@ -91,7 +92,7 @@ pub(super) struct Locks<'a> {
 }
 
 impl<'a> Locks<'a> {
-    /// Fails with line, cause and remedy.
+    /// Finds the tokens and the locks of the lines. Fails if the unit of a time to live is unknown.
     pub(super) fn new(
         history: &'a History,
         options: &Options,
@@ -133,6 +134,7 @@ impl<'a> Locks<'a> {
     fn has_asked(&self, process: u32, place: u32) -> bool {
         let first = self.first_acquire.get_or_init(|| {
             let acquire = self.history.function("acquire");
+            // In reverse, so that the first `acquire` of a process overwrites its later ones.
             let operations = self.history.operations().iter().enumerate().rev();
             let acquires = operations.filter(|(_, operation)| Some(operation.function) == acquire);
             acquires.map(|(place, operation)| (operation.process, place as u32)).collect()
@@ -141,6 +143,8 @@ impl<'a> Locks<'a> {
     }
 }
 
+/// Returns what a line did to the lease; nothing for a write, or for a request without an effect.
+/// An open renewal that `may_be_refused` counts as a possible release.
 fn effect(line: &Line, may_be_refused: bool) -> Option<Effect> {
     match (line.action, line.ending) {
         (Action::Write, _) | (Action::Renew, Ending::Failed) => None,
@@ -156,10 +160,12 @@ fn effect(line: &Line, may_be_refused: bool) -> Option<Effect> {
     }
 }
 
+/// Builds a [`Lease`] from its lines, in order.
 struct Builder<'a> {
     locks: &'a Locks<'a>,
     lease: Lease,
     owners: Owners<'a>,
+    /// The index of each owner in [`Lease::owners`].
     numbers: FxHashMap<Owner, u32>,
     /// The last time to live that each owner asked for.
     ttls: Vec<Option<Ttl>>,
@@ -201,6 +207,8 @@ impl<'a> Builder<'a> {
         let owner = self.number(name);
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
 
+        // A request whose owner is in doubt must not cause a violation. Such a renewal is left out,
+        // and such a release frees the last holder's lease.
         if let Some(reason) = self.doubt_owner(line, &request, name) {
             if effect == Effect::Renewed {
                 self.lease.orphan.get_or_insert((place, reason));
@@ -262,7 +270,8 @@ impl<'a> Builder<'a> {
         ends_early.then_some(claim.owner)
     }
 
-    /// A renewal without a time to live has the last one of its owner.
+    /// Returns for how long a request grants the lease, and records its time to live. A renewal
+    /// without one has the last one of its owner.
     fn length(&mut self, line: &Line, request: &Request) -> u64 {
         let ttl = &mut self.ttls[request.owner as usize];
         let keeps_ttl = line.action == Action::Renew && line.ttl.is_none();
@@ -287,6 +296,8 @@ impl<'a> Builder<'a> {
     /// only as long as any request of its owner that may take effect after it.
     fn finish(mut self, times: &[u64]) -> Lease {
         let requests = &mut self.lease.requests;
+
+        // Forwards: an earlier request that is still open may shorten a grant.
         let mut open = vec![Shortest::default(); self.lease.owners.len()];
         for (request, length) in requests.iter_mut().zip(self.lengths) {
             if request.effect.may_grant() {
@@ -295,6 +306,7 @@ impl<'a> Builder<'a> {
             }
         }
 
+        // Backwards: so may any later request.
         let mut earliest = vec![u64::MAX; self.lease.owners.len()];
         for request in requests.iter_mut().rev().filter(|request| request.effect.may_grant()) {
             let earliest = &mut earliest[request.owner as usize];
@@ -309,9 +321,11 @@ impl<'a> Builder<'a> {
 /// The shortest lengths among the requests of an owner that may still take effect.
 #[derive(Clone, Copy)]
 struct Shortest {
+    /// The shortest among the requests of unknown outcome.
     of_unknown: u64,
-    /// Of those that overlap each other, until the last of them completes.
+    /// The shortest among the requests that overlap each other.
     of_open: u64,
+    /// The event at which the last of those completes.
     until: u32,
 }
 

@@ -22,6 +22,13 @@ pub(super) struct Call {
     pub(super) is_required: bool,
 }
 
+// The priorities of steps. The search tries the lowest first.
+const RENEWAL_PRIORITY: u32 = 0;
+const RELEASE_PRIORITY: u32 = 1;
+/// Any other grant has this priority plus its hint.
+const GRANT_PRIORITY_MIN: u32 = 2;
+const LAST_PRIORITY: u32 = u32::MAX;
+
 /// The execution of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Step {
@@ -38,8 +45,11 @@ pub(super) struct Undo {
 #[derive(Clone, Copy, Debug, Default)]
 struct State {
     holder: Option<u32>,
+    /// The token of the holder's lease.
     token: ValueId,
+    /// The first event at which the holder may no longer rely on the lease.
     expires: u32,
+    /// The highest rank among the tokens granted so far.
     last_rank: u32,
 }
 
@@ -65,6 +75,7 @@ pub(super) struct Server<'a> {
     /// For a grant: when its lease must begin, or can end if that is earlier. For another call:
     /// whether it overlaps a grant to its owner, as 0 or 1.
     hints: Vec<u32>,
+    /// The XOR of the hashes of all requests that have taken effect.
     executed: u128,
 }
 
@@ -102,18 +113,18 @@ impl<'a> Server<'a> {
         let is_current = self.is_current(&call.request);
         let effect = call.request.effect;
         if effect == Effect::Renewed && is_current {
-            return Some(0);
+            return Some(RENEWAL_PRIORITY);
         }
         if effect.grants() {
-            return self.needs(call, deadline).map(|_| hint + 2);
+            return self.needs(call, deadline).map(|_| hint + GRANT_PRIORITY_MIN);
         }
         if is_current || call.request.completed == deadline {
-            return Some(1);
+            return Some(RELEASE_PRIORITY);
         }
 
         // Without an effect it can wait, unless it has to precede a grant to its owner.
         let overlaps_grant = hint == 1;
-        if overlaps_grant { Some(u32::MAX) } else { None }
+        if overlaps_grant { Some(LAST_PRIORITY) } else { None }
     }
 
     /// Returns the spare requests that a grant needs, or nothing if it is impossible.
@@ -174,12 +185,18 @@ impl<'a> Server<'a> {
         }
     }
 
-    /// Uses the next request of a pool, or gives the last one back.
-    fn toggle(&mut self, spare: Spare, uses: bool) {
+    /// Lets the next request of a pool take effect.
+    fn use_spare(&mut self, spare: Spare) {
         let Some(pool) = self.spares.get_mut(&spare) else { return };
-        pool.used -= usize::from(!uses);
         self.executed ^= hash(0, pool.invoked[pool.used], 0);
-        pool.used += usize::from(uses);
+        pool.used += 1;
+    }
+
+    /// Gives the last used request back to its pool.
+    fn return_spare(&mut self, spare: Spare) {
+        let Some(pool) = self.spares.get_mut(&spare) else { return };
+        pool.used -= 1;
+        self.executed ^= hash(0, pool.invoked[pool.used], 0);
     }
 }
 
@@ -210,7 +227,7 @@ impl Machine for Server<'_> {
         };
         let undo = Undo { state: self.state, spares };
         self.state = self.state_after(call);
-        spares.into_iter().flatten().for_each(|spare| self.toggle(spare, true));
+        spares.into_iter().flatten().for_each(|spare| self.use_spare(spare));
         for list in [&mut self.by_invocation, &mut self.by_completion, &mut self.by_rank] {
             list.remove(at);
         }
@@ -221,7 +238,7 @@ impl Machine for Server<'_> {
     fn undo(&mut self, step: Step, undo: Undo) {
         let at = step.call;
         self.state = undo.state;
-        undo.spares.into_iter().flatten().for_each(|spare| self.toggle(spare, false));
+        undo.spares.into_iter().flatten().for_each(|spare| self.return_spare(spare));
         for list in [&mut self.by_invocation, &mut self.by_completion, &mut self.by_rank] {
             list.restore(at);
         }
@@ -230,6 +247,7 @@ impl Machine for Server<'_> {
 
     fn fingerprint(&self, _: &mut u64) -> u128 {
         let State { holder, token, expires, .. } = self.state;
+        // All leases that have expired by the deadline have the same future.
         let expires = expires.max(self.deadline().unwrap_or_default());
         self.executed ^ hash(1, holder.unwrap_or(u32::MAX), token.number()) ^ hash(2, expires, 0)
     }

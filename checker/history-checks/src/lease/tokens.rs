@@ -17,7 +17,8 @@ const NO_TOKEN: &str = "this write has no fencing token: give it the number that
 pub(super) struct Ranking {
     /// The position of each among the different tokens, from 1.
     pub(super) ranks: Vec<u32>,
-    /// Each one that is not greater than an earlier one, behind the greatest of these. By index.
+    /// The pairs of indices `(earlier, later)` in which the later token is not greater. `earlier`
+    /// is the greatest token that had been received before.
     pub(super) not_grown: Vec<(usize, usize)>,
 }
 

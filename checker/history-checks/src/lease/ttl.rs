@@ -64,7 +64,9 @@ impl Ttl {
 /// Converts a time to live to the time for which a client may rely on its lease.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lengths {
+    /// The time to live of a request that records none, in nanoseconds.
     default: Option<u64>,
+    /// How much sooner a lease may expire, in nanoseconds. By default 1 % of its time to live.
     drift: Option<u64>,
     /// The unit of numbers without one.
     unit: Option<Unit>,
@@ -83,7 +85,8 @@ impl Lengths {
             return Ok(lengths);
         };
         let agrees = |unit: &Unit| bare.clone().any(|(_, ttl)| ttl.nanoseconds(*unit) == option);
-        match UNITS.map(|(_, unit)| unit).into_iter().filter(agrees).collect::<Vec<_>>()[..] {
+        let fitting: Vec<_> = UNITS.into_iter().map(|(_, unit)| unit).filter(agrees).collect();
+        match fitting[..] {
             [unit] => Ok(Self { unit: Some(unit), ..lengths }),
             _ => Err((place, unknown_unit(first, option))),
         }

@@ -44,14 +44,15 @@ pub fn check(history: &History) -> Report {
     forks.report()
 }
 
+/// The writes of a history, and the orders in which its reads so far saw them.
 struct Forks<'a> {
     history: &'a History,
+    /// Numbers the keys.
     keys: Elements<'a>,
     /// For each key the first operation that wrote it, and whether there is another.
     writers: Vec<Option<(u32, bool)>>,
-    /// The distinct reads so far. Each key is doubled, plus one if it was present, in order of the
-    /// keys.
-    known: FxHashSet<Box<[u32]>>,
+    /// The distinct reads so far, each sorted by key.
+    known: FxHashSet<Box<[Observation]>>,
     /// For two keys a read that returned the first and not the second.
     ahead: HashMap<(u32, u32), u32, FxBuildHasher>,
     findings: Findings,
@@ -62,6 +63,24 @@ struct Forks<'a> {
     partial_reads: usize,
     /// The number that returned all.
     late_reads: usize,
+}
+
+/// Whether a read found a key. The lowest bit says that, and the others are the number of the key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Observation(u32);
+
+impl Observation {
+    fn new(key: u32, is_present: bool) -> Self {
+        Self(2 * key + u32::from(is_present))
+    }
+
+    fn key(self) -> u32 {
+        self.0 / 2
+    }
+
+    fn is_present(self) -> bool {
+        self.0 % 2 == 1
+    }
 }
 
 /// A step of a transaction.
@@ -135,7 +154,7 @@ impl<'a> Forks<'a> {
                 Step::Read(key, value) => {
                     let number = self.keys.number(key) as u32;
                     if !self.is_written_again(number) {
-                        seen.push(2 * number + u32::from(!self.is_nothing(value)));
+                        seen.push(Observation::new(number, !self.is_nothing(value)));
                     }
                 }
             }
@@ -147,10 +166,10 @@ impl<'a> Forks<'a> {
         }
 
         self.reads += 1;
-        let there = seen.iter().filter(|word| **word % 2 == 1).count();
-        if there == 0 {
+        let present = seen.iter().filter(|observation| observation.is_present()).count();
+        if present == 0 {
             self.early_reads += 1;
-        } else if there == seen.len() {
+        } else if present == seen.len() {
             self.late_reads += 1;
         } else {
             // Only a read that fell between two writes orders them.
@@ -167,14 +186,10 @@ impl<'a> Forks<'a> {
     }
 
     /// Looks for an earlier read that forks from this one: each has a key that the other lacks.
-    fn compare(&mut self, place: u32, seen: &[u32]) {
-        let keys = |there: u32| {
-            let of = seen.iter().filter(move |word| **word % 2 == there);
-            of.map(|word| word / 2)
-        };
+    fn compare(&mut self, place: u32, seen: &[Observation]) {
         let mut reported = None;
-        for there in keys(1) {
-            for lacking in keys(0) {
+        for there in seen.iter().filter(|it| it.is_present()).map(|it| it.key()) {
+            for lacking in seen.iter().filter(|it| !it.is_present()).map(|it| it.key()) {
                 self.ahead.entry((there, lacking)).or_insert(place);
                 let Some(&other) = self.ahead.get(&(lacking, there)) else { continue };
                 if other == place || reported == Some(other) {
@@ -196,6 +211,7 @@ impl<'a> Forks<'a> {
         let Some(keys) = cycle::find(self.ahead.keys().copied()) else { return };
         let view = |place: u32| self.history.view(place as usize);
         let words = |key: u32| name(&self.history.values().words(self.keys.id(key as usize)));
+
         let mut steps = Vec::new();
         let mut reads = Vec::new();
         for (there, lacking) in keys.iter().zip(keys.iter().cycle().skip(1)) {
@@ -204,6 +220,7 @@ impl<'a> Forks<'a> {
             reads.push(read);
         }
         steps.push("Each key is written once: no order of the writes explains all reads.".into());
+
         let Some(last) = reads.iter().copied().max_by_key(View::completed) else { return };
         let writers = keys.iter().filter_map(|key| *self.writers.get(*key as usize)?);
         reads.extend(writers.map(|(place, _)| view(place)));

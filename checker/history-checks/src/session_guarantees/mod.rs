@@ -52,7 +52,7 @@ impl Guarantee {
 
     /// What a read must keep of the earlier reads and of the earlier writes of its process.
     const OF_READS: [Self; 2] = [Self::MonotonicReads, Self::ReadYourWrites];
-    /// The same for a write.
+    /// What a write must keep of the earlier reads and of the earlier writes of its process.
     const OF_WRITES: [Self; 2] = [Self::WritesFollowReads, Self::MonotonicWrites];
 
     fn name(self) -> &'static str {
@@ -112,11 +112,13 @@ struct Newest {
 /// What a process knows of one key.
 #[derive(Clone, Copy, Default)]
 struct Known {
-    /// The newest versions that it read and wrote.
+    /// The newest version that it read.
     read: Option<Newest>,
+    /// The newest version that it wrote.
     written: Option<Newest>,
-    /// Those of its last read and its last write.
+    /// The version of its last read.
     last_read: Option<Newest>,
+    /// The version of its last write.
     last_written: Option<Newest>,
 }
 
@@ -140,8 +142,10 @@ struct Sessions<'a> {
 }
 
 impl Sessions<'_> {
+    /// Checks the next access against the earlier ones of its session.
     fn take(&mut self, number: u32, access: &Access) {
         let operation = self.versions.operation(access);
+        // The process and the key, packed into one number.
         let session = u64::from(operation.process) << 32 | u64::from(access.key);
         let is_ok = operation.outcome == Outcome::Ok;
         // A write of unknown outcome took effect if a read shows it. Integers do not name writers.
@@ -160,6 +164,7 @@ impl Sessions<'_> {
         }
     }
 
+    /// Records the version of an access, and compares it with what the session knew before.
     fn take_version(&mut self, session: u64, now: Newest, access: &Access) {
         let entry = self.known.entry(session).or_default();
         let known = *entry;
@@ -184,6 +189,7 @@ impl Sessions<'_> {
         }
     }
 
+    /// Reports a violation if the version of an access undoes one that the session knew.
     fn compare(&mut self, guarantee: Guarantee, now: Newest, known: Option<Newest>) {
         let Some(known) = known else { return };
         if !self.guarantees.contains(&guarantee) {
@@ -254,7 +260,9 @@ impl Sessions<'_> {
         }
         let versions = &self.versions;
         let now = number as usize;
-        for earlier in std::mem::replace(expected, vec![number]).into_iter().map(|at| at as usize) {
+        // From now on, this read stands for all earlier accesses.
+        let earlier_accesses = std::mem::replace(expected, vec![number]);
+        for earlier in earlier_accesses.into_iter().map(|at| at as usize) {
             let is_read = versions.accesses()[earlier].kind == Kind::Read;
             let guarantee =
                 if is_read { Guarantee::MonotonicReads } else { Guarantee::ReadYourWrites };

@@ -41,7 +41,9 @@ struct Node {
 pub(super) fn cycle(constraints: &[Constraint]) -> Option<Vec<Link>> {
     let mut nodes = nodes(constraints);
     let oldest = place_all(&mut nodes)?;
-    // Every version without a place has another one before it.
+
+    // Every version without a place has another one before it. So a walk backwards from `oldest`
+    // comes to some version twice, and the links between the two visits are a cycle.
     let mut links = Vec::new();
     let mut met = FxHashMap::default();
     let mut node = oldest;
@@ -58,6 +60,7 @@ pub(super) fn cycle(constraints: &[Constraint]) -> Option<Vec<Link>> {
     Some(links.drain(met[&node]..).rev().collect())
 }
 
+/// Builds the graph: a node for each version, and an edge for each constraint.
 fn nodes(constraints: &[Constraint]) -> Vec<Node> {
     let mut nodes = Vec::new();
     let mut numbers = FxHashMap::default();
@@ -87,6 +90,9 @@ fn place_all(nodes: &mut [Node]) -> Option<usize> {
     by_begin.sort_by_key(|node| nodes[*node].version.from);
     by_end.sort_by_key(|node| nodes[*node].version.by);
     let mut waiting = by_begin.into_iter().peekable();
+
+    // Take the versions in the order in which they had taken effect. Each must get its place
+    // before any version that was written after it.
     by_end.into_iter().find(|oldest| {
         let end = nodes[*oldest].version;
         let mut released = Vec::new();

@@ -9,6 +9,7 @@ use checker_timeline::last_reads::reader_name;
 use super::{Element, NEVER, NONE, Set};
 
 impl<'a> Set<'a> {
+    /// Explains that an element is lost, on one node or on all.
     pub(super) fn lost(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let (mut steps, mut shown) = self.describe_known(&words, element);
@@ -16,6 +17,7 @@ impl<'a> Set<'a> {
         let is_on_one_node = self.eventual || !is_everywhere;
         let lacking = if is_on_one_node { element.missing } else { element.last_absent };
         let lacking = self.read_view(lacking).expect("a lost element is lacked");
+
         match self.read_view(element.last_seen) {
             Some(last) => steps.push(format!(
                 "The last read that returned it was by {}, {}.",
@@ -25,6 +27,7 @@ impl<'a> Set<'a> {
             None => steps.push("No read ever returned it.".into()),
         }
         shown.extend(self.read_view(element.last_seen));
+
         let (place, why) = if is_on_one_node {
             let node = reader_name(lacking);
             (format!(" on {node}"), format!("It was the last read of {node}. {}", self.why_late))
@@ -43,6 +46,7 @@ impl<'a> Set<'a> {
         violation(lacking, fingerprint, &summary, steps, shown)
     }
 
+    /// Explains that a read lacks a known element which a later read has.
     pub(super) fn stale(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let (mut steps, mut shown) = self.describe_known(&words, element);
@@ -92,6 +96,7 @@ impl<'a> Set<'a> {
         (vec![step], shown)
     }
 
+    /// Explains that a read returned an element that had not been added.
     pub(super) fn unexpected(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let read = self.read_view(element.first_seen).expect("an unexpected element was seen");

@@ -108,7 +108,7 @@ struct Element {
     begun: u32,
     /// The first event at which an add was acknowledged.
     acknowledged: u32,
-    /// That add; else any add.
+    /// The add that was acknowledged first, or else the first add.
     add: u32,
     /// The read that returned it and ended first.
     first_seen: u32,
@@ -156,7 +156,7 @@ struct Set<'a> {
     linearizable: bool,
     /// Why the last reads prove nothing.
     doubt: Option<String>,
-    /// Why they prove a loss.
+    /// The sentence that says why the last reads had to return everything.
     why_late: &'static str,
 }
 
@@ -215,6 +215,7 @@ impl<'a> Set<'a> {
         }
     }
 
+    /// Returns the number of an element, and adds it if it is new.
     fn element(&mut self, id: ValueId) -> usize {
         let number = self.numbers.number(id);
         if number == self.elements.len() {
@@ -256,6 +257,7 @@ impl<'a> Set<'a> {
 
     /// Finds the first and the last read that returned each element, and the last that lacks it.
     fn sweep_reads(&mut self) {
+        // The elements that all later reads returned. Each leaves at the last read that lacks it.
         let mut in_all = None::<Vec<u32>>;
         for number in (0..self.reads.len() as u32).rev() {
             self.mark(number);
@@ -272,7 +274,8 @@ impl<'a> Set<'a> {
         }
     }
 
-    /// Sweeps forwards, with the stale elements that every read since they were known has had.
+    /// Finds for each stale element the first read that lacks it. The sweep goes forwards: an
+    /// element waits until it is known, and is then due in every read until one lacks it.
     fn find_first_stale_reads(&mut self) {
         let stale = self.elements.iter().zip(0..).filter(|(it, _)| self.fate(it) == Fate::Stale);
         let mut waiting =
@@ -306,6 +309,7 @@ impl<'a> Set<'a> {
         for id in self.history.values().list(read.value).unwrap_or_default() {
             is_there[self.numbers.number(*id)] = true;
         }
+
         for (number_of_element, is_there) in is_there.into_iter().enumerate() {
             if is_there || self.known(&self.elements[number_of_element]) >= read.invoked {
                 continue;
@@ -318,7 +322,8 @@ impl<'a> Set<'a> {
         }
     }
 
-    /// Marks the elements that a read returned.
+    /// Marks the elements that a read returned, updates their first and last reads, and records
+    /// duplicates.
     fn mark(&mut self, number: u32) {
         let history = self.history;
         let (_, operation) = self.reads[number as usize];
@@ -485,7 +490,8 @@ impl<'a> Set<'a> {
         }
     }
 
-    /// The time from when an element was known until every later read has it, or none.
+    /// Returns the time from when an element was known until the last read that lacks it began. For
+    /// a lost element, the last read that has it counts instead.
     fn latency(&self, fate: Fate, element: &Element) -> u64 {
         let since = match fate {
             Fate::Stale => self.read_at(element.last_absent),

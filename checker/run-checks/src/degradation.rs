@@ -118,7 +118,10 @@ impl Degradation<'_> {
     /// its operator has not had its time.
     fn is_outage_for_other_checks(&self, calm: &Calm) -> bool {
         let writes = Requests::among(self.history, |it| self.demands.tests_writing(it));
-        writes.since(calm.time.start) == Service::NeverServed
+        let last_heal = self.history.phase("heal").map_or(u64::MAX, |phase| phase.time);
+        let lasts_to_end = calm.time.end > last_heal;
+        let since = if lasts_to_end { calm.time.start.max(last_heal) } else { calm.time.start };
+        writes.since(since) == Service::NeverServed
             || operator::was_needed(self.history, calm.time.start, calm.time.end)
     }
 

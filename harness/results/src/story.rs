@@ -98,8 +98,8 @@ fn incident_of<'a>(
 }
 
 impl Entry<'_> {
-    /// Names the anomaly for a headline: `12 stale reads on the isolated leader n2`. Returns nothing
-    /// unless its kind has a name, and clients saw it.
+    /// Names the anomaly for a headline: `12 stale reads on the isolated leader n2`. Returns
+    /// nothing unless its kind has a name, and clients saw it.
     pub(crate) fn anomaly(&self) -> Option<String> {
         let ViolationGroup { kind, count, located, nodes, is_loss, is_lower_bound, .. } =
             &self.group;
@@ -271,8 +271,8 @@ impl IncidentRow<'_> {
     fn below_baseline(&self) -> Option<String> {
         let Incident { slow_ns, degraded, shortfall, .. } = self.incident;
         let length = match slow_ns {
+            _ if *degraded => String::new(),
             Some(length) => format!(" for {}", tenths(*length)),
-            None if *degraded => String::new(),
             None => return None,
         };
         let what = shortfall.as_ref().map(|what| format!(" ({what})")).unwrap_or_default();

@@ -32,8 +32,8 @@ fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
-/// All files below `directory` with one of these extensions, sorted. Skips build output, the records
-/// of runs and hidden directories.
+/// All files below `directory` with one of these extensions, sorted. Skips build output, the
+/// records of runs and hidden directories.
 fn files(directory: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut directories = vec![directory.to_owned()];

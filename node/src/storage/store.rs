@@ -264,7 +264,8 @@ impl Storage {
         result
     }
 
-    /// Writes records as one batch, and makes them durable. If the disk is full, nothing changes.
+    /// Writes records as one batch, and makes them durable. If the disk is full, the batch is taken
+    /// back, so the caller can try again.
     fn append(&mut self, records: &[Record<'_>]) -> Result<(), Error> {
         let (mut bytes, mut chain) = encode_batch(records, self.chain);
         if !self.segment.has_room(bytes.len()) {

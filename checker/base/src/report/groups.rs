@@ -41,7 +41,7 @@ pub struct ViolationGroup {
 
 impl ViolationGroup {
     /// Returns the groups of a check. If it `stops_early`, at the first violation of each key, its
-    /// counts are lower bounds.
+    /// counts are lower bounds, except for stale reads that it has counted itself.
     pub fn all(check: &Report, nodes: &[String], stops_early: bool) -> Vec<Self> {
         let has_counts = !check.groups.is_empty();
         let mut groups =

@@ -208,7 +208,7 @@ impl<'a> Builder<'a> {
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
 
         // A request whose owner is in doubt must not cause a violation. Such a renewal is left out,
-        // and such a release frees the last holder's lease.
+        // and such a release only ends the last holder's reliance on its lease.
         if let Some(reason) = self.doubt_owner(line, &request, name) {
             if effect == Effect::Renewed {
                 self.lease.orphan.get_or_insert((place, reason));

@@ -159,9 +159,8 @@ impl Analysis<'_> {
         }
     }
 
-    /// Returns the send that added an entry after it had been polled. Returns `None` if more copies
-    /// of the value had been seen by then than sent. That is a duplicate, unless delivery is
-    /// at least once.
+    /// Returns the send that added an entry after it had been polled. Unless delivery is at least
+    /// once, returns `None` if more copies had been seen by then than sent, which is a duplicate.
     fn late_sender(
         &self,
         entry: u32,

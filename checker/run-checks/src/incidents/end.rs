@@ -24,10 +24,13 @@ impl End {
         Self { served: Some(time), recovered: Some(time) }
     }
 
-    /// Returns for how long the system served below its baseline before it recovered, if that was
-    /// long enough to mention.
-    pub(super) fn slow_time(self) -> Option<u64> {
-        Some(self.recovered? - self.served?).filter(|length| *length >= RATE_PERIOD)
+    /// Returns for how long the system served below its baseline, until it recovered or the `next`
+    /// fault came.
+    pub(super) fn slow_time(self, next: Option<u64>) -> u64 {
+        match (self.served, self.recovered.or(next)) {
+            (Some(served), Some(end)) => end.saturating_sub(served),
+            _ => 0,
+        }
     }
 }
 
@@ -63,8 +66,15 @@ impl<'a> Recovery<'a> {
         };
 
         let calms = calms_between(calms, heal, next);
-        let last_compared = calms.iter().rfind(|calm| calm.was_compared());
-        if last_compared.is_some_and(|calm| !calm.has_recovered()) {
+        let Some(last) = calms.iter().rfind(|calm| calm.was_compared()) else {
+            return End::at(served);
+        };
+        if !last.has_recovered() {
+            // If the next fault or the end of the run came right after an outage, the write is all
+            // that is known.
+            if last.time.end < served.saturating_add(RATE_PERIOD) {
+                return End::at(served);
+            }
             return End { served: Some(served), recovered: None };
         }
         let below_until = calms.iter().filter_map(Calm::below_until).max();

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use checker_base::history::{History, Outcome, Stage, View};
 use checker_base::sort::SharedSort;
-use checker_timeline::baseline::{Calm, calms};
+use checker_timeline::baseline::{Calm, RATE_PERIOD, calms};
 use checker_timeline::conditions::{Period, periods};
 use checker_timeline::demands::Demands;
 use checker_timeline::faults::{by_fault, faults};
@@ -136,13 +136,14 @@ fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incide
         incident.permanent = incident.healed > Some(last_heal);
 
         // Each fault moves the end, which decides whether the next one joins too.
-        let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
+        let next = faults.peek().map(|(began, _)| *began);
         let end = match incident.healed {
-            Some(healed) => recovery.after(healed, next),
+            Some(healed) => recovery.after(healed, next.unwrap_or(u64::MAX)),
             None => End::default(),
         };
         incident.recovered = end.recovered;
-        incident.slow_ns = end.slow_time();
+        let slow_time = incident.slow_ns.unwrap_or_default().saturating_add(end.slow_time(next));
+        incident.slow_ns = Some(slow_time).filter(|time| *time >= RATE_PERIOD);
         incident.degraded = end.served.is_some() && end.recovered.is_none();
         incidents.push(incident);
     }

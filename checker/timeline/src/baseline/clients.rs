@@ -132,8 +132,8 @@ impl Clients {
         Some(Window { from, to, tallies })
     }
 
-    /// A follower's redirect is no error. Servers word that as they like, so the errors of followers
-    /// count only if followers served most operations of that kind before the faults.
+    /// A follower's redirect is no error. Servers word that as they like, so the errors of
+    /// followers count only if they served most operations of that kind before the faults.
     fn without_redirects(&self, target: &Target, tally: Tally) -> Option<Tally> {
         let followers_serve =
             || self.followers.get(&target.kind).is_some_and(|it| 2 * it.served > it.ended());

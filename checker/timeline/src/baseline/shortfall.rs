@@ -35,7 +35,8 @@ impl Shortfall {
         }
         let longest = sums.values().map(|sum| sum.during.length).max()?;
         let lasting = sums.into_values().filter(|sum| sum.during.length >= longest / 4);
-        lasting.max_by(|a, b| a.evidence().total_cmp(&b.evidence()))
+        // Of equally clear ones, the broadest group comes first.
+        lasting.rev().max_by(|a, b| a.evidence().total_cmp(&b.evidence()))
     }
 
     /// Whether the time that the host took from the run can explain it. An error response is

@@ -154,7 +154,9 @@ impl Tracker {
         if calm.has_recovered() {
             self.good.append(&candidates);
         }
-        self.ended.push(calm);
+        if !calm.time.is_empty() {
+            self.ended.push(calm);
+        }
         true
     }
 

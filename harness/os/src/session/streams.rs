@@ -44,7 +44,8 @@ struct Terminal {
 
 impl Streams {
     /// Opens the streams, and returns our ends and the program's (input, output and errors). The
-    /// program gets a terminal if it `may_interact` and we are in the foreground of one.
+    /// program gets a terminal if it `may_interact` and we are in the foreground of one, to which
+    /// our output and errors go.
     pub fn open(may_interact: bool) -> io::Result<(Self, [OwnedFd; 3])> {
         // `getpgrp` panics if the group is outside our PID namespace, as in some containers.
         let is_in_foreground = tcgetpgrp(stdin()).is_ok_and(|group| group == getpgrp());

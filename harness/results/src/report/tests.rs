@@ -189,5 +189,8 @@ fn reason_counts_other_checks_and_names_an_interruption() {
     violated.checks[0].detail = "1 key".into();
     violated.checks.push(check("bank", Verdict::Invalid, "a total is wrong"));
     violated.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
-    assert_eq!(reason(&violated), "linearizable: 1 key; 1 more check is violated");
+    assert_eq!(
+        reason(&violated),
+        "linearizable: at least 1 stale read on n1; 1 key; 1 more check is violated"
+    );
 }

@@ -266,8 +266,9 @@ impl SuiteRunner {
         self.awaits_drivers() && self.repeated().count() == all.count()
     }
 
-    /// Selects the final commands. `finally_` commands run only if none was cut short. A template
-    /// gets only one, because each may destroy the data.
+    /// Selects the final commands. `finally_` commands run only if no earlier command was cut
+    /// short, and no background process was killed. A template gets only one, because each may
+    /// destroy the data.
     fn final_commands(&self) -> Vec<&Command> {
         let journal = self.journal();
         let had_kills =

@@ -75,7 +75,7 @@ impl SystemFile {
         }
 
         // Add the mounts, images and secret files that are neither copied nor listed yet. Images
-        // are always listed.
+        // are added even if a part of them is listed.
         for (path, reason) in self.declared_paths(system) {
             let has_part = omitted.keys().any(|name| Path::new(name).starts_with(&path));
             let is_copied_or_named = || has_part || to.join(&path).exists();

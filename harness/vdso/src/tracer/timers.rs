@@ -78,7 +78,7 @@ impl Timers {
             if timer.real <= now {
                 return false;
             }
-            // Only a timerfd can be set from outside its process. Any other timer stays off.
+            // Only a timerfd can be set from outside its process. Any other keeps its deadline.
             if real != timer.real && id.is_file && id.set(real, timer.flags).is_ok() {
                 timer.real = real;
             }

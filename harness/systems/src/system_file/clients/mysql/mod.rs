@@ -151,7 +151,7 @@ impl Session for MysqlSession {
             Err(failure) => aborted(operation, failure.to_string()),
         };
 
-        // The operation did not succeed, so end its transaction. If the rollback fails, the
+        // No commit was confirmed, so end the transaction. If the rollback fails, the
         // connection is closed, which rolls back as well.
         match self.connection.query("rollback").await {
             Ok(_) => Ok(outcome),

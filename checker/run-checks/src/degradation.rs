@@ -9,7 +9,7 @@ use checker_base::history::History;
 use checker_base::quantiles::duration;
 use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
 use checker_base::verdict::Verdict;
-use checker_timeline::baseline::{Calm, Miss, Severity, Throughput};
+use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Severity, Throughput};
 use checker_timeline::demands::Demands;
 use checker_timeline::host::{Excuse, Host};
 use checker_timeline::operator;
@@ -94,11 +94,11 @@ impl Degradation<'_> {
 
     fn finding(&self, severity: Severity) -> Option<Finding> {
         if let Some(miss) = self.first_miss(severity, self.host) {
-            let outcome = Outcome::Below { from: miss.healed };
+            let outcome = Outcome::Below { from: miss.time.start };
             return Some(Finding { text: describe(&miss), outcome });
         }
         if let Some(miss) = self.first_miss(severity, &Host::default())
-            && let Some(excuse) = self.host.excuse(miss.healed, miss.until, u64::MAX)
+            && let Some(excuse) = self.host.excuse(miss.healed, miss.time.end, u64::MAX)
         {
             let text = excuse.doubt(&describe(&miss));
             return Some(Finding { text, outcome: Outcome::SlowHost(excuse) });
@@ -132,7 +132,7 @@ impl Degradation<'_> {
         };
         let miss = self.calms.last()?.unfinished(severity, self.host)?;
         // The check would have seen a miss, if the system had had its time.
-        let has_had_its_time = Duration::from_nanos(miss.until - miss.healed) >= self.limit;
+        let has_had_its_time = Duration::from_nanos(miss.time.end - miss.healed) >= self.limit;
         if has_had_its_time {
             return None;
         }
@@ -174,7 +174,7 @@ impl Degradation<'_> {
     }
 
     fn violation(&self, text: &str, from: u64) -> Report {
-        let summary = format!("{text}, and the limit is {} of that", self.percent());
+        let summary = format!("{text}; it must reach {} of its earlier rate", self.percent());
         let violation = Violation {
             fingerprint: below_baseline(),
             summary: summary.clone(),
@@ -202,10 +202,16 @@ fn below_baseline() -> Fingerprint {
 }
 
 fn describe(miss: &Miss) -> String {
-    format!(
-        "after the heal at {:.1} s, the system stayed below its baseline for {:.1} s; {}",
-        miss.healed as f64 / 1e9,
-        miss.below as f64 / 1e9,
-        miss.shortfall
-    )
+    let seconds = |nanoseconds: u64| format!("{:.1} s", nanoseconds as f64 / 1e9);
+    let healed = seconds(miss.healed);
+    let length = seconds(miss.below);
+    let time_above = miss.time.end - miss.healed - miss.below;
+    let what = if time_above < RATE_PERIOD {
+        format!("stayed below its baseline for {length}")
+    } else {
+        let from = seconds(miss.time.start);
+        let to = seconds(miss.time.end);
+        format!("relapsed, and was below its baseline for {length} between {from} and {to}")
+    };
+    format!("after the heal at {healed}, the system {what} ({})", miss.shortfall)
 }

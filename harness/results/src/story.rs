@@ -269,13 +269,17 @@ impl IncidentRow<'_> {
 
     /// `below the baseline for 6.0 s (writes of k0: 0 of 112 succeeded; before, 40 of 40)`
     fn below_baseline(&self) -> Option<String> {
-        let Incident { slow_ns, degraded, shortfall, .. } = self.incident;
+        let Incident { slow_ns, degraded, shortfall, not_compared, .. } = self.incident;
         let length = match slow_ns {
             _ if *degraded => String::new(),
             Some(length) => format!(" for {}", tenths(*length)),
             None => return None,
         };
-        let what = shortfall.as_ref().map(|what| format!(" ({what})")).unwrap_or_default();
+        let what = match (shortfall, not_compared) {
+            (Some(shortfall), _) => format!(" ({shortfall})"),
+            (None, Some(reason)) => format!(" ({reason})"),
+            (None, None) => String::new(),
+        };
         Some(format!("below the baseline{length}{what}"))
     }
 }

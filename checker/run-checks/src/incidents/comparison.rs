@@ -49,7 +49,8 @@ pub(super) fn add(incidents: &mut [Incident], calms: &[Calm], host: &Host) {
         let shortfalls = || own.iter().flat_map(|calm| &calm.shortfalls);
         let clearest = Shortfall::clearest(shortfalls().filter(|it| !it.is_explained_by(host)));
         // A permanent fault has no end, but the faults that joined its incident have one.
-        let has_lasted = |calm: &Calm| calm.time_below() >= RATE_PERIOD && !calm.has_recovered();
+        let has_lasted =
+            |calm: &Calm| calm.time_below(&calm.time) >= RATE_PERIOD && !calm.has_recovered();
         incident.degraded |= incident.permanent && own.iter().any(has_lasted);
         let was_below = incident.degraded || incident.slow_ns.is_some();
         if was_below {

@@ -17,20 +17,13 @@ pub(super) struct End {
     pub(super) served: Option<u64>,
     /// When it was back at its baseline.
     pub(super) recovered: Option<u64>,
+    /// For how long it was below that in between, or until the next fault.
+    pub(super) slow_time: u64,
 }
 
 impl End {
     fn at(time: u64) -> Self {
-        Self { served: Some(time), recovered: Some(time) }
-    }
-
-    /// Returns for how long the system served below its baseline, until it recovered or the `next`
-    /// fault came.
-    pub(super) fn slow_time(self, next: Option<u64>) -> u64 {
-        match (self.served, self.recovered.or(next)) {
-            (Some(served), Some(end)) => end.saturating_sub(served),
-            _ => 0,
-        }
+        Self { served: Some(time), recovered: Some(time), slow_time: 0 }
     }
 }
 
@@ -69,16 +62,17 @@ impl<'a> Recovery<'a> {
         let Some(last) = calms.iter().rfind(|calm| calm.was_compared()) else {
             return End::at(served);
         };
-        if !last.has_recovered() {
-            // If the next fault or the end of the run came right after an outage, the write is all
-            // that is known.
-            if last.time.end < served.saturating_add(RATE_PERIOD) {
-                return End::at(served);
-            }
-            return End { served: Some(served), recovered: None };
+        // If the next fault or the end of the run came right after an outage, the write is all that
+        // is known.
+        if !last.has_recovered() && last.time.end < served.saturating_add(RATE_PERIOD) {
+            return End::at(served);
         }
+
         let below_until = calms.iter().filter_map(Calm::below_until).max();
-        End { served: Some(served), recovered: below_until.max(Some(served)) }
+        let recovered = if last.has_recovered() { below_until.max(Some(served)) } else { None };
+        let serving = served..recovered.unwrap_or(u64::MAX);
+        let slow_time = calms.iter().map(|calm| calm.time_below(&serving)).sum();
+        End { served: Some(served), recovered, slow_time }
     }
 }
 

@@ -136,16 +136,21 @@ fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incide
         incident.permanent = incident.healed > Some(last_heal);
 
         // Each fault moves the end, which decides whether the next one joins too.
-        let next = faults.peek().map(|(began, _)| *began);
+        let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
         let end = match incident.healed {
-            Some(healed) => recovery.after(healed, next.unwrap_or(u64::MAX)),
+            Some(healed) => recovery.after(healed, next),
             None => End::default(),
         };
         incident.recovered = end.recovered;
-        let slow_time = incident.slow_ns.unwrap_or_default().saturating_add(end.slow_time(next));
+        let slow_time = incident.slow_ns.unwrap_or_default().saturating_add(end.slow_time);
         incident.slow_ns = Some(slow_time).filter(|time| *time >= RATE_PERIOD);
         incident.degraded = end.served.is_some() && end.recovered.is_none();
         incidents.push(incident);
+    }
+
+    // Only an incident that has ended has such a time.
+    for incident in incidents.iter_mut().filter(|incident| incident.degraded) {
+        incident.slow_ns = None;
     }
     incidents
 }

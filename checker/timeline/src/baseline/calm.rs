@@ -59,8 +59,8 @@ pub enum Severity {
 pub struct Miss {
     /// When its calm time began.
     pub healed: u64,
-    /// When its last shortfall ended.
-    pub until: u64,
+    /// From the start of its first shortfall to the end of its last.
+    pub time: Range<u64>,
     /// For how long it was below its baseline in all.
     pub below: u64,
     pub shortfall: Shortfall,
@@ -118,9 +118,12 @@ impl Calm {
         until
     }
 
-    /// Returns for how long the system was below its baseline in all.
-    pub fn time_below(&self) -> u64 {
-        covered(&self.below, u64::MAX)
+    /// Returns for how long the system was below its baseline within a time.
+    pub fn time_below(&self, within: &Range<u64>) -> u64 {
+        let overlap = |below: &Range<u64>| {
+            below.end.min(within.end).saturating_sub(below.start.max(within.start))
+        };
+        self.below.iter().map(overlap).sum()
     }
 
     /// Whether a shortfall of the rate lasts until its end.
@@ -210,7 +213,7 @@ impl Calm {
         let below = united(shortfalls.iter().map(|shortfall| shortfall.time.clone()));
         Some(Miss {
             healed: self.time.start,
-            until: below.last()?.end,
+            time: below.first()?.start..below.last()?.end,
             below: covered(&below, u64::MAX),
             shortfall: Shortfall::clearest(shortfalls)?,
         })

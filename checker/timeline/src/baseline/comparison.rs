@@ -22,7 +22,7 @@ pub(super) struct Comparison {
     /// All of the latest windows, good or bad.
     latest: Windows,
     series: BTreeMap<(Measure, Group), Series>,
-    /// Whether any window so far had a success.
+    /// Without a baseline: whether any window so far had a success.
     has_served: bool,
 }
 
@@ -85,7 +85,8 @@ impl Comparison {
 
         let below_from = shortfall_starts.into_iter().min();
         self.calm.add_window(window.to, successes, all_look_worse, below_from);
-        self.forget_series(window.to, successes);
+        // The clients may never use a key again.
+        self.series.retain(|_, series| window.to - series.to < MEMORY);
         self.calm.has_suspect = self.has_suspect(window.to, baseline);
 
         if below_from.is_some() {
@@ -129,18 +130,6 @@ impl Comparison {
             share: baseline.share,
         });
         Some(series.from)
-    }
-
-    /// Drops the series that will say nothing any more, after a window with so many successes.
-    fn forget_series(&mut self, now: u64, successes: u64) {
-        // The clients may never use a key again.
-        self.series.retain(|_, series| now - series.to < MEMORY);
-
-        // The few errors around the first success are only the end of the outage.
-        if !self.has_served && successes > 0 {
-            self.has_served = true;
-            self.series.retain(|_, series| series.shortfall.is_some() || series.tally.errors == 0);
-        }
     }
 
     /// Whether a group that always succeeded has only failed lately. More operations will decide.

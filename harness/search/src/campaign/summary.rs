@@ -237,7 +237,7 @@ impl Summary {
         let violations = self.distinct_violations.max(self.failures.len());
         let found = match (violations, self.missed_share_max()) {
             (0, _) if self.runs.denied > 0 => {
-                "No new violation, but --deny-warnings lets no run with a warning pass.".into()
+                "No new violation, but with --deny-warnings a warning counts as a failure.".into()
             }
             (0, Some(_)) if !self.is_complete() => {
                 "No new violation in the runs that ended.".into()

@@ -120,6 +120,7 @@ impl Night {
                 let seen = night.failures.entry(name_of(warning)).or_default();
                 if seen.add_record(record, directory) {
                     seen.warning = Some(warning.to_string());
+                    seen.command += " --deny-warnings";
                 }
             }
         }

@@ -41,11 +41,12 @@ pub(super) fn of_log(log: &FinalLog<'_>) -> Option<String> {
     Some(for_known_line(&detail?))
 }
 
-/// Reads a failed `CHECK` or a `LOG(FATAL)` of glog. Abseil and klog have the same header.
+/// Reads a failed `CHECK` or a `LOG(FATAL)` of glog. Abseil and klog have the same header. Only
+/// the line number distinguishes two `CHECK(ok)` in one function.
 fn glog_fatal(log: &str) -> Option<String> {
-    let header = pattern!(r"^F\d{4,8} [\d:.]+ +\d+ (\S+):\d+\] (.*)").captures(log)?;
-    let without_operands = pattern!(r" \([^()]* vs\. [^()]*\)").replace(&header[2], "");
-    let what = format!("{}: {}", source(&header[1]), masked(&without_operands));
+    let header = pattern!(r"^F\d{4,8} [\d:.]+ +\d+ (\S+):(\d+)\] (.*)").captures(log)?;
+    let without_operands = pattern!(r" \([^()]* vs\. [^()]*\)").replace(&header[3], "");
+    let what = format!("{}:{}: {}", source(&header[1]), &header[2], masked(&without_operands));
     let frames = glog_frames(&log[header.get(0)?.start()..]).unwrap_or_default();
     Some(frames.signature(&what))
 }

@@ -39,7 +39,9 @@ fn each_sample_has_a_signature_of_its_own() {
     }
     insta::assert_snapshot!(table);
     assert_eq!(distinct.len(), samples().len());
-    assert!(distinct.iter().all(|it| !it.contains(|c: char| c.is_ascii_digit() || c == '#')));
+    // Only a failed `CHECK` has a number, which is its line.
+    let mut others = distinct.iter().filter(|it| !it.contains("Check failed"));
+    assert!(others.all(|it| !it.contains(|c: char| c.is_ascii_digit() || c == '#')));
 }
 
 #[test]

@@ -89,7 +89,10 @@ fn continue_run(place: &Place, release: &str) {
     let run = format!("{release}/violation");
     let replay = text(&place.output(&["replay", &run, "--node-bin", THIS_BINARY]));
     assert!(replay.contains(" of 1 runs"), "{release}: {replay}");
-    let has_recurred = place.read("runs/latest/verdict.json").contains("stale read at");
+    // The first release called it a lost write, and a replay looks for the stored name.
+    let is_stale_read = place.read(&format!("{run}/verdict.json")).contains("stale read at");
+    let anomaly = if is_stale_read { "stale read at" } else { "lost write at" };
+    let has_recurred = place.read("runs/latest/verdict.json").contains(anomaly);
     assert_eq!(has_recurred, replay.contains("the same violation"), "{replay}");
 
     check(place, &["bundle", &run, "--tries=0"], 0, &[".tar.gz"]);

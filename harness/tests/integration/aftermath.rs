@@ -80,8 +80,8 @@ fn divergence_is_found_although_a_restart_repairs_it() {
 
 #[test]
 fn replica_that_stands_still_has_a_warning() {
-    let Some(place) = server("stuck", 2, "kind: set-full") else { return };
-    check(&place, &["run", "w.yaml"], 0, &["n2 applied no entry", "[stuck-replica]"]);
+    let Some(place) = server("stuck", 3, "kind: set-full") else { return };
+    check(&place, &["run", "w.yaml"], 0, &["n3 applied no entry", "[stuck-replica]"]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ none: no defect.
 slow: after a restart, each request takes 0.4 s.
 stale: after a restart, it shows no elements until somebody adds one.
 diverges: its digest is wrong from its first restart to its second.
-stuck: after a restart, its digest and its index never change.
+stuck: after a restart, its digest and index never change.
 truncates: polls show three entries, and after a restart a poll from the start drops the others.
 repeats: it adds each element twice.
 """

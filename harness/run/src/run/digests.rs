@@ -46,15 +46,17 @@ impl TestBed {
         first: Option<&StateDigest>,
         stop: &CancellationToken,
     ) {
-        let deadline = self.recorder.slow.deadline(catch_up_limit(workload));
-        let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
-        let has_short_stall_limit = workload.expect.stall_limit < Some(catch_up_limit(workload));
         let mut digests = self.digests(file).await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
         if !are_equal(&digests, &untouched) {
             self.record_indexes(&digests);
         }
+
+        // The limits begin only now, so that a replica that stands still does so for all of them.
+        let deadline = self.recorder.slow.deadline(catch_up_limit(workload));
+        let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
+        let has_short_stall_limit = workload.expect.stall_limit < Some(catch_up_limit(workload));
 
         // `stall` becomes None once its limit has passed, so that it acts only once.
         while !digests.is_empty() && !are_equal(&digests, &untouched) {

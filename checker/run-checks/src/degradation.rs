@@ -211,7 +211,7 @@ fn describe(miss: &Miss) -> String {
     } else {
         let from = seconds(miss.time.start);
         let to = seconds(miss.time.end);
-        format!("relapsed, and was below its baseline for {length} between {from} and {to}")
+        format!("was below its baseline for {length} between {from} and {to}")
     };
     format!("after the heal at {healed}, the system {what} ({})", miss.shortfall)
 }

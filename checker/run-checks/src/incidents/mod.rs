@@ -142,15 +142,16 @@ fn of_faults(history: &History, demands: &Demands, calms: &[Calm]) -> Vec<Incide
             None => End::default(),
         };
         incident.recovered = end.recovered;
-        let slow_time = incident.slow_ns.unwrap_or_default().saturating_add(end.slow_time);
-        incident.slow_ns = Some(slow_time).filter(|time| *time >= RATE_PERIOD);
+        incident.slow_ns = Some(end.slow_time.saturating_add(incident.slow_ns.unwrap_or(0)));
         incident.degraded = end.served.is_some() && end.recovered.is_none();
         incidents.push(incident);
     }
 
-    // Only an incident that has ended has such a time.
-    for incident in incidents.iter_mut().filter(|incident| incident.degraded) {
-        incident.slow_ns = None;
+    // The slow time is worth a mention if it was long, and the incident has ended.
+    for incident in &mut incidents {
+        if incident.degraded || incident.slow_ns < Some(RATE_PERIOD) {
+            incident.slow_ns = None;
+        }
     }
     incidents
 }

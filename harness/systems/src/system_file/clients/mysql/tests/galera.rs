@@ -70,9 +70,9 @@ async fn every_error_of_a_commit_is_unknown() {
     second.kill();
     check(&near.perform(write(4), 3 * LONG).await, Info, "COMMIT: 1180");
     // The node refuses statements only once it has processed the loss of its quorum.
-    let deadline = tokio::time::Instant::now() + 3 * LONG;
+    let deadline = Instant::now() + 3 * LONG;
     let mut outcome = near.perform(write(5), LONG).await;
-    while outcome.event_type == Info && tokio::time::Instant::now() < deadline {
+    while outcome.event_type == Info && Instant::now() < deadline {
         check(&outcome, Info, "COMMIT: 1180");
         outcome = near.perform(write(5), LONG).await;
     }

@@ -10,6 +10,10 @@ mod bare;
 mod certify;
 mod error;
 mod evaluate;
+mod injected_statuses;
+mod lost_responses;
+mod other_keys;
+mod outages;
 mod outcome;
 mod proof_errors;
 mod readings;
@@ -29,6 +33,8 @@ use checker_base::report::Report;
 pub use checker_run_checks::faults_effective::RuleExpectation;
 
 pub use self::error::Error;
+#[doc(hidden)]
+pub use self::outages::Outages;
 pub use self::outcome::{Analysis, Judged};
 pub use self::run_file::{RUN_FORMAT, read_demands};
 pub use self::run_verdict::RunVerdict;

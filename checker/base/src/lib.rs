@@ -7,11 +7,13 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
+pub mod bounded_file;
 pub mod choice;
 pub mod escape;
 pub mod fixtures;
 pub mod history;
 pub mod input;
+pub mod logs;
 pub mod models;
 pub mod nemesis;
 pub mod options;

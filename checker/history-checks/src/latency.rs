@@ -111,5 +111,6 @@ fn too_slow(history: &History, f: &str, quantile: &str, value: u64, limit: u64) 
         explanation: steps,
         operations: evidence(slow),
         cycle: vec![],
+        outage: None,
     }
 }

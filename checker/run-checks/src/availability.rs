@@ -13,7 +13,7 @@ use checker_base::history::{Access, History, NEVER, Outcome, View};
 use checker_base::options::Options;
 use checker_base::quantiles::duration;
 use checker_base::report::findings::{Findings, evidence};
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{Outage, Report, Violation, fingerprint};
 use checker_base::sort::SharedSort;
 use checker_base::text::{
     counted, describe_interval, describe_operation, describe_process, seconds,
@@ -159,6 +159,7 @@ impl Limits {
             explanation: failed().take(1).map(describe_first).collect(),
             operations: evidence(failed().take(FAILURES_SHOWN).collect()),
             cycle: vec![],
+            outage: None,
         });
     }
 
@@ -228,6 +229,7 @@ fn gap_violation(gap: &Gap, history: &History, name: &str, limit: u64) -> Violat
         explanation: steps,
         operations: evidence([before, Some(attempt), after].into_iter().flatten().collect()),
         cycle: vec![],
+        outage: Some(Outage::during(gap.from..gap.to)),
     }
 }
 
@@ -407,6 +409,7 @@ impl Recovery {
             || "nothing succeeded".to_string(),
             |after| format!("the first success came {} later", duration(after)),
         );
+        let time = self.ended.saturating_add(self.after.unwrap_or(limit));
         Violation {
             fingerprint: match self.after {
                 Some(_) => {
@@ -415,11 +418,12 @@ impl Recovery {
                 None => fingerprint!("after {id} nothing succeeded; the limit is {N}"),
             },
             summary: format!("after {id} ({action}) {seen}; the limit is {}", duration(limit)),
-            time: Some(self.ended.saturating_add(self.after.unwrap_or(limit))),
+            time: Some(time),
             key: None,
             explanation: vec![format!("{id} ended at {}.", seconds(self.ended))],
             operations: vec![],
             cycle: vec![],
+            outage: Some(Outage::during(self.ended..time)),
         }
     }
 }

@@ -145,6 +145,7 @@ fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> Report {
         explanation,
         operations: vec![],
         cycle: vec![],
+        outage: None,
     };
     Report::invalid(NAME, summary, vec![violation])
 }

@@ -183,6 +183,7 @@ impl Degradation<'_> {
             explanation: vec!["Every temporary fault had healed, and the nodes were back.".into()],
             operations: vec![],
             cycle: vec![],
+            outage: None,
         };
         Report::invalid(NAME, summary, vec![violation])
     }

@@ -192,6 +192,7 @@ impl Counterexample {
             explanation: samples.chain([response]).collect(),
             operations: vec![],
             cycle: vec![],
+            outage: None,
         }
     }
 

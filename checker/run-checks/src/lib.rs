@@ -3,7 +3,8 @@
 //!
 //! The modules are in layers, and each uses only those below it:
 //!
-//! 1. `warnings`: what makes a pass worth less.
+//! 1. `warnings`: what makes a pass worth less. `outages`: when an outage began, and what the
+//!    system said meanwhile.
 //! 2. The checks, one module each.
 //! 3. `excuses`: which failures are not the system's fault.
 //! 4. `incidents`: from a fault until the system serves as it did before.
@@ -14,6 +15,7 @@
 // The crate is internal, so it is documented with its private items.
 #![allow(rustdoc::private_intra_doc_links)]
 
+pub mod outages;
 pub mod warnings;
 
 pub mod availability;

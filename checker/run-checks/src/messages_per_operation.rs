@@ -71,6 +71,7 @@ fn too_many(servers: u64, operations: usize, limit: f64) -> Violation {
         )],
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

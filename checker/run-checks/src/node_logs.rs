@@ -73,6 +73,7 @@ fn violation(event: &Event, history: &History) -> Violation {
         explanation,
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

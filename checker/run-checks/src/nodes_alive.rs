@@ -218,6 +218,7 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
         explanation: std::iter::once(title).chain(log).map(String::from).collect(),
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

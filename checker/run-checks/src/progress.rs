@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use checker_base::history::{History, View};
 use checker_base::quantiles::duration;
 use checker_base::report::findings::evidence;
-use checker_base::report::{Report, Violation, fingerprint};
+use checker_base::report::{Outage, Report, Violation, fingerprint};
 use checker_base::sort::SharedSort;
 use checker_base::text::seconds;
 use checker_base::verdict::Verdict;
@@ -349,6 +349,7 @@ impl Stall<'_> {
             ],
             operations: evidence(asked.first().into_iter().chain(asked.last()).copied().collect()),
             cycle: vec![],
+            outage: Some(Outage::during(self.from..self.to)),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker_base::history::{Access, Cause, History, Stage, View};
 use checker_base::nemesis::FaultLine;
-use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
+use checker_base::report::{Fingerprint, Outage, Report, Violation, fingerprint};
 use checker_base::verdict::Verdict;
 use checker_timeline::conditions::conditions_at;
 use checker_timeline::faults::by_fault;
@@ -207,6 +207,11 @@ impl<'a> Wait<'a> {
         self.asked.unwrap_or(self.heal)
     }
 
+    /// Returns when the clients were served, or gave up.
+    fn until(&self, history: &History) -> u64 {
+        self.served.unwrap_or_else(|| self.asked_until(history))
+    }
+
     /// Returns when the last request of this kind ended. Writes end before the final reads.
     fn asked_until(&self, history: &History) -> u64 {
         let last = history.views().rfind(|it| self.kind.is_none_or(|kind| it.kind() == kind));
@@ -262,8 +267,8 @@ impl<'a> Wait<'a> {
         if let Some(why) = no_healthy_majority(history, self.heal) {
             return unknown(&why);
         }
-        let to = self.served.unwrap_or_else(|| self.asked_until(history));
-        let excuse = host.excuse_outage(self.since(), to, within.as_nanos() as u64)?;
+        let limit = within.as_nanos() as u64;
+        let excuse = host.excuse_outage(self.since(), self.until(history), limit)?;
         Some(excuse.report(NAME, &format!("after the heal the system {}", self.describe())))
     }
 
@@ -284,6 +289,7 @@ impl<'a> Wait<'a> {
             explanation: vec![healed, format!("{what}{} succeeded in time.", self.of_key())],
             operations: vec![],
             cycle: vec![],
+            outage: Some(Outage::during(self.since()..self.until(history))),
         };
         Report::invalid(NAME, summary, vec![violation])
     }

@@ -297,5 +297,6 @@ fn unequal(first: &Digest<'_>, other: &Digest<'_>) -> Violation {
         explanation: vec![report(first), report(other)],
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }

@@ -13,7 +13,7 @@ use checker_timeline::faults::faults;
 use super::error::Error;
 use super::outcome::Checked;
 use super::run_verdict::RunVerdict;
-use super::{active_faults, certify, proof_errors};
+use super::{active_faults, certify, other_keys, proof_errors};
 use crate::checks::{self, Input, Run};
 use crate::prepare;
 use crate::settings::Settings;
@@ -51,14 +51,17 @@ pub(super) fn evaluate(
         }
         None => checks::of_history(model, settings.consistency),
     };
-    let results = checks::compose(&tasks, &input).map_err(|error| malformed(path, error))?;
+    let mut results = checks::compose(&tasks, &input).map_err(|error| malformed(path, error))?;
     let certificate = certify::certificate(&prepared, path, model, settings, &results)?;
+
+    let of_model = results.reports.first_mut();
+    let has_mixed_keys = of_model.is_some_and(|it| other_keys::explain(it, &prepared, model));
 
     // A history file may begin with objects that are not empty. That looks like a violation of
     // the model, whose report is the first, so the user learns what they seem to have held.
     let violates_model = results.reports.first().is_some_and(|it| it.verdict == Verdict::Invalid);
     let may_lack_initial_values = run.is_none() && settings.options.initial.is_empty();
-    let initial = if violates_model && may_lack_initial_values {
+    let initial = if violates_model && !has_mixed_keys && may_lack_initial_values {
         InitialValues::seen(&prepared, model)
     } else {
         InitialValues::default()
@@ -66,7 +69,7 @@ pub(super) fn evaluate(
 
     Ok(Checked {
         model,
-        verdict: merge(history, results.reports),
+        verdict: merge(history, results.reports, run.is_some()),
         certificate,
         drawings: results.drawings,
         coverage: BTreeSet::new(),
@@ -100,7 +103,7 @@ fn malformed(path: &Path, error: checks::Error) -> Error {
 }
 
 /// Merges the reports into one verdict: a violation outweighs unknown, which outweighs a pass.
-fn merge(history: &History, checks: Vec<Report>) -> RunVerdict {
+fn merge(history: &History, checks: Vec<Report>, is_run: bool) -> RunVerdict {
     let mut verdict = RunVerdict {
         faults: faults(history),
         operations: history.counts(),
@@ -110,7 +113,7 @@ fn merge(history: &History, checks: Vec<Report>) -> RunVerdict {
 
     // A check explains a violation in terms of its model. To debug it, a user also needs the
     // errors and the faults around it.
-    proof_errors::explain(&mut verdict.checks, history);
+    proof_errors::explain(&mut verdict.checks, history, is_run);
     active_faults::explain(&mut verdict);
     verdict
 }

@@ -15,10 +15,12 @@ const ERRORS_MAX: usize = 3;
 /// The errors of operations, by process and time of invocation.
 type Errors<'a> = BTreeMap<(u64, u64), &'a str>;
 
-/// Extends the explanations. Those of commands quote the output already.
-pub(super) fn explain(checks: &mut [Report], history: &History) {
+/// Extends the explanations. Those of commands quote the output already, and the outages of a run
+/// get their commonest error.
+pub(super) fn explain(checks: &mut [Report], history: &History, is_run: bool) {
     let checks = checks.iter_mut().filter(|check| !has_tag(check, Tag::QuotesOutput));
-    let violations = Vec::from_iter(checks.flat_map(|check| &mut check.violations));
+    let mut violations = Vec::from_iter(checks.flat_map(|check| &mut check.violations));
+    violations.retain(|violation| !is_run || violation.outage.is_none());
     let errors = errors(violations.iter().flat_map(|it| &it.operations), history);
     for violation in violations {
         let steps = steps(violation, &errors);
@@ -85,9 +87,10 @@ mod tests {
             explanation: Vec::new(),
             operations: history.views().take(2).map(operation_report).collect(),
             cycle: Vec::new(),
+            outage: None,
         };
         let mut checks = [Report::invalid("linearizable", "", vec![violation])];
-        explain(&mut checks, &history);
+        explain(&mut checks, &history, false);
         let step = "The error of write 6 by process 0 (info): no-quorum";
         assert_eq!(checks[0].violations[0].explanation, [step]);
     }

@@ -17,7 +17,7 @@ use super::error::Error;
 use super::evaluate::evaluate;
 use super::outcome::Analysis;
 use super::run_file::RunFile;
-use super::run_warnings;
+use super::{injected_statuses, lost_responses, outages, run_warnings};
 use crate::checks::Run;
 use crate::coverage;
 use crate::settings::Settings;
@@ -39,9 +39,17 @@ pub(super) fn check(directory: &Path, settings: &Settings) -> Result<Analysis, E
     // This alone decides the verdict.
     let mut checked = evaluate(&history, &path, model, &settings, Some(&run))?;
 
-    // The rest says what the verdict is worth. Warnings refer to incidents, so those come first.
+    // The rest explains the verdict, and says what it is worth. Both refer to incidents.
     checked.verdict.incidents = incidents::of_run(&history, &run.demands, &run.calms, &run.host);
     run_warnings::add(&mut checked.verdict, &history, &run);
+    lost_responses::explain(&mut checked.verdict, &history);
+    injected_statuses::mark(&mut checked.verdict, &history, |changed| {
+        let mut settings = settings.clone();
+        settings.certify = false;
+        settings.measure_power = false;
+        evaluate(changed, &path, model, &settings, Some(&run)).ok().map(|it| it.verdict)
+    });
+    outages::explain(&mut checked.verdict, directory, &history);
     checked.coverage = coverage::reached(&history, &run.traces);
     Ok(Analysis::new(checked, Vec::new(), Vec::new()))
 }

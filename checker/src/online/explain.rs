@@ -157,6 +157,7 @@ impl Contradiction {
             explanation: vec![format!("{claim}, at {seconds:.3} s."), reason.into()],
             operations: shown.iter().map(|operation| excerpt.report(operation)).collect(),
             cycle: vec![],
+            outage: None,
         }
     }
 }

@@ -11,12 +11,14 @@ mod released;
 pub use checker_base::options::CheckOptions;
 pub use checker_base::options::Options;
 pub use checker_run_checks::consensus::disk_repairs;
+#[doc(hidden)]
+pub use checker_run_checks::excuses::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
 pub use checker_run_checks::state_digests::{APPLIED_INDEX, SAMPLE as DIGEST_SAMPLE};
 pub use checker_run_checks::{
     commands, convergence, degradation, evidence, incidents, invariants, progress, recovery,
 };
 pub use checker_timeline::conditions::Premise;
 pub use checker_timeline::responses::is_answer;
-pub use checker_timeline::{baseline, demands, host, pauses, shard_leaders};
+pub use checker_timeline::{baseline, demands, host, pauses, roles, shard_leaders};
 
 pub use self::released::*;

@@ -101,7 +101,7 @@ pub fn periods(history: &History) -> Vec<Period> {
 
 /// Reads the conditions that faults cause. Nodes that are starting after the heal do not count as
 /// down here, because that ends by itself.
-fn periods_of_faults(history: &History) -> Vec<Period> {
+pub fn periods_of_faults(history: &History) -> Vec<Period> {
     let plans = by_fault(history, Stage::Plan);
     let mut stated = None;
     let mut outages = BTreeMap::new();
@@ -340,6 +340,14 @@ impl Conditions {
     /// Whether a node runs, is ready, and has no fault of its own.
     pub fn is_up(&self, node: &str) -> bool {
         !self.down.contains(node)
+    }
+
+    /// Whether a node is up, and no fault separates it from the untouched majority, if there is one.
+    pub fn is_healthy_node(&self, node: &str) -> bool {
+        let is_voter = self.all_voters().iter().any(|voter| *voter == node);
+        let is_outside = |majority: Vec<String>| !majority.iter().any(|voter| voter == node);
+        let is_separated = is_voter && self.connected_majority().is_some_and(is_outside);
+        self.is_up(node) && !is_separated
     }
 
     /// Whether a fault touches a node or its links with a leader, so that it may never catch up.

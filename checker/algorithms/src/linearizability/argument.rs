@@ -69,6 +69,7 @@ impl Argument {
             explanation: self.steps,
             operations: listed.into_iter().map(operation_report).collect(),
             cycle: vec![],
+            outage: None,
         }
     }
 }

@@ -43,6 +43,7 @@ pub(super) fn explain(
         explanation: steps,
         operations: shown.iter().map(view).map(operation_report).collect(),
         cycle: cycle(transactions.history, found, &shown),
+        outage: None,
     }
 }
 

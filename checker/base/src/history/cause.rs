@@ -7,6 +7,9 @@ use super::{History, Outcome, Shape, ValueId, View, strip_unframed};
 
 /// How the error of an operation begins if its response claims success, and makes no sense.
 pub const NOT_UNDERSTOOD: &str = "not understood: ";
+/// The error of an operation that timed out before its client adapter had responded to `init`.
+#[doc(hidden)]
+pub const ADAPTER_IS_STARTING: &str = "not sent: the adapter is still starting";
 
 /// The cause of a *fail* or an *info*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]

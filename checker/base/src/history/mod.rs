@@ -26,7 +26,7 @@ mod whole_numbers;
 mod write;
 
 pub use access::{Access, operation_kind};
-pub use cause::{Cause, NOT_UNDERSTOOD};
+pub use cause::{ADAPTER_IS_STARTING, Cause, NOT_UNDERSTOOD};
 pub use event::{Event, EventType, Process, Stage};
 pub use excerpt::OtherEnd;
 pub use exchange::{Ending, Exchange, Exchanges};

@@ -29,6 +29,18 @@ impl History {
         &mut self.values
     }
 
+    /// Turns operations that ended *fail* into *info*: they may have taken effect.
+    #[doc(hidden)]
+    pub fn make_indefinite(&mut self, places: &[usize]) {
+        for &place in places {
+            let operation = &mut self.operations[place];
+            self.infos.push((place as u32, operation.completed));
+            operation.outcome = Outcome::Info;
+            operation.completed = super::NEVER;
+        }
+        self.infos.sort_unstable_by_key(|(_, completion)| *completion);
+    }
+
     /// Gives operations another function and another value. `change` returns nothing for those that
     /// stay as they are.
     #[doc(hidden)]

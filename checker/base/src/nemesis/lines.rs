@@ -121,6 +121,13 @@ lines! {
         links: json,
         protocol: json,
         requests: json,
+        // Lost responses, and the requests after them.
+        to: text,
+        processes: json,
+        instead: json,
+        status: text,
+        is_error: flag,
+        is_read: flag,
         // The schedule.
         rule: number,
         occurrence: number,
@@ -168,12 +175,20 @@ lines! {
         operations: json,
         complaints: number,
         running: flag,
+        role: json,
         what: text,
         pattern: text,
         line: text,
         matched_ns: nanoseconds,
         started_ns: nanoseconds,
         ended_ns: nanoseconds,
+    }
+}
+
+impl<'a> FaultLine<&'a Value> {
+    /// Reads `of`, the id of the fault that lost a response.
+    pub fn fault_id(self) -> Option<&'a str> {
+        self.0["of"].as_str()
     }
 }
 
@@ -248,7 +263,9 @@ notes! {
     InvariantViolated: "invariant-violated",
     Invariants: "invariants",
     ResponseLost: "response-lost",
+    RequestAfterLoss: "request-after-loss",
     Requests: "requests",
+    Role: "role",
 }
 
 impl Note {

@@ -166,6 +166,7 @@ pub fn violation<'a>(
         explanation,
         operations: evidence(shown),
         cycle: vec![],
+        outage: None,
     }
 }
 

@@ -9,9 +9,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::check_of;
+use super::outage::{BETWEEN_PARTS, Signature};
 
 /// What stands for a number or a name.
-const MASK: &str = "…";
+pub(super) const MASK: &str = "…";
 /// Longer fingerprints are cut.
 const LENGTH_MAX: usize = 160;
 /// Units after a number. Which one is used depends on the number.
@@ -21,8 +22,12 @@ const UNITS: [&str; 5] = ["ns", "µs", "ms", "s", "min"];
 const BEFORE_EXIT_SIGNATURE: &str = " with ";
 /// Separates the pattern that a line of a log matches from the signature of the crash.
 pub const BEFORE_LOG_SIGNATURE: &str = " and reports ";
-/// Separates a signature from its detail, such as the last line of the process.
+/// Separates the signature of a crash from its detail, such as the last line of the process. Also
+/// precedes the signature of an outage.
 pub const BEFORE_DETAIL: &str = " -- ";
+
+/// The checks whose violations may be outages.
+const CHECKS_OF_OUTAGES: [&str; 3] = ["availability", "progress", "recovery"];
 
 /// States a [`Fingerprint`] with the arguments of `format!`. `{N}` stands for any number.
 #[macro_export]
@@ -71,6 +76,11 @@ impl Fingerprint {
         Self(format!("{self}{BEFORE_EXIT_SIGNATURE}{signature}"))
     }
 
+    /// Adds the signature of an outage.
+    pub fn of_outage(&self, signature: &Signature) -> Self {
+        Self(with_outage_signature(&self.0, signature))
+    }
+
     /// Returns its text.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -83,8 +93,16 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-/// Returns a fingerprint without the signature of its crash. That covers every exit, or every match
-/// of a pattern. Other fingerprints are returned unchanged.
+/// Returns the fingerprint of an outage with its signature, if that says anything.
+pub fn with_outage_signature(fingerprint: &str, signature: &Signature) -> String {
+    match signature.text() {
+        Some(text) => format!("{fingerprint}{BEFORE_DETAIL}{text}"),
+        None => fingerprint.into(),
+    }
+}
+
+/// Returns a fingerprint without the signature of its crash or outage. That covers every exit,
+/// every match of a pattern, or every outage. Other fingerprints are returned unchanged.
 pub fn without_signature(fingerprint: &str) -> &str {
     match check_of(fingerprint) {
         "node-logs" => before(fingerprint, BEFORE_LOG_SIGNATURE),
@@ -96,14 +114,15 @@ pub fn without_signature(fingerprint: &str) -> &str {
 pub fn as_released(fingerprint: &str) -> &str {
     match check_of(fingerprint) {
         "nodes-alive" => before(fingerprint, BEFORE_EXIT_SIGNATURE),
-        _ => fingerprint,
+        _ => without_detail(fingerprint),
     }
 }
 
-/// Returns a fingerprint as 2852b448 wrote it: the signature of a crash had no detail.
+/// Returns a fingerprint as 2852b448 wrote it: the signature of a crash had no detail, and an
+/// outage had no signature.
 pub fn without_detail(fingerprint: &str) -> &str {
     match fingerprint.rsplit_once(BEFORE_DETAIL) {
-        Some((signature, _)) if is_crash(fingerprint) => signature,
+        Some((released, _)) if is_crash(fingerprint) || is_outage(fingerprint) => released,
         _ => fingerprint,
     }
 }
@@ -116,13 +135,29 @@ pub fn status_only(fingerprint: &str) -> Option<&str> {
     Some(before(without_detail(fingerprint), ", "))
 }
 
-/// Whether `name` is this fingerprint, as this release or an earlier one writes it.
+/// Whether `name` is this fingerprint, as this release or an earlier one writes it. The name of an
+/// outage may also list only some parts of its signature.
 pub fn is_named_by(fingerprint: &str, name: &str) -> bool {
     [fingerprint, without_detail(fingerprint), as_released(fingerprint)].contains(&name)
+        || is_outage_named_by(fingerprint, name)
+}
+
+/// Whether both are the same kind of outage, and the fingerprint has each part of the signature in
+/// `name`.
+pub fn is_outage_named_by(fingerprint: &str, name: &str) -> bool {
+    let Some((kind, signature)) = fingerprint.split_once(BEFORE_DETAIL) else { return false };
+    let Some((named_kind, named)) = name.split_once(BEFORE_DETAIL) else { return false };
+    let has_part = |part| signature.split(BETWEEN_PARTS).any(|own| own == part);
+    is_outage(fingerprint) && kind == named_kind && named.split(BETWEEN_PARTS).all(has_part)
+}
+
+/// Whether a fingerprint is of a check that reports outages.
+pub fn is_outage(fingerprint: &str) -> bool {
+    CHECKS_OF_OUTAGES.contains(&check_of(fingerprint))
 }
 
 fn is_crash(fingerprint: &str) -> bool {
-    as_released(fingerprint) != fingerprint
+    check_of(fingerprint) == "nodes-alive" && fingerprint.contains(BEFORE_EXIT_SIGNATURE)
 }
 
 fn before<'a>(text: &'a str, separator: &str) -> &'a str {
@@ -195,6 +230,19 @@ mod tests {
             assert_eq!(Fingerprint::new(one).as_str(), fingerprint);
             assert_eq!(Fingerprint::new(other).as_str(), fingerprint);
         }
+    }
+
+    #[test]
+    fn outage_is_named_by_its_released_fingerprint_or_by_parts_of_its_signature() {
+        let released = "progress: no write succeeded";
+        let outage = format!("{released} -- without a leader / no lease / peer is down");
+        let is_named = |rest: &str| is_named_by(&outage, &format!("{released}{rest}"));
+        assert_eq!([as_released(&outage), without_signature(&outage)], [released; 2]);
+        assert!(
+            is_named("") && is_named(" -- no lease") && is_named(" -- peer is down / no lease")
+        );
+        assert!(!is_named(" -- no peers / peer is down") && !is_named(" -- with a leader"));
+        assert_eq!(status_only(&outage), None);
     }
 
     #[test]

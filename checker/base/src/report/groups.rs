@@ -92,6 +92,11 @@ impl ViolationGroup {
 
     /// Counts a violation with its proof. Returns whether it is the earliest so far.
     pub fn add_proven(&mut self, violation: &Violation) -> bool {
+        // The operation that ends an outage says nothing about its cause, and neither does its node.
+        if let Some(outage) = &violation.outage {
+            self.to = self.to.max(Some(outage.time.end));
+            return self.add(Some(outage.began), None);
+        }
         let culprit = violation.operations.iter().rfind(|it| it.completed == violation.time);
         self.add(violation.time, culprit.and_then(|it| it.node.as_deref()))
     }

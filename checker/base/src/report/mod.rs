@@ -6,6 +6,8 @@
 pub mod findings;
 mod fingerprint;
 mod groups;
+pub mod message;
+mod outage;
 mod stored;
 mod warning;
 
@@ -15,10 +17,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::fingerprint::{
-    BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, Fingerprint, as_released, is_named_by, status_only,
-    without_detail, without_signature,
+    BEFORE_DETAIL, BEFORE_LOG_SIGNATURE, Fingerprint, as_released, is_named_by, is_outage,
+    is_outage_named_by, status_only, with_outage_signature, without_detail, without_signature,
 };
 pub use self::groups::{STALE_READ, ViolationGroup};
+pub use self::outage::{Outage, Signature};
 pub use self::stored::EXCUSED;
 pub use self::warning::{Warning, WarningKind};
 pub use crate::fingerprint;
@@ -70,6 +73,9 @@ pub struct Attachments {
     pub failed_hook: Option<String>,
     /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.
     pub damaged_files: BTreeMap<String, String>,
+    /// Of any check of a history: the fingerprints that are violations only because a client took
+    /// an injected status for a refusal.
+    pub from_injected_status: BTreeSet<String>,
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.
@@ -180,4 +186,24 @@ pub struct Violation {
     pub operations: Vec<OperationReport>,
     /// The cycle of dependencies between these operations, if they are transactions that form one.
     pub cycle: Vec<DependencyReport>,
+    /// The outage, if the violation is that operations were not served.
+    pub outage: Option<Outage>,
+}
+
+impl Violation {
+    /// Returns the steps of the explanation for a report about many runs. A long one loses its
+    /// middle, because the causes come last.
+    pub fn brief_explanation(&self) -> Vec<String> {
+        const STEPS_MAX: usize = 12;
+        const CHARS_MAX: usize = 600;
+        let shortened = |step: &String| match step.char_indices().nth(CHARS_MAX) {
+            Some((end, _)) => format!("{}…", &step[..end]),
+            None => step.clone(),
+        };
+        let mut steps = Vec::from_iter(self.explanation.iter().map(shortened));
+        if steps.len() > STEPS_MAX {
+            steps.splice(STEPS_MAX / 2..steps.len() + 1 - STEPS_MAX / 2, ["…".to_string()]);
+        }
+        steps
+    }
 }

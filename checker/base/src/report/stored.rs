@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Attachments, Fingerprint, Report, Violation};
+use super::{Attachments, Fingerprint, Outage, Report, Violation};
 use crate::text::name;
 use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
 
@@ -22,6 +22,9 @@ const FORMER_FINGERPRINTS: &str = "former_fingerprints";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
 const DAMAGED_FILES: &str = "damaged_files";
+const FROM_INJECTED_STATUS: &str = "from_injected_status";
+/// The outage of each violation, or null.
+const OUTAGES: &str = "outages";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -47,9 +50,11 @@ impl From<Report> for CheckReport {
             allowed_errors,
             failed_hook,
             damaged_files,
+            from_injected_status,
         } = attachments;
 
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
+        let outages = Vec::from_iter(violations.iter().map(|it| it.outage.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
         let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
         for (figure, is_present, value) in [
@@ -64,6 +69,8 @@ impl From<Report> for CheckReport {
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
             (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
+            (FROM_INJECTED_STATUS, !from_injected_status.is_empty(), json!(from_injected_status)),
+            (OUTAGES, outages.iter().any(Option::is_some), json!(outages)),
         ] {
             if is_present {
                 figures.insert(figure.into(), value);
@@ -79,6 +86,10 @@ impl From<CheckReport> for Report {
         let stated: Vec<Fingerprint> = take(&mut figures, FINGERPRINTS).unwrap_or_default();
         for (violation, fingerprint) in violations.iter_mut().zip(stated) {
             violation.fingerprint = fingerprint;
+        }
+        let outages: Vec<Option<Outage>> = take(&mut figures, OUTAGES).unwrap_or_default();
+        for (violation, outage) in violations.iter_mut().zip(outages) {
+            violation.outage = outage;
         }
         Self {
             name,
@@ -97,6 +108,7 @@ impl From<CheckReport> for Report {
                 allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
                 failed_hook: take(&mut figures, FAILED_HOOK),
                 damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
+                from_injected_status: take(&mut figures, FROM_INJECTED_STATUS).unwrap_or_default(),
             },
             figures,
         }
@@ -105,8 +117,7 @@ impl From<CheckReport> for Report {
 
 impl From<Violation> for verdict::Violation {
     fn from(violation: Violation) -> Self {
-        let Violation { fingerprint: _, summary, time, key, explanation, operations, cycle } =
-            violation;
+        let Violation { summary, time, key, explanation, operations, cycle, .. } = violation;
         Self { summary, time, key, explanation, operations, cycle }
     }
 }
@@ -115,7 +126,7 @@ impl From<verdict::Violation> for Violation {
     fn from(stored: verdict::Violation) -> Self {
         let fingerprint = implied_fingerprint(&stored);
         let verdict::Violation { summary, time, key, explanation, operations, cycle } = stored;
-        Self { fingerprint, summary, time, key, explanation, operations, cycle }
+        Self { fingerprint, summary, time, key, explanation, operations, cycle, outage: None }
     }
 }
 

@@ -360,6 +360,7 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
         explanation: sentences,
         operations: evidence(shown),
         cycle: vec![],
+        outage: None,
     }
 }
 
@@ -416,5 +417,6 @@ fn broken<'a>(
         ],
         operations: evidence(shown),
         cycle: vec![],
+        outage: None,
     }
 }

@@ -103,7 +103,8 @@ impl<'a> Set<'a> {
         let add =
             if element.add == NONE { None } else { Some(self.history.view(element.add as usize)) };
         let step = match add {
-            None => format!("{words} was never added."),
+            None if self.key.is_empty() => format!("{words} was never added."),
+            None => format!("{words} was never added to this key."),
             Some(add) if element.begun == NEVER => format!(
                 "The only add of {words}, by {} ({}), failed and had no effect.",
                 describe_process(add),
@@ -138,6 +139,8 @@ impl<'a> Set<'a> {
             describe_process(read),
             describe_interval(read)
         );
-        violation(read, fingerprint, &summary, vec![step], vec![])
+        let add = self.elements[number].add;
+        let add = if add == NONE { None } else { Some(self.history.view(add as usize)) };
+        violation(read, fingerprint, &summary, vec![step], add.into_iter().collect())
     }
 }

@@ -157,6 +157,7 @@ impl Totals {
             ],
             operations: vec![],
             cycle: vec![],
+            outage: None,
         }
     }
 }

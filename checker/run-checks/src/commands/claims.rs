@@ -79,6 +79,7 @@ impl Suite<'_> {
             explanation,
             operations: evidence(Vec::from_iter(operation)),
             cycle: Vec::new(),
+            outage: None,
         }
     }
 

@@ -69,6 +69,7 @@ fn violation(trace: &Trace, line: &Line) -> Violation {
         explanation: vec![format!("{node}.{incarnation} reported this at startup.")],
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

@@ -89,6 +89,7 @@ fn violation(earlier: Claim<'_>, later: Claim<'_>) -> Violation {
         explanation: [earlier.cite()].into_iter().chain(restart).chain([later.cite()]).collect(),
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

@@ -60,6 +60,7 @@ fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
         explanation: leaders.iter().map(cite).collect(),
         operations: vec![],
         cycle: vec![],
+        outage: None,
     })
 }
 

@@ -82,6 +82,7 @@ fn several(term: u64, leaders: &[&Event]) -> Option<Violation> {
         explanation,
         operations: vec![],
         cycle: vec![],
+        outage: None,
     })
 }
 
@@ -106,6 +107,7 @@ fn unreported(term: u64, leader: &Event, elected: &BTreeSet<(&str, u64)>) -> Opt
         )],
         operations: vec![],
         cycle: vec![],
+        outage: None,
     })
 }
 

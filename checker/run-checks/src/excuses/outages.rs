@@ -1,13 +1,20 @@
 //! Outages and lag that the test setup can have caused. They are unknown, never a pass.
 
-use checker_base::history::History;
-use checker_base::report::Report;
+use std::ops::Range;
+
+use checker_base::history::{ADAPTER_IS_STARTING, History};
+use checker_base::report::{Report, Violation};
 use checker_base::text::last_error;
 use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
 use checker_timeline::responses::is_served;
+use checker_timeline::service::begun_between;
 
 use super::{refusals, shared_disks};
+
+/// Says why the system is not to blame if [`were_adapters_starting`].
+pub const ADAPTERS_WERE_STARTING: &str = "most operations were never sent, because the client \
+    adapters were still starting: use fewer clients, or a longer `clients.timeout`";
 
 /// The kind of unavailability that a check reports.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +36,8 @@ pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, dem
     // A slow host may have made the violation unknown already.
     let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
     let until = first_violation(report, history);
-    let Some(cause) = cause(shown, saw_violation, until, history, demands) else { return };
+    let cause = cause(shown, saw_violation, until, history, demands);
+    let Some(cause) = cause.or_else(|| starting_adapters(report, history)) else { return };
 
     report.detail = format!("{}, but {cause}", report.summary());
     report.verdict = Verdict::Unknown;
@@ -82,6 +90,28 @@ fn cause(
         }
         _ => None,
     }
+}
+
+/// Returns a cause if no outage of a report was more than a wait for client adapters.
+fn starting_adapters(report: &Report, history: &History) -> Option<String> {
+    let is_explained = |violation: &Violation| {
+        violation.outage.as_ref().is_some_and(|it| were_adapters_starting(history, &it.time))
+    };
+    if report.violations.is_empty() || !report.violations.iter().all(is_explained) {
+        return None;
+    }
+    Some(ADAPTERS_WERE_STARTING.into())
+}
+
+/// Whether most operations of a time were never sent, because their adapters were still starting.
+pub fn were_adapters_starting(history: &History, time: &Range<u64>) -> bool {
+    let mut operations = 0;
+    let mut not_sent = 0;
+    for operation in begun_between(history, time.start, time.end) {
+        operations += 1;
+        not_sent += usize::from(operation.error() == Some(ADAPTER_IS_STARTING));
+    }
+    2 * not_sent > operations
 }
 
 /// Returns a cause if nothing shows that the requests can succeed at all.

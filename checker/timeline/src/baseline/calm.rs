@@ -22,7 +22,7 @@ pub struct Calm {
     /// The successes per second that it was last compared with.
     pub(super) baseline_rate: f64,
     /// Whether something that never failed before has just failed, too seldom for a shortfall.
-    pub(super) has_suspect: bool,
+    pub has_suspect: bool,
     /// The times with any shortfall, in order and without overlaps.
     below: Vec<Range<u64>>,
     /// The start of the first window with a success.

@@ -32,6 +32,7 @@ pub(super) fn run_verdict(verdict: Verdict) -> RunVerdict {
                 completed: Some(2_000_000_000),
             }],
             cycle: vec![],
+            outage: None,
         });
     }
     RunVerdict {

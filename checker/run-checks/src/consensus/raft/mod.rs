@@ -121,6 +121,7 @@ fn violation(
         explanation,
         operations: vec![],
         cycle: vec![],
+        outage: None,
     }
 }
 

@@ -1,11 +1,11 @@
 //! Kinds of log lines. Two lines are of one kind if they differ only in numbers and addresses.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::LazyLock;
 
+pub use checker_base::report::message::without_colours;
 use regex::Regex;
 
 use crate::output_file;
@@ -43,13 +43,6 @@ pub fn subject(file: &str, line: &str, names: &[&str]) -> u64 {
 
 fn hash<'a>(bytes: impl Iterator<Item = &'a u8>) -> u64 {
     bytes.fold(FNV_OFFSET_BASIS, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(FNV_PRIME))
-}
-
-/// Removes the escape sequences with which programs colour their logs.
-pub fn without_colours(line: &str) -> Cow<'_, str> {
-    static COLOUR: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r"\x1b\[[0-9;]*m").expect("valid"));
-    COLOUR.replace_all(line, "")
 }
 
 /// Returns the kinds that passing runs had, if this run belongs to a campaign or search with any.

@@ -2,11 +2,11 @@
 //!
 //! It follows the signature that 2852b448 wrote, so the known lines of that release still match.
 
-use checker::report::BEFORE_DETAIL;
+use checker::report::message::{self, masked};
 use faultline_base::sanitize::shortened;
 
 use super::formats::{node_frames, rust_frames};
-use super::signature::{Frames, MASK, message, pattern, source};
+use super::signature::{Frames, message, pattern, source};
 use super::{FinalLog, REPORT_LINES_MAX, first_lines};
 
 const CHARS_MAX: usize = 400;
@@ -95,23 +95,7 @@ fn last_line(log: &FinalLog<'_>) -> Option<String> {
     if lines.is_empty() { None } else { Some(lines.join(" / ")) }
 }
 
-/// Masks numbers, dates and directories. Quoted text stays, because structured logs quote their
-/// message.
-fn masked(line: &str) -> String {
-    let data = pattern!(
-        r#"(?x) \b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b
-              | \b[AP]M\b | [\w.+-]*[0-9][\w.+-]*"#
-    );
-    // In this order: colour codes, directories, data, and runs of masks.
-    let line = pattern!(r"\x1b\[[0-9;]*m").replace_all(line, "");
-    let line = pattern!(r"[\w.+/-]*/").replace_all(&line, "…/");
-    let line = data.replace_all(&line, MASK);
-    pattern!(r"…(?:[\s:,/]*…)+").replace_all(&line, MASK).into_owned()
-}
-
-/// Removes what would be syntax in a list of known failures.
+/// Prepares a detail for a list of known failures.
 fn for_known_line(text: &str) -> String {
-    let text = text.replace(['"', '\'', '`', '#'], "");
-    let words = text.split_whitespace().filter(|word| *word != BEFORE_DETAIL.trim());
-    shortened(&Vec::from_iter(words).join(" "), CHARS_MAX)
+    shortened(&message::for_known_line(text), CHARS_MAX)
 }

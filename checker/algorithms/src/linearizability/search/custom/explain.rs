@@ -79,6 +79,7 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
         explanation,
         operations: evidence.shown(),
         cycle: vec![],
+        outage: None,
     }
 }
 

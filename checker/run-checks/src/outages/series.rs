@@ -1,0 +1,228 @@
+//! Finds the first failure of an outage.
+//!
+//! For example, a fault destroys one key. Its reads fail from then on, while other operations
+//! succeed, until a later fault stops those too. The outage began with the first fault. So each
+//! kind of operation has a *series* of failures on all keys, and one on each key.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use checker_base::history::{History, NEVER, ValueId, View};
+use checker_base::sort::SharedSort;
+use checker_timeline::responses::is_served;
+
+use super::messages::Parts;
+use crate::incidents::Incident;
+
+/// Failures for less time are a few unlucky requests. Nodes may also take so long to notice that an
+/// outage is over.
+pub(super) const MOMENT: u64 = 1_000_000_000;
+
+/// A kind of operation on one key, or on all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Group<'a> {
+    kind: &'a str,
+    key: Option<ValueId>,
+}
+
+/// How the operations of a group ended.
+#[derive(Default)]
+struct Outcomes {
+    /// When those completed that were served, in order.
+    served: Vec<u64>,
+    /// The others, in order of invocation.
+    failed: Vec<Failure>,
+}
+
+#[derive(Clone, Copy)]
+struct Failure {
+    invoked: u64,
+    ended: u64,
+    /// Its position among the operations.
+    place: usize,
+}
+
+/// The first failure of an outage.
+pub(super) struct Beginning<'a> {
+    pub(super) time: u64,
+    pub(super) operation: View<'a>,
+    /// When that operation ended.
+    pub(super) ended: u64,
+}
+
+/// The operations of a history by group.
+pub(super) struct Operations<'a> {
+    history: &'a History,
+    groups: BTreeMap<Group<'a>, Outcomes>,
+    /// When each key first served an operation of any kind.
+    first_served: BTreeMap<ValueId, u64>,
+    /// The failures of all groups, in order of invocation.
+    failed: Vec<Failure>,
+}
+
+impl<'a> Operations<'a> {
+    pub(super) fn of(history: &'a History) -> Self {
+        let mut groups = BTreeMap::<_, Outcomes>::new();
+        let mut first_served = BTreeMap::new();
+        let mut failed = Vec::new();
+        for (place, (operation, end)) in history.views().zip(history.ends()).enumerate() {
+            let invoked = operation.invoked_time();
+            // An operation that was open when the run ended has not failed yet.
+            if end == NEVER || operation.failed_as_planned() {
+                continue;
+            }
+            let ended = history.time(end as usize);
+            let failure = Failure { invoked, ended, place };
+            if is_served(&operation) {
+                first_served.entry(operation.operation().key).or_insert(ended);
+            } else {
+                failed.push(failure);
+            }
+            for group in Group::all_of(operation) {
+                let outcomes = groups.entry(group).or_default();
+                if is_served(&operation) {
+                    outcomes.served.push(ended);
+                } else {
+                    outcomes.failed.push(failure);
+                }
+            }
+        }
+        groups.values_mut().for_each(|outcomes| outcomes.served.sort_unstable());
+        Self { history, groups, first_served, failed }
+    }
+
+    /// Returns the groups that failed during a time, and were never served in it. One that has
+    /// never worked, such as an operation that the system lacks, is no part of an outage.
+    pub(super) fn unserved(&self, time: &Range<u64>) -> BTreeSet<Group<'a>> {
+        let failures = invoked_during(&self.failed, time).iter();
+        let groups = failures.flat_map(|it| Group::all_of(self.history.view(it.place)));
+        let mut groups = BTreeSet::from_iter(groups);
+        groups.retain(|group| {
+            let served = &self.groups[group].served;
+            let next = served.partition_point(|it| *it <= time.start);
+            served.get(next).is_none_or(|next| *next >= time.end)
+        });
+
+        let working = BTreeSet::from_iter(groups.iter().copied().filter(|it| self.has_worked(it)));
+        if working.is_empty() { groups } else { working }
+    }
+
+    /// Whether a group that once worked has failed in each part of a time. A rarely used key may
+    /// just have been unlucky once.
+    pub(super) fn kept_failing(&self, group: &Group<'a>, time: &Range<u64>) -> bool {
+        let failures = invoked_during(&self.groups[group].failed, time);
+        let mut parts = Parts::default();
+        failures.iter().for_each(|failure| parts.add(failure.invoked, time));
+        self.has_worked(group) && parts.are_all_covered()
+    }
+
+    fn has_worked(&self, group: &Group<'a>) -> bool {
+        let on_all_keys = &self.groups[&Group { key: None, ..*group }];
+        !on_all_keys.served.is_empty()
+    }
+
+    /// Returns the operations of some groups that failed during a time.
+    pub(super) fn failures(
+        &self,
+        groups: &BTreeSet<Group<'a>>,
+        time: &Range<u64>,
+    ) -> Vec<View<'a>> {
+        let all = invoked_during(&self.failed, time).iter().map(|it| self.history.view(it.place));
+        all.filter(|it| Group::all_of(*it).iter().any(|group| groups.contains(group))).collect()
+    }
+
+    /// Returns the earliest start of the series that some groups were in during a time.
+    pub(super) fn beginning(
+        &self,
+        groups: &BTreeSet<Group<'a>>,
+        time: &Range<u64>,
+        incidents: &[Incident],
+    ) -> Option<Beginning<'a>> {
+        let starts = groups.iter().filter_map(|it| self.first_failure(it, time.start, incidents));
+        let Failure { invoked, ended, place } = starts.min_by_key(|it| it.invoked)?;
+
+        // A fault also fails the operations that are in flight when it begins.
+        let next = incidents.partition_point(|incident| incident.began <= invoked);
+        let is_in_incident = incidents[..next].last().is_some_and(|last| invoked < last.end());
+        let time = match incidents.get(next) {
+            Some(next) if !is_in_incident && next.began <= ended => next.began,
+            _ => invoked,
+        };
+        Some(Beginning { time, operation: self.history.view(place), ended })
+    }
+
+    /// Returns the first failure of the series that a group was in at a time.
+    fn first_failure(&self, group: &Group<'a>, at: u64, incidents: &[Incident]) -> Option<Failure> {
+        let Outcomes { served, failed } = &self.groups[group];
+        let mut since = served[..served.partition_point(|it| *it <= at)].last().copied();
+        // Some stores refuse to read a key until it has been written.
+        if let (None, Some(key)) = (since, group.key) {
+            since = Some(*self.first_served.get(&key).filter(|first| **first <= at)?);
+        }
+        let mut since = since.unwrap_or(0);
+
+        // A rarely used key may fail in one incident, and be tried next in a later one. So the
+        // series is also broken by a recovery after which the group did not fail.
+        let later = &incidents[incidents.partition_point(|it| it.end() <= since)..];
+        for pair in later.windows(2).take_while(|pair| pair[1].began <= at) {
+            let between = pair[0].end()..pair[1].began;
+            if !between.is_empty() && invoked_during(failed, &between).is_empty() {
+                since = between.end;
+            }
+        }
+        failed.get(failed.partition_point(|it| it.invoked < since)).copied()
+    }
+
+    /// Returns the times in which the system did not serve the kinds of some groups: `outage`, and
+    /// all other series of failures. They are in order, and do not overlap.
+    pub(super) fn not_serving(
+        &self,
+        groups: &BTreeSet<Group<'a>>,
+        outage: Range<u64>,
+    ) -> Vec<Range<u64>> {
+        let mut times = vec![outage];
+        let kinds = BTreeSet::from_iter(groups.iter().map(|it| Group { key: None, ..*it }));
+        for kind in &kinds {
+            times.extend(self.groups[kind].series().filter(|it| it.end - it.start >= MOMENT));
+        }
+        times.shared_sort_by_key(|time| time.start);
+
+        let mut united: Vec<Range<u64>> = Vec::new();
+        for time in times {
+            let end = time.end.saturating_add(MOMENT);
+            match united.last_mut() {
+                Some(last) if time.start <= last.end => last.end = last.end.max(end),
+                _ => united.push(time.start..end),
+            }
+        }
+        united
+    }
+}
+
+impl<'a> Group<'a> {
+    fn all_of(operation: View<'a>) -> [Self; 2] {
+        let kind = operation.kind();
+        [Self { kind, key: None }, Self { kind, key: Some(operation.operation().key) }]
+    }
+}
+
+impl Outcomes {
+    /// Lists the times between two successes in which an operation failed. The last has no end if
+    /// no success follows.
+    fn series(&self) -> impl Iterator<Item = Range<u64>> {
+        let mut rest = &self.failed[..];
+        std::iter::from_fn(move || {
+            let first = rest.first()?;
+            let next = self.served.partition_point(|it| *it <= first.invoked);
+            let start = self.served[..next].last().copied().unwrap_or(first.invoked);
+            let end = self.served.get(next).copied().unwrap_or(u64::MAX);
+            rest = &rest[rest.partition_point(|it| it.invoked < end).max(1)..];
+            Some(start..end)
+        })
+    }
+}
+
+fn invoked_during<'a>(failures: &'a [Failure], time: &Range<u64>) -> &'a [Failure] {
+    let later = &failures[failures.partition_point(|it| it.invoked < time.start)..];
+    &later[..later.partition_point(|it| it.invoked < time.end)]
+}

@@ -1,0 +1,59 @@
+//! Finds the violations that rest on a status which Faultline made up.
+//!
+//! A server may promise that a 500 means "not applied". Its client then reports a definite failure
+//! for a request whose response Faultline has replaced by a 500. The request was applied, so the
+//! history has a violation, although neither the server nor the client has a bug.
+
+use std::collections::BTreeSet;
+
+use checker_base::history::History;
+use checker_base::report::Report;
+use checker_timeline::lost_responses::hit_operations;
+
+use super::run_verdict::RunVerdict;
+
+const STEP: &str = "This is a violation only because a client believed a status that Faultline \
+    injected. It is no bug if the server sends that status only for requests that it has not applied.";
+
+/// Marks the violations that disappear if such failures count as *info*. `check` checks a history.
+pub(super) fn mark(
+    verdict: &mut RunVerdict,
+    history: &History,
+    check: impl FnOnce(&History) -> Option<RunVerdict>,
+) {
+    if verdict.first_fingerprint().is_none() {
+        return;
+    }
+    let believers = hit_operations(history).into_iter().filter(|it| it.believed_injected_status());
+    let believers = Vec::from_iter(believers.map(|it| it.place));
+    if believers.is_empty() {
+        return;
+    }
+
+    let mut cautious = history.clone();
+    cautious.make_indefinite(&believers);
+    let Some(without_belief) = check(&cautious) else { return };
+    for report in &mut verdict.checks {
+        if let Some(other) = without_belief.check(&report.name) {
+            mark_vanished(report, other);
+        }
+    }
+}
+
+fn mark_vanished(report: &mut Report, without_belief: &Report) {
+    let all = BTreeSet::from_iter(report.fingerprints());
+    let remaining = BTreeSet::from_iter(without_belief.fingerprints());
+    // A check may stop at its first violation, and one of these may have hidden a real one.
+    if !remaining.is_subset(&all) {
+        return;
+    }
+
+    let vanished = &all - &remaining;
+    let fingerprints = report.fingerprints();
+    for (violation, fingerprint) in report.violations.iter_mut().zip(fingerprints) {
+        if vanished.contains(&fingerprint) {
+            violation.explanation.push(STEP.into());
+        }
+    }
+    report.attachments.from_injected_status = vanished;
+}

@@ -1,0 +1,146 @@
+//! Adds to the explanation of a violation that its read returned a value of another key.
+//!
+//! "1 was never added" suggests corrupt data. That 1 was added to another key points to a response
+//! that reached the wrong request.
+
+use checker_base::history::{Access, History, Outcome, ValueId, Values, View};
+use checker_base::models::Model;
+use checker_base::report::{Report, Violation};
+use checker_base::text::{describe, describe_value, name};
+use checker_timeline::service::begun_between;
+use rustc_hash::FxHashMap;
+
+/// So many violations are explained, because each needs a pass over the history.
+const VIOLATIONS_MAX: usize = 3;
+
+/// Where a value was written before a read ended.
+#[derive(Clone, Copy)]
+enum Origin<'a> {
+    Nowhere,
+    /// By this operation, and on no other key.
+    OtherKey(View<'a>),
+    /// On the key of the read, or on several others. Small values are written everywhere.
+    Usual,
+}
+
+/// Extends the first violations of the model's report. Returns whether any has such a value.
+pub(super) fn explain(report: &mut Report, history: &History, model: Model) -> bool {
+    if !reads_what_was_written(model) {
+        return false;
+    }
+    let mut has_found = false;
+    for violation in report.violations.iter_mut().take(VIOLATIONS_MAX) {
+        let step = culprit(violation, history).and_then(|read| foreign_value(read, history));
+        has_found |= step.is_some();
+        violation.explanation.extend(step);
+    }
+    has_found
+}
+
+/// Whether a read returns the arguments of writes as they are, and not their sum, for example.
+fn reads_what_was_written(model: Model) -> bool {
+    use Model::*;
+    matches!(
+        model,
+        Register
+            | CasRegister
+            | Set
+            | SetFull
+            | List
+            | Queue
+            | TotalQueue
+            | Stack
+            | Stream
+            | Delivery
+    )
+}
+
+/// Returns the successful read with which a violation became certain.
+fn culprit<'a>(violation: &Violation, history: &'a History) -> Option<View<'a>> {
+    let last = violation.operations.iter().rfind(|it| it.completed == violation.time)?;
+    let mut invoked = begun_between(history, last.invoked, last.invoked.saturating_add(1));
+    let operation = invoked.find(|it| it.process() == last.process)?;
+    let is_read = operation.outcome() == Outcome::Ok && !Access::of(operation.f()).is_write();
+    is_read.then_some(operation)
+}
+
+fn foreign_value(read: View<'_>, history: &History) -> Option<String> {
+    let values = history.values();
+    let own_key = read.operation().key;
+    let returned = elements(read, values);
+    let mut origins = FxHashMap::from_iter(returned.iter().map(|it| (*it, Origin::Nowhere)));
+
+    let read_ended = read.completed()?;
+    let is_write = history.by_function(false, |f| Access::of(f).is_write());
+    for (write, recorded) in history.views().zip(history.recorded()) {
+        if !is_write[write.operation().function as usize] {
+            continue;
+        }
+        let Some(origin) = origins.get_mut(&payload(recorded.argument, values)) else { continue };
+        let key = write.operation().key;
+        *origin = match *origin {
+            _ if key == own_key => Origin::Usual,
+            _ if write.invoked() > read_ended => continue,
+            Origin::Nowhere => Origin::OtherKey(write),
+            Origin::OtherKey(first) if first.operation().key == key => continue,
+            Origin::OtherKey(_) | Origin::Usual => Origin::Usual,
+        };
+    }
+
+    returned.iter().find_map(|value| {
+        let Origin::OtherKey(write) = origins[value] else { return None };
+        let value = describe_value(&values.json(*value));
+        Some(format!(
+            "{value} belongs to another key, {}: {}.",
+            name(&write.key()?),
+            describe(write)
+        ))
+    })
+}
+
+/// Returns what a read has returned: one value, or the elements of a collection.
+fn elements(read: View<'_>, values: &Values) -> Vec<ValueId> {
+    let result = read.operation().value;
+    let mut elements = match values.list(result) {
+        Some(list) if read.f() != "receive" => list.iter().map(|it| payload(*it, values)).collect(),
+        _ => vec![payload(result, values)],
+    };
+    elements.retain(|element| *element != ValueId::NIL);
+    elements
+}
+
+/// Returns the value in `[old, new]` of a cas, in `[offset, value]` of a poll, or in
+/// `[delivery, value]` of a receive. Any other value is returned as it is.
+fn payload(value: ValueId, values: &Values) -> ValueId {
+    values.pair(value).map_or(value, |(_, second)| second)
+}
+
+#[cfg(test)]
+mod tests {
+    use checker_base::history::Recorder;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Adds elements to keys, and describes a read of `pears`.
+    fn described(adds: &[(&str, i64)], returned: Value) -> Option<String> {
+        let mut recorder = Recorder::new();
+        for (key, element) in adds {
+            let add = recorder.invoke_on(0, json!(key), "add", json!(element));
+            recorder.ok(add, json!(element));
+        }
+        let read = recorder.invoke_on(1, json!("pears"), "read", Value::Null);
+        recorder.ok(read, returned);
+        let history = recorder.history();
+        foreign_value(history.views().next_back().unwrap(), &history)
+    }
+
+    #[test]
+    fn value_belongs_to_another_key_only_if_no_third_one_got_it() {
+        let step = described(&[("apples", 1), ("pears", 2)], json!([2, 1])).unwrap();
+        assert!(step.starts_with("1 belongs to another key, apples: process 0: add 1"), "{step}");
+        assert_eq!(described(&[("apples", 1), ("pears", 1)], json!([1])), None);
+        assert_eq!(described(&[("apples", 1), ("plums", 1)], json!([1])), None);
+        assert_eq!(described(&[("apples", 1)], json!([3])), None);
+    }
+}

@@ -5,6 +5,7 @@
 #![allow(rustdoc::private_intra_doc_links)]
 
 pub mod bounded_file;
+pub mod calls;
 pub mod console;
 pub mod lock;
 pub mod output_file;

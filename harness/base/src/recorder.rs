@@ -31,6 +31,7 @@ use self::service::Nodes;
 pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::WriteCount;
+use crate::calls::Calls;
 use crate::output_file::LineFile;
 use crate::sabotage::Sabotage;
 use crate::sanitize::secrets;
@@ -57,6 +58,8 @@ pub struct Recorder {
     completed: AtomicU64,
     /// How long the host has been slow.
     pub slow: SlowTime,
+    /// The operations in progress, for faults that need to know whose connection they hit.
+    pub calls: Calls,
 }
 
 #[derive(Debug)]
@@ -190,6 +193,7 @@ impl Recorder {
             state: Mutex::new(state),
             completed: AtomicU64::new(0),
             slow: SlowTime::default(),
+            calls: Calls::default(),
         })
     }
 

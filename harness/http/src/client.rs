@@ -1,9 +1,11 @@
 //! Requests by HTTP/1.1, with or without TLS.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::pin::Pin;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use faultline_base::calls;
 use faultline_template::{Scope, Template};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Body, Bytes, Incoming};
@@ -55,6 +57,7 @@ struct Server {
 struct HttpConnection {
     sender: SendRequest<Full<Bytes>>,
     driver: AbortOnDropHandle<hyper::Result<()>>,
+    local: SocketAddr,
 }
 
 impl HttpClient {
@@ -126,6 +129,7 @@ impl HttpClient {
         deadline: Instant,
     ) -> Result<(HttpConnection, Response<Incoming>), NoResponse> {
         if let Some(mut idle) = self.idle.remove(server).filter(|open| !open.sender.is_closed()) {
+            calls::note_socket(idle.local);
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
             message = match sent.map_err(|_| TimedOut)? {
                 Ok(response) => return Ok((idle, response)),
@@ -138,6 +142,7 @@ impl HttpClient {
         }
 
         let mut new = within(deadline, self.connect(server)).await?.map_err(NotSent)?;
+        calls::note_socket(new.local);
         let sent = timeout_at(deadline, new.sender.try_send_request(message)).await;
         match sent.map_err(|_| TimedOut)? {
             Ok(response) => Ok((new, response)),
@@ -152,9 +157,12 @@ impl HttpClient {
         let stream =
             TcpStream::connect(&server.address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
+        let local = stream.local_addr().map_err(|error| error.to_string())?;
         match &server.tls {
-            Some(tls) => HttpConnection::over(self.connector.handshake(stream, tls).await?).await,
-            None => HttpConnection::over(stream).await,
+            Some(tls) => {
+                HttpConnection::over(self.connector.handshake(stream, tls).await?, local).await
+            }
+            None => HttpConnection::over(stream, local).await,
         }
     }
 }
@@ -162,10 +170,11 @@ impl HttpClient {
 impl HttpConnection {
     async fn over(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+        local: SocketAddr,
     ) -> Result<Self, String> {
         let (sender, connection) =
             handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-        Ok(Self { sender, driver: AbortOnDropHandle::new(tokio::spawn(connection)) })
+        Ok(Self { sender, driver: AbortOnDropHandle::new(tokio::spawn(connection)), local })
     }
 
     /// Says why the first request of the connection has no response.

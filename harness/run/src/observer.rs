@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use checker::nemesis::{NodeLine, Note};
+use checker::properties::roles::Role;
 use checker::properties::shard_leaders::ShardLeaders;
 use checker::sort::SharedSort;
 use faultline_base::recorder::{Line, Recorder};
@@ -142,6 +144,7 @@ impl Observer {
         for name in names {
             let poll = Poll {
                 node: name.clone(),
+                records_roles: system.has_leaders(),
                 monitor: system.monitor(name),
                 recorder: recorder.clone(),
                 bulletin: bulletin.clone(),
@@ -295,6 +298,7 @@ fn newest(leaders: impl Iterator<Item = Leader>) -> Option<Leader> {
 /// Polls one node.
 struct Poll {
     node: String,
+    records_roles: bool,
     monitor: Box<dyn Monitor>,
     recorder: Arc<Recorder>,
     bulletin: Arc<Bulletin>,
@@ -304,15 +308,31 @@ struct Poll {
 impl Poll {
     async fn run(mut self) {
         let mut last_term = None;
+        let mut last_role = None;
         loop {
             let asked = self.recorder.now();
             let poll_requested = self.bulletin.poll_requested.notified();
             let status = self.monitor.status(POLL_LIMIT).await;
+            self.note_role(status.as_ref(), &mut last_role);
             self.bulletin.update(|board| {
                 self.post(board, asked, status);
                 self.note_leaders(board, &mut last_term);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, poll_requested).await;
+        }
+    }
+
+    /// Records the role of the node if it has changed. It helps to explain an outage.
+    fn note_role(&self, status: Option<&Status>, last_role: &mut Option<Role>) {
+        let role = match status {
+            None => Role::NoResponse,
+            Some(status) if status.leads => Role::Leader,
+            Some(status) if status.campaigns => Role::Candidate,
+            Some(_) => Role::NotLeader,
+        };
+        if self.records_roles && last_role.replace(role) != Some(role) {
+            let line = Line::note(Note::Role, NodeLine::default().role(role));
+            self.recorder.record(Line { node: Some(self.node.clone()), ..line });
         }
     }
 
@@ -445,6 +465,7 @@ mod tests {
         let recorder = Arc::new(Recorder::create(&path).unwrap());
         let poll = Poll {
             node: "n1".into(),
+            records_roles: false,
             monitor: Box::new(Terms(vec![1, 2, 2, 1, 1].into_iter(), done.clone())),
             recorder: recorder.clone(),
             bulletin: Arc::default(),

@@ -8,5 +8,5 @@ faults:
   - after: recovery
     for: 1m
     until: { served: { writes: 50 } }
-    all_of: [responses: { to: clients, request: '(?s)^....\x00\x00', share: 20% }]   # Produce
+    all_of: [responses: { to: clients, request: Produce, share: 20% }]
 expect: { recovers_within: 30s, progress: off }

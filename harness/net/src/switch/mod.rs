@@ -49,7 +49,7 @@ pub(crate) use self::host::bind_on_host;
 use self::port::Port;
 pub use self::probe::try_switch;
 use self::relayed::RelayedPort;
-pub use self::responses::{Replacement, Selector, Turn};
+pub use self::responses::{Connection, Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 use super::engine::{Delay, Impairment, Rule, Tally};
 use super::protocols::{ProtocolReader, ProtocolRelay, Proxy};
@@ -198,30 +198,16 @@ impl Switch {
         }
     }
 
-    /// Lets a selector decide about the responses on these links, from servers to their clients.
-    pub fn intercept_responses(
-        &self,
-        fault: &str,
-        links: &[LinkName],
-        selector: Arc<dyn Selector>,
-    ) -> io::Result<()> {
+    /// Lets a selector decide about all responses from now on. To be called once.
+    pub fn intercept_responses(&self, selector: Arc<dyn Selector>) -> io::Result<()> {
         let mut servers = BTreeSet::new();
-        for (name, end) in &self.ends {
-            let is_server = links.iter().any(|(from, _)| from == name);
-            if !is_server {
-                continue;
-            }
+        for end in self.ends.values() {
             let ports = end.namespace.within(sockets::listening_ports)?;
             servers.extend(ports.into_iter().map(|port| (end.port, port)));
         }
-        let links = links.iter().map(|name| (self.link(name), name.clone())).collect();
-        self.fabric.intercept(responses::Rule { fault: fault.into(), links, selector }, servers);
+        let names = self.links().map(|name| (self.link(&name), name)).collect();
+        self.fabric.intercept(selector, names, servers);
         Ok(())
-    }
-
-    /// Ends a fault of [`Self::intercept_responses`]. Replacements that are delayed still arrive.
-    pub fn end_intercepting(&self, fault: &str) {
-        self.fabric.end_intercepting(fault);
     }
 
     /// Returns the names of all directed links.

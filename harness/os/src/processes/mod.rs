@@ -27,5 +27,5 @@ pub use self::program::{
     OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,
     set_own_fingerprint, sha256,
 };
-pub use self::sockets::TcpSocket;
+pub use self::sockets::{SocketOwners, TcpSocket};
 pub use self::user::User;

@@ -182,7 +182,8 @@ impl ClientProcess {
         let outcomes = if self.lacks_leader {
             operations.iter().map(unsent).collect()
         } else {
-            self.client.attempt_together(node, operations, self.timeout).await
+            let attempt = self.client.attempt_together(node, operations, self.timeout);
+            self.recorder.calls.perform(&self.side_processes[..operations.len()], attempt).await
         };
 
         for (place, (operation, outcome)) in operations.iter().zip(&outcomes).enumerate() {
@@ -347,7 +348,8 @@ impl ClientProcess {
             return unsent(operation);
         }
         let node = &self.nodes[self.target];
-        self.client.attempt(node, operation, once, self.timeout).await
+        let attempt = self.client.attempt(node, operation, once, self.timeout);
+        self.recorder.calls.perform(&[self.process], attempt).await
     }
 
     /// Chooses the next node: the leader that was named, or else the next one if the store did not

@@ -40,7 +40,8 @@ impl FullRecovery {
         if self.recorder.first_fault().is_none() {
             return sleep_until(start + Duration::from_nanos(RATE_PERIOD)).await;
         }
-        let is_back = |calm: &Calm| !calm.needs_more_operations();
+        // With few operations nobody waits for the baseline, but a failing kind or key still shows.
+        let is_back = |calm: &Calm| !calm.needs_more_operations() && !calm.has_suspect;
         while !self.recorder.compared(|tracker| tracker.current().is_none_or(is_back)) {
             sleep(POLL_INTERVAL).await;
         }

@@ -55,7 +55,7 @@ pub(crate) use self::injector::FaultInjector;
 pub(crate) use self::operator::OperatorActions;
 pub(crate) use self::requests::Requests;
 pub use self::requests::{FaultSummary, Healed};
-pub(crate) use self::responses::Census;
+pub(crate) use self::responses::RequestWatch;
 pub(crate) use self::schedule_log::ScheduleLog;
 pub(crate) use self::scheduler::RecoveryWait;
 pub(crate) use self::system::TestedSystem;

@@ -8,6 +8,7 @@ use faultline_spec::workload::Layout;
 use faultline_systems::System;
 
 use super::operator::OperatorActions;
+use super::responses::RequestWatch;
 use crate::cluster::Cluster;
 use crate::observer::Observer;
 
@@ -18,6 +19,7 @@ pub(crate) struct TestedSystem {
     pub network: Arc<dyn Links>,
     pub(crate) observer: Arc<Observer>,
     pub recorder: Arc<Recorder>,
+    pub(crate) requests: Arc<RequestWatch>,
     pub(crate) operator: OperatorActions,
     /// All nodes, with their roles in the system file.
     pub layout: Layout,

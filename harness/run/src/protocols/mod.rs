@@ -1,11 +1,13 @@
-//! Reads as much of HTTP/1, Redis, PostgreSQL and MySQL as it takes to name requests, and the
-//! statuses of their responses. Of Kafka, it names only the requests.
+//! Reads as much of HTTP/1, Redis, PostgreSQL, MySQL and ZooKeeper as it takes to name requests,
+//! and the statuses of their responses. Of Kafka, it names only the requests.
 
 mod requests;
+mod sql;
 mod statuses;
 
-pub(crate) use self::requests::describe;
-pub(crate) use self::statuses::{Statements, Status, statuses};
+pub(crate) use self::requests::{COMMIT, Protocol, Request, describe};
+pub(crate) use self::sql::Prepared;
+pub(crate) use self::statuses::{Reply, Statements, Status, statuses};
 
 /// The kind of a request that has only the number of a statement and its data.
 const PREPARED: &str = "EXECUTE";

@@ -5,17 +5,30 @@
 
 use faultline_base::sanitize::secrets::{MASK, masked};
 use faultline_spec::workload::{RequestKind, RequestPurpose};
-use regex::escape;
 
-use super::{PREPARED, after_value, first_word, sql_verb};
+use super::sql::{self, Prepared};
+use super::{after_value, first_word};
 
+/// The statement that ends a transaction in SQL.
+pub(crate) const COMMIT: &str = "COMMIT";
 /// The headers that make a write conditional.
 const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
 /// The most commands of a pipeline that are read.
 const COMMANDS_MAX: usize = 100;
-/// The first bytes of MySQL's `COM_QUERY` and `COM_STMT_EXECUTE`.
-const MYSQL_QUERY: u8 = 0x03;
-const MYSQL_EXECUTE: u8 = 0x17;
+/// How a record of application data begins in TLS.
+const TLS_DATA: [u8; 2] = [23, 3];
+/// The requests of ZooKeeper that begin with a path, by their opcodes.
+const ZOOKEEPER_OPERATIONS: [(u8, &str, RequestPurpose); 9] = [
+    (1, "create", RequestPurpose::Write),
+    (2, "delete", RequestPurpose::Write),
+    (3, "exists", RequestPurpose::Read),
+    (4, "getData", RequestPurpose::Read),
+    (5, "setData", RequestPurpose::Write),
+    (8, "getChildren", RequestPurpose::Read),
+    (9, "sync", RequestPurpose::Read),
+    (12, "getChildren2", RequestPurpose::Read),
+    (15, "create2", RequestPurpose::Write),
+];
 /// The requests of Kafka's producers, consumers, replicas and controllers, by their API keys.
 const KAFKA_APIS: [(u8, &str, RequestPurpose); 17] = [
     (0, "Produce", RequestPurpose::Commit),
@@ -43,36 +56,73 @@ pub(crate) struct Request {
     pub(crate) name: String,
     /// A pipeline has several.
     pub(crate) kinds: Vec<RequestKind>,
+    pub(crate) protocol: Protocol,
 }
 
-/// Names a request by the first protocol that can read it.
-pub(crate) fn describe(request: &[u8]) -> Request {
-    let known = http(request).or_else(|| database_commands(request)).or_else(|| kafka(request));
-    known.unwrap_or_else(|| Request {
-        name: "an unreadable request".into(),
-        kinds: vec![kind("unreadable requests", None)],
-    })
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    Http,
+    Redis,
+    Sql,
+    Kafka,
+    ZooKeeper,
+    Tls,
+    Unknown,
 }
 
-/// Names the commands of Redis, MySQL or PostgreSQL in a request.
-fn database_commands(request: &[u8]) -> Option<Request> {
-    let mut kinds = redis(request).or_else(|| mysql(request)).or_else(|| postgres(request))?;
-    kinds.dedup();
-    let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
-    if name.is_empty() {
-        return None;
+impl Request {
+    /// Whether a report may call it by this name: its own, or that of one of its kinds.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.name == name || self.kinds.iter().any(|kind| kind.name == name)
     }
-    Some(Request { name, kinds })
+
+    pub(crate) fn is_read(&self) -> bool {
+        self.kinds.iter().all(|kind| kind.purpose == RequestPurpose::Read)
+    }
+
+    /// Names a request after its commands, if it has any.
+    fn of_commands(protocol: Protocol, mut kinds: Vec<RequestKind>) -> Option<Self> {
+        kinds.dedup();
+        let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
+        if name.is_empty() { None } else { Some(Self { name, kinds, protocol }) }
+    }
+
+    fn unreadable(request: &[u8]) -> Self {
+        let (protocol, name, kinds) = if request.starts_with(&TLS_DATA) {
+            (Protocol::Tls, "an encrypted request", RequestKind::ENCRYPTED)
+        } else {
+            (Protocol::Unknown, "an unreadable request", "unreadable requests")
+        };
+        let kind = RequestKind { pattern: None, ..kind(kinds) };
+        Self { name: name.into(), kinds: vec![kind], protocol }
+    }
+}
+
+/// Names a request by the first protocol that can read it. `prepared` has the statements of its
+/// connection, and gets those that the request prepares.
+pub(crate) fn describe(request: &[u8], response: &[u8], prepared: &mut Prepared) -> Request {
+    http(request)
+        .or_else(|| Request::of_commands(Protocol::Redis, redis(request)))
+        .or_else(|| {
+            let verbs = sql::verbs(request, response, prepared)?;
+            Request::of_commands(Protocol::Sql, verbs.iter().map(|verb| kind(verb)).collect())
+        })
+        .or_else(|| Request::of_commands(Protocol::Kafka, each_frame(request, kafka)))
+        .or_else(|| Request::of_commands(Protocol::ZooKeeper, each_frame(request, zookeeper)))
+        .unwrap_or_else(|| Request::unreadable(request))
 }
 
 /// Creates a kind of request, whose verb determines its purpose. The purpose only decides what a
 /// search tries first, so an unknown verb counts as a write.
-fn kind(name: &str, pattern: Option<String>) -> RequestKind {
+fn kind(name: &str) -> RequestKind {
     let purpose = match name.split(' ').next() {
-        Some("COMMIT" | "EXEC") => RequestPurpose::Commit,
-        Some("GET" | "HEAD" | "SELECT" | "BEGIN") => RequestPurpose::Read,
+        Some(COMMIT | "EXEC") => RequestPurpose::Commit,
+        Some("GET" | "HEAD" | "SELECT" | "BEGIN" | sql::PREPARE | sql::LOGIN) => {
+            RequestPurpose::Read
+        }
         _ => RequestPurpose::Write,
     };
+    let pattern = Some(name.into());
     RequestKind { name: name.into(), pattern, purpose, is_http: false, of_clients: false }
 }
 
@@ -98,29 +148,24 @@ fn http(request: &[u8]) -> Option<Request> {
         target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..])
     };
 
-    // Build the pattern that selects this kind. A mask stands for any text, `*` for one segment.
     let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
-    let path_pattern = escape(&general).replace(&escape(MASK), "[^ ]*").replace(r"\*", "[^/ ?;]*");
-    let host = if path == target { "" } else { "[^ ]*" };
-    let mut kind =
-        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{path_pattern}[ ?;]")));
-    let mut name = format!("{method} {path}");
+    let plain = kind(&format!("{method} {general}"));
 
     // A conditional write is a kind of its own, and counts as a commit.
     let headers =
         head.filter_map(|line| line.split_once(':').map(|(header, _)| header.to_lowercase()));
     let headers: Vec<_> = headers.collect();
     let condition = CONDITIONS.into_iter().find(|it| headers.iter().any(|header| header == it));
-    if let Some(condition) = condition
-        && kind.purpose != RequestPurpose::Read
-    {
-        let suffix = format!(" ({condition})");
-        name += &suffix;
-        kind.name += &suffix;
-        kind.pattern = kind.pattern.map(|it| format!(r"{it}(?is:.*\n{condition}:)"));
-        kind.purpose = RequestPurpose::Commit;
-    }
-    Some(Request { name, kinds: vec![RequestKind { is_http: true, ..kind }] })
+    let (name, kind) = match condition {
+        Some(condition) if plain.purpose != RequestPurpose::Read => {
+            let conditional = kind(&format!("{} ({condition})", plain.name));
+            let commit = RequestKind { purpose: RequestPurpose::Commit, ..conditional };
+            (format!("{method} {path} ({condition})"), commit)
+        }
+        _ => (format!("{method} {path}"), plain),
+    };
+    let kinds = vec![RequestKind { is_http: true, ..kind }];
+    Some(Request { name, kinds, protocol: Protocol::Http })
 }
 
 /// A part of a path with a digit is a key or a number: `0007.json` is like `*.json`.
@@ -139,97 +184,52 @@ fn generalised(part: &str) -> String {
 
 /// Reads the commands of a Redis pipeline. An inline command is not read, because any line of text
 /// looks like one, even a password.
-fn redis(mut request: &[u8]) -> Option<Vec<RequestKind>> {
+fn redis(mut request: &[u8]) -> Vec<RequestKind> {
     let mut kinds = Vec::new();
     while matches!(request, [b'*', b'1'..=b'9', ..]) && kinds.len() < COMMANDS_MAX {
-        let name = first_word(request);
-        kinds.push(kind(&name, Some(format!(r"(?im)^\*\d+\r\n\$\d+\r\n{name}\b"))));
+        kinds.push(kind(&first_word(request)));
         request = after_value(request).unwrap_or_default();
     }
-    if kinds.is_empty() { None } else { Some(kinds) }
+    kinds
 }
 
-/// Reads MySQL packets. Each has its length in three bytes, its number, and its content.
-fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
+/// Names the requests of a pipeline in which each begins with its length in four bytes.
+fn each_frame(mut request: &[u8], name: fn(&[u8]) -> Option<RequestKind>) -> Vec<RequestKind> {
     let mut kinds = Vec::new();
-    while let [low, middle, high, 0, rest @ ..] = request {
-        let length = u32::from_le_bytes([*low, *middle, *high, 0]) as usize;
-        let (packet, rest) = rest.split_at_checked(length)?;
-        match packet {
-            [MYSQL_QUERY, query @ ..] => kinds.extend(statements(query)),
-            [MYSQL_EXECUTE, ..] => kinds.push(kind(PREPARED, Some(r"(?s)^...\x00\x17".into()))),
-            _ => {}
-        }
-        request = rest;
+    while let Some((length @ [0, _, _, _], rest)) = request.split_first_chunk()
+        && let Some(kind) = name(rest)
+        && kinds.len() < COMMANDS_MAX
+    {
+        kinds.push(kind);
+        request = rest.get(u32::from_be_bytes(*length) as usize..).unwrap_or_default();
     }
-    request.is_empty().then_some(kinds)
+    kinds
 }
 
-/// Reads PostgreSQL messages. Each has a letter, its length in four bytes, and its content.
-fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
-    let mut kinds = Vec::new();
-    let mut parsed = Vec::new();
-    while let [letter @ b'A'..=b'Z', 0, rest @ ..] = request {
-        let [high, middle, low] = *rest.first_chunk()?;
-        let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;
-        let mut texts = request.get(5..end.min(request.len()))?.split(|byte| *byte == 0);
-        // `Q` is a simple query. `P` parses a statement, and `B` binds values to one.
-        match letter {
-            b'Q' => kinds.extend(statements(texts.next()?)),
-            b'P' => parsed = statements(texts.nth(1)?),
-            b'B' if !parsed.is_empty() => kinds.append(&mut parsed),
-            b'B' if kinds.is_empty() => kinds.push(kind(PREPARED, Some(r"^B\x00".into()))),
-            _ => {}
-        }
-        request = request.get(end..).unwrap_or_default();
-    }
-    // Without its values, a statement is only prepared.
-    if !parsed.is_empty() {
-        kinds.push(RequestKind {
-            purpose: RequestPurpose::Read,
-            ..kind("PREPARE", Some(r"(?s)^P\x00".into()))
-        });
-    }
-    request.is_empty().then_some(kinds)
-}
-
-/// A request begins with its length, API key, version and number, and the name of its client. Of a
-/// pipeline only the first is named, because a pattern cannot find the others.
-fn kafka(request: &[u8]) -> Option<Request> {
-    let [0, _, _, _, 0, key, 0, _, _, _, _, _, 0, length @ 1..=255, rest @ ..] = request else {
-        return None;
-    };
+/// A request of Kafka begins with its API key, version and number, and the name of its client.
+fn kafka(frame: &[u8]) -> Option<RequestKind> {
+    let [0, key, 0, _, _, _, _, _, 0, length @ 1..=255, rest @ ..] = frame else { return None };
     let client = rest.get(..usize::from(*length))?;
     if !client.iter().all(u8::is_ascii_graphic) {
         return None;
     }
     let (_, name, purpose) = KAFKA_APIS.into_iter().find(|(known, ..)| known == key)?;
-    let pattern = format!(r"(?s)^\x00...\x00\x{key:02x}");
-    let kind = RequestKind { purpose, ..kind(name, Some(pattern)) };
-    Some(Request { name: name.into(), kinds: vec![kind] })
+    Some(RequestKind { purpose, ..kind(name) })
 }
 
-/// Returns the verb of an SQL text, and `COMMIT` if it ends a whole transaction with that.
-fn statements(text: &[u8]) -> Vec<RequestKind> {
-    let mut words = text.rsplit(|byte| !byte.is_ascii_alphabetic());
-    let last = words.find(|word| !word.is_empty()).unwrap_or_default();
-    let mut verbs = vec![sql_verb(text)];
-    if last.eq_ignore_ascii_case(b"commit") {
-        verbs.push("COMMIT".into());
-    }
-    let verbs = verbs.into_iter().filter(|verb| !verb.is_empty());
-    // The length before a verb may look like a letter, so the pattern has no boundary there.
-    verbs.map(|verb| kind(&verb, Some(format!(r"(?i){verb}\b")))).collect()
+/// A request of ZooKeeper begins with its number and its opcode, and the length of its path.
+fn zookeeper(frame: &[u8]) -> Option<RequestKind> {
+    let [_, _, _, _, 0, 0, 0, opcode, 0, 0, _, _, b'/', ..] = frame else { return None };
+    let mut operations = ZOOKEEPER_OPERATIONS.into_iter();
+    let (_, name, purpose) = operations.find(|(known, ..)| known == opcode)?;
+    Some(RequestKind { purpose, ..kind(name) })
 }
 
 #[cfg(test)]
 mod tests {
-    use faultline_spec::workload::Responses;
-    use serde_json::json;
-
     use super::*;
 
-    const REQUESTS: [(&[u8], &str, &str); 16] = [
+    const REQUESTS: [(&[u8], &str, &str); 18] = [
         (
             b"PUT /b/k0/07.json?sig=secret HTTP/1.1\r\nIf-None-Match: *\r\nKey: secret\r\n\r\nsecret",
             "PUT /b/k0/07.json (if-none-match)",
@@ -247,40 +247,24 @@ mod tests {
         (b"Q\0\0\0\x1bDELETE 'secret';commit\0", "DELETE COMMIT", "DELETE: Write, COMMIT: Commit"),
         (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x04S\0\0\0\x04", "DROP", "DROP: Write"),
         (b"B\0\0\0\x07\0s\0S\0\0\0\x04", "EXECUTE", "EXECUTE: Write"),
-        (b"p\0\0\0\x0bsecret\0", "an unreadable request", "unreadable requests: Write"),
+        (b"p\0\0\0\x0bsecret\0", "login", "login: Read"),
         (b"\x07\0\0\0\x03UPDATE", "UPDATE", "UPDATE: Write"),
         (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
         (b"\0\0\0\x17\0\0\0\x0a\0\0\0\x05\0\x07rdkafkasecret", "Produce", "Produce: Commit"),
         (b"\0\0\0\x11\0\x1a\0\x01\0\0\0\x06\0\x07rdkafka", "EndTxn", "EndTxn: Commit"),
         (b"\0\0\0\x0b\0\x38\0\x03\0\0\0\x06\0\x011", "AlterPartition", "AlterPartition: Write"),
         // ZooKeeper also begins with a length.
-        (b"\0\0\0\x0f\0\x01\0\x02\0\0\0\x04\0\0\0\x02/a\0", "an unreadable request", "unreadable requests: Write"),
+        (b"\0\0\0\x0f\0\x01\0\x02\0\0\0\x04\0\0\0\x02/a\0", "getData", "getData: Read"),
+        (b"\x17\x03\x03\0\x20secret", "an encrypted request", "encrypted requests: Write"),
+        (b"Q\0\0\0\x1cINSERT VALUES ('commit')\0", "INSERT", "INSERT: Write"),
     ];
 
     #[test]
     fn request_is_named_without_its_arguments() {
         for (request, name, kinds) in REQUESTS {
-            let request = describe(request);
+            let request = describe(request, b"", &mut Prepared::default());
             let found = request.kinds.iter().map(|it| format!("{}: {:?}", it.name, it.purpose));
             assert_eq!((&*request.name, &*Vec::from_iter(found).join(", ")), (name, kinds));
-        }
-    }
-
-    #[test]
-    fn statement_that_is_only_prepared_is_not_named_as_if_it_ran() {
-        assert_eq!(describe(b"P\0\0\0\x0cs\0DROP\0\0S\0\0\0\x04").name, "PREPARE");
-    }
-
-    #[test]
-    fn pattern_of_a_kind_selects_its_request_and_no_other() {
-        for (own, ..) in REQUESTS {
-            for pattern in describe(own).kinds.into_iter().filter_map(|kind| kind.pattern) {
-                let fault: Responses =
-                    serde_json::from_value(json!({ "request": pattern })).unwrap();
-                let regex = fault.pattern().unwrap().unwrap();
-                let selected = REQUESTS.iter().map(|it| it.0).filter(|it| regex.is_match(it));
-                assert_eq!(Vec::from_iter(selected), [own], "{pattern}");
-            }
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{PREPARED, after_value, first_word, sql_verb};
+use super::{PREPARED, Protocol, after_value, first_word, sql_verb};
 
 /// The first words of the statements that a connection has prepared, by their names or numbers.
 pub(crate) type Statements = BTreeMap<Vec<u8>, String>;
@@ -26,6 +26,44 @@ pub(crate) fn statuses(
         .or_else(|| redis(request, response))
         .or_else(|| mysql(request, response, prepared))
         .or_else(|| postgres(request, response, prepared))
+}
+
+/// A response, as a report describes it.
+pub(crate) struct Reply {
+    /// `412`, `ok`, `nil` or `error 23505`.
+    pub(crate) words: String,
+    pub(crate) is_error: bool,
+}
+
+impl Reply {
+    /// Reads the beginning of a response. None if its protocol cannot be read.
+    pub(crate) fn read(protocol: Protocol, request: &[u8], response: &[u8]) -> Option<Self> {
+        let error = match protocol {
+            Protocol::Http => {
+                let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
+                let words = String::from_utf8_lossy(code).into_owned();
+                return Some(Self { words, is_error: code[0] >= b'4' });
+            }
+            // This is how Redis refuses a conditional write.
+            Protocol::Redis if matches!(response, b"$-1\r\n" | b"*-1\r\n" | b"_\r\n") => {
+                return Some(Self { words: "nil".into(), is_error: true });
+            }
+            Protocol::Redis | Protocol::Sql => {
+                let all = statuses(request, response, &mut Statements::new())?;
+                all.into_iter().find_map(|status| status.code)
+            }
+            Protocol::ZooKeeper => {
+                // The header has the length, the number of the request, a zxid and the error.
+                let code = i32::from_be_bytes(*response.get(16..)?.first_chunk()?);
+                (code != 0).then(|| code.to_string())
+            }
+            Protocol::Kafka | Protocol::Tls | Protocol::Unknown => return None,
+        };
+        Some(match error {
+            Some(code) => Self { words: format!("error {code}"), is_error: true },
+            None => Self { words: "ok".into(), is_error: false },
+        })
+    }
 }
 
 /// A prepared statement also counts under its own first word, if its preparation was sampled.

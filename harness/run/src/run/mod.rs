@@ -180,7 +180,9 @@ impl Run<'_> {
             return Ok(());
         }
         let first_digest = bed.first_digest(workload).await;
-        let census = bed.start_census(workload)?;
+        if workload.system.observe_requests {
+            bed.requests.begin_census();
+        }
 
         // Drive. The clients go on afterwards, because their requests show the recovery.
         let driving = bed.drive(workload, seed, schedule, options, stop).await;
@@ -190,7 +192,7 @@ impl Run<'_> {
         let _majority_watch = bed.stop_without_majority(workload, stop);
         let healed_at = bed.recorder.now();
         bed.heal(workload, driving, stop).await?;
-        bed.finish_census(census);
+        bed.requests.finish_census();
 
         // Final reads. They expose lost writes that no client happened to read.
         if !stop.is_cancelled() && !bed.has_stalled(workload) {

@@ -1,7 +1,6 @@
 //! The phases of a run after its nodes have started, in their order.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -27,7 +26,6 @@ use super::limits::{
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
-use crate::faults::Census;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
@@ -116,25 +114,6 @@ impl TestBed {
             self.recorder.record_problem(&format!("the objects could not be prepared: {error}"));
         }
         prepared.is_ok()
-    }
-
-    /// Starts to count the requests that cross the switch, if the workload asks for that.
-    pub(super) fn start_census(&self, workload: &Workload) -> anyhow::Result<Option<Arc<Census>>> {
-        if !workload.system.observe_requests {
-            return Ok(None);
-        }
-        let Some(switch) = self.injector.network().switch() else { return Ok(None) };
-        let census = Census::start(switch).context("cannot observe requests")?;
-        Ok(Some(census))
-    }
-
-    /// Records the requests that were counted.
-    pub(super) fn finish_census(&self, census: Option<Arc<Census>>) {
-        if let Some(census) = census
-            && let Some(switch) = self.injector.network().switch()
-        {
-            census.finish(switch, &self.recorder);
-        }
     }
 
     /// Lets clients work and faults fire for the duration of the workload. The clients go on

@@ -38,7 +38,7 @@ use super::progress::{Progress, Snapshot};
 use super::{Options, Run};
 use crate::clients::{ClientPool, Router};
 use crate::cluster::{Cluster, Platform};
-use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
+use crate::faults::{FaultInjector, OperatorActions, RequestWatch, ScheduleLog, TestedSystem};
 use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
@@ -56,6 +56,7 @@ pub(super) struct TestBed {
     pub(super) system: Arc<dyn System>,
     pub(super) observer: Arc<Observer>,
     pub(super) recorder: Arc<Recorder>,
+    pub(super) requests: Arc<RequestWatch>,
     pub(super) names: Vec<String>,
     /// Whether the harness knows how fast the nodes should be.
     pub(super) knows_timeouts: bool,
@@ -85,6 +86,12 @@ impl TestBed {
         let spawner =
             if let Platform::Machine(spawner) = &platform { Some(spawner.clone()) } else { None };
         record_existing_nodes(workload, recorder);
+        let requests = RequestWatch::new(recorder.clone());
+        if let Some(switch) = links.switch()
+            && needs_requests(workload, schedule)
+        {
+            requests.start(switch)?;
+        }
 
         // The cluster reports each exit to the injector, which knows whether a fault explains it.
         let (exit_sender, exits) = mpsc::unbounded_channel();
@@ -118,6 +125,7 @@ impl TestBed {
             network: links.clone(),
             observer: observer.clone(),
             recorder: recorder.clone(),
+            requests: requests.clone(),
             layout: workload.system.layout(),
         };
         let schedule_log = ScheduleLog::create(&directory.file("schedule.jsonl"))?;
@@ -130,6 +138,7 @@ impl TestBed {
             system,
             observer,
             recorder: recorder.clone(),
+            requests,
             names,
             knows_timeouts: knows_election_timeout(workload, options),
             has_unready_node: false.into(),
@@ -165,6 +174,12 @@ impl TestBed {
             }
         }))
     }
+}
+
+/// Whether a run counts its requests, or may lose responses. Test commands can ask for that fault.
+fn needs_requests(workload: &Workload, schedule: &Schedule) -> bool {
+    let loses_responses = schedule.faults().any(|it| matches!(it.fault, Fault::Responses(_)));
+    loses_responses || workload.system.observe_requests || workload.workload.suite().is_some()
 }
 
 /// Records the addresses of the nodes, if they belong to an existing cluster.

@@ -93,10 +93,16 @@ impl Job {
         let prefix = self.command.prefix;
         let began = Instant::now();
         let is_late = || runner.timeout(prefix).is_some_and(|limit| began.elapsed() > limit);
+        let process = runner.journal().process(self.client);
+        let open_call = runner.recorder.calls.begin(&[process]);
+        if let Some(open) = &open_call {
+            open.call.state().programs.push(processes.pid());
+        }
         if prefix == Prefix::Singleton {
             self.follow_faults(&mut processes);
         }
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
+        drop(open_call);
 
         // Collect what happened during the execution.
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();

@@ -114,6 +114,11 @@ impl Journal {
         self.executions.push(execution);
     }
 
+    /// Returns the current process of a client in the history.
+    pub(super) fn process(&self, client: usize) -> u64 {
+        self.processes.get(&client).copied().unwrap_or(client as u64)
+    }
+
     /// Whether an execution has no match for `ok_output`, although its command has had one.
     pub(super) fn lacks_ok_output(&self, execution: &Execution) -> bool {
         !execution.has_ok_output && self.matching.contains(&execution.command)

@@ -59,6 +59,10 @@ impl Processes {
         })
     }
 
+    pub(super) fn pid(&self) -> u32 {
+        self.kept.pid()
+    }
+
     /// Waits for the command itself. Kills it and returns None once `must_stop` holds.
     pub(super) fn wait(&mut self, must_stop: impl Fn() -> bool) -> Option<ExitStatus> {
         while self.status.is_none() {

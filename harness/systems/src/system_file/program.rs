@@ -8,7 +8,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use faultline_base::sanitize;
+use faultline_base::{calls, sanitize};
 use faultline_os::ledger::Ledger;
 use faultline_os::processes::guarded;
 use faultline_os::processes::kernel::{signal_group, wait_until_ended};
@@ -86,6 +86,7 @@ impl Launcher {
         command.process_group(0);
         let child = self.spawner.spawn_at(placement, command);
         let child = child.map_err(|error| format!("cannot start `{name}`: {error}"))?;
+        calls::note_program(child.id());
         Running::new(child, self.spawner.ledger().clone())
             .map_err(|error| format!("cannot follow `{name}`: {error}"))
     }
@@ -171,6 +172,13 @@ impl Running {
         let printed = if errors.is_empty() { output } else { errors };
         let printed = String::from_utf8_lossy(&printed);
         Err(format!("{failure}: {}", sanitize::shortened_within(printed.trim(), QUOTED_CHARS_MAX)))
+    }
+
+    /// Notes that the program works on the current operation of a client.
+    pub(super) fn join_call(&self) {
+        if let Some(child) = &self.child {
+            calls::note_program(child.id());
+        }
     }
 
     /// Whether the program has ended.

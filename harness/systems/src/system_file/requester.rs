@@ -183,6 +183,10 @@ async fn exchange(
     let connected = within(deadline, TcpStream::connect(&address)).await?;
     let mut stream = connected.map_err(|error| NotSent(error.to_string()))?;
 
+    if let Ok(local) = stream.local_addr() {
+        faultline_base::calls::note_socket(local);
+    }
+
     let Some(send) = send else { return Ok(Received::complete(scope.clone().with("output", ""))) };
     let response = async {
         stream.write_all(send.as_bytes()).await.map_err(|error| error.to_string())?;

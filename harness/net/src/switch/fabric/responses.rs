@@ -1,24 +1,28 @@
 //! Shows segments to the faults of responses, and sends what they forge.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::{Fabric, NO_PANIC};
+use crate::LinkName;
 use crate::switch::cabling::link_layer_address;
 use crate::switch::frame::Packets;
-use crate::switch::responses::{Forged, Interceptor, Link, Route, Rule};
+use crate::switch::responses::{Forged, Interceptor, Link, Route, Selector};
 
 impl Fabric {
-    pub(in crate::switch) fn intercept(&self, rule: Rule, servers: BTreeSet<(usize, u16)>) {
-        self.with_interceptor(|interceptor, _| interceptor.begin(rule, servers));
+    pub(in crate::switch) fn intercept(
+        &self,
+        selector: Arc<dyn Selector>,
+        names: BTreeMap<Link, LinkName>,
+        servers: BTreeSet<(usize, u16)>,
+    ) {
+        self.with_interceptor(|interceptor, _| interceptor.begin(selector, names, servers));
+        self.intercepts.store(true, Ordering::Relaxed);
     }
 
-    pub(in crate::switch) fn end_intercepting(&self, fault: &str) {
-        self.with_interceptor(|interceptor, _| interceptor.end(fault));
-    }
-
-    pub(in crate::switch) fn is_intercepting(&self) -> bool {
+    fn is_intercepting(&self) -> bool {
         self.intercepts.load(Ordering::Relaxed)
     }
 
@@ -47,7 +51,6 @@ impl Fabric {
         let mut interceptor = self.interceptor.lock().expect(NO_PANIC);
         let mut forged = Vec::new();
         let result = call(&mut interceptor, &mut forged);
-        self.intercepts.store(interceptor.is_active(), Ordering::Relaxed);
         for (link, tcp) in forged {
             let frame =
                 tcp.frame([link.0, link.1].map(|end| link_layer_address(self.ports[end].address)));

@@ -1,8 +1,7 @@
 //! Loses responses: the request reaches the server, and the client gets something else. Pure.
 //!
-//! While a fault is active, each connection to its servers has a [`Conversation`], which shows the
-//! requests to the fault's [`Selector`]. Once that selects one, the connection has an [`Ending`]
-//! instead, which outlives the fault.
+//! Once a run has a [`Selector`], each connection has a [`Conversation`], which shows it the
+//! requests. When it selects one, the connection has an [`Ending`] instead.
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -30,10 +29,21 @@ const REQUEST_BYTES_MAX: usize = 1 << 20;
 /// The most connections that are followed. Further ones are left alone.
 const CONNECTIONS_MAX: usize = 100_000;
 
-/// Decides which responses a fault loses.
+/// Decides which responses are lost.
 pub trait Selector: Debug + Send + Sync {
-    /// Is called once for each request that has arrived whole, when its response begins on a link.
-    fn select(&self, link: &LinkName, turn: Turn<'_>) -> Option<Replacement>;
+    /// Is called once for each request that has arrived whole, when its response begins.
+    fn select(&self, connection: Connection<'_>, turn: Turn<'_>) -> Option<Replacement>;
+}
+
+/// The connection of a request.
+#[derive(Clone, Copy, Debug)]
+pub struct Connection<'a> {
+    /// The link from the server to the client.
+    pub link: &'a LinkName,
+    /// The addresses of the client and the server. A later connection may have the same ones.
+    pub ends: [SocketAddrV4; 2],
+    /// Whether the selector has seen no request on it before.
+    pub is_new: bool,
 }
 
 /// A request, and the first segment of its response.
@@ -55,15 +65,6 @@ pub(super) type Link = (usize, usize);
 /// Segments that the switch is to send, each on its link.
 pub(super) type Forged = Vec<(Link, Tcp<'static>)>;
 
-/// An active fault.
-#[derive(Debug)]
-pub(super) struct Rule {
-    pub(super) fault: String,
-    /// The links from its servers to their clients.
-    pub(super) links: BTreeMap<Link, LinkName>,
-    pub(super) selector: Arc<dyn Selector>,
-}
-
 /// Where a segment travels.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Route {
@@ -75,7 +76,8 @@ pub(super) struct Route {
 
 #[derive(Debug, Default)]
 pub(super) struct Interceptor {
-    rules: Vec<Rule>,
+    selector: Option<Arc<dyn Selector>>,
+    names: BTreeMap<Link, LinkName>,
     /// The TCP ports that accept connections, each with its port at the switch.
     servers: BTreeSet<(usize, u16)>,
     /// The connections that may lose a response, by the addresses of client and server.
@@ -93,30 +95,21 @@ struct Watched {
     link: Link,
     /// How much of the server's data the client has acknowledged.
     acknowledged: Sequence,
+    is_new: bool,
 }
 
 impl Interceptor {
-    /// Starts a fault. Its servers listen on these ports, and may open others later.
-    pub(super) fn begin(&mut self, rule: Rule, servers: BTreeSet<(usize, u16)>) {
-        self.servers.extend(servers);
-        self.rules.push(rule);
-    }
-
-    pub(super) fn end(&mut self, fault: &str) {
-        self.rules.retain(|rule| rule.fault != fault);
-        // What passes unseen from now on would leave a gap.
-        let is_seen = |link: Link| self.rules.iter().any(|rule| rule.links.contains_key(&link));
-        self.watched.retain(|_, watched| {
-            let (client, server) = watched.link;
-            is_seen((server, client))
-        });
-        if self.rules.is_empty() {
-            self.servers.clear();
-        }
-    }
-
-    pub(super) fn is_active(&self) -> bool {
-        !self.rules.is_empty() || !self.endings.is_empty()
+    /// Starts to follow the connections on these links. The servers listen on these ports, and may
+    /// open others later.
+    pub(super) fn begin(
+        &mut self,
+        selector: Arc<dyn Selector>,
+        names: BTreeMap<Link, LinkName>,
+        servers: BTreeSet<(usize, u16)>,
+    ) {
+        self.selector = Some(selector);
+        self.names = names;
+        self.servers = servers;
     }
 
     /// Follows a segment, and adds any forged ones to `out`. Returns whether the segment passes.
@@ -163,7 +156,7 @@ impl Interceptor {
 
     fn read_client(&mut self, at: Route, tcp: &Tcp<'_>) {
         let ends = [tcp.from, tcp.to];
-        let (client, server) = at.logical;
+        let (_, server) = at.logical;
         if tcp.has(RST) {
             self.watched.remove(&ends);
         } else if let Some(watched) = self.watched.get_mut(&ends) {
@@ -172,12 +165,15 @@ impl Interceptor {
         } else if !tcp.data.is_empty()
             && self.watched.len() < CONNECTIONS_MAX
             && self.servers.contains(&(server, tcp.to.port()))
-            && self.rules.iter().any(|rule| rule.links.contains_key(&(server, client)))
         {
             let mut conversation = Conversation::new(tcp);
             conversation.read_client(tcp);
-            let watched =
-                Watched { conversation, link: at.physical, acknowledged: tcp.acknowledged };
+            let watched = Watched {
+                conversation,
+                link: at.physical,
+                acknowledged: tcp.acknowledged,
+                is_new: true,
+            };
             self.watched.insert(ends, watched);
         }
     }
@@ -200,14 +196,16 @@ impl Interceptor {
         true
     }
 
-    /// Shows the requests whose responses begin in a segment to each fault, until one selects one.
+    /// Shows the selector the requests whose responses begin in a segment, until it selects one.
     fn select(&mut self, at: Route, tcp: &Tcp<'_>, now: Duration) -> Option<Ending> {
-        let Watched { conversation, link, acknowledged } =
-            self.watched.get_mut(&[tcp.to, tcp.from])?;
+        let ends = [tcp.to, tcp.from];
+        let selector = self.selector.as_ref()?;
+        let name = self.names.get(&at.logical)?;
+        let Watched { conversation, link, acknowledged, is_new } = self.watched.get_mut(&ends)?;
         let mut replacement = None;
         let cut = conversation.read_server(tcp, &mut |turn| {
-            let mut rules = self.rules.iter();
-            replacement = rules.find_map(|it| it.selector.select(it.links.get(&at.logical)?, turn));
+            let connection = Connection { link: name, ends, is_new: std::mem::take(is_new) };
+            replacement = selector.select(connection, turn);
             replacement.is_some()
         })?;
 

@@ -18,7 +18,7 @@ const GET: &str = "GET /a HTTP/1.1\r\n\r\n";
 struct Commits(Replacement, Mutex<Vec<Vec<u8>>>);
 
 impl Selector for Commits {
-    fn select(&self, _: &LinkName, turn: Turn<'_>) -> Option<Replacement> {
+    fn select(&self, _: crate::Connection<'_>, turn: Turn<'_>) -> Option<Replacement> {
         self.1.lock().unwrap().push(turn.request.into());
         turn.request.windows(6).any(|it| it == b"commit").then_some(self.0)
     }
@@ -50,8 +50,7 @@ impl Pair {
             stream.set_nodelay(true).unwrap();
         }
         let selector = Arc::new(Commits(Replacement { instead, delay }, Mutex::default()));
-        let links = [link("n1", "n2"), link("n2", "n1")];
-        lab.switch.intercept_responses("f2", &links, selector.clone()).unwrap();
+        lab.switch.intercept_responses(selector.clone()).unwrap();
         Self { lab, client, server, selector, _listener: listener }
     }
 
@@ -107,23 +106,17 @@ fn client_gets_a_status_a_close_or_a_reset_and_the_server_a_close() {
 }
 
 #[test]
-fn delayed_replacement_outlives_its_fault_and_then_the_switch_is_idle() {
-    isolated(
-        "responses::delayed_replacement_outlives_its_fault_and_then_the_switch_is_idle",
-        || {
-            let delay = Duration::from_millis(300);
-            let mut pair = Pair::with_delay(Instead::Close, delay);
-            pair.request("commit");
-            let begin = Instant::now();
-            pair.server.write_all(b"done").unwrap();
-            wait_until(|| pair.seen().len() == 1);
-            pair.lab.switch.end_intercepting("f2");
-            assert_eq!(io::read_to_string(&pair.client).unwrap(), "");
-            assert!(begin.elapsed() >= delay);
-            pair.server.shutdown(Shutdown::Both).unwrap();
-            wait_until(|| !pair.lab.switch.fabric.is_intercepting());
-        },
-    );
+fn replacement_comes_after_its_delay() {
+    isolated("responses::replacement_comes_after_its_delay", || {
+        let delay = Duration::from_millis(300);
+        let mut pair = Pair::with_delay(Instead::Close, delay);
+        pair.request("commit");
+        let begin = Instant::now();
+        pair.server.write_all(b"done").unwrap();
+        wait_until(|| pair.seen().len() == 1);
+        assert_eq!(io::read_to_string(&pair.client).unwrap(), "");
+        assert!(begin.elapsed() >= delay);
+    });
 }
 
 fn wait_until(condition: impl Fn() -> bool) {

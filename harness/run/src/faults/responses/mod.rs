@@ -1,47 +1,50 @@
 //! Lost responses. Evidence: a line for each request that was hit, and the kinds of request that
-//! the fault has seen.
+//! the fault has seen. `watch.rs` reads the requests, and records the lines.
 
 mod census;
-
-use std::fmt;
-use std::sync::{Arc, Mutex};
+mod selection;
+mod watch;
 
 use anyhow::Context;
 use async_trait::async_trait;
-use checker::nemesis::{FaultLine, Note};
+use checker::nemesis::FaultLine;
 use faultline_base::console::counted;
 use faultline_base::random::{Random, stream};
-use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize;
-use faultline_net::{LinkName, Replacement, Selector, Turn};
+use faultline_net::{LinkName, Replacement, Turn};
 use faultline_spec::plan::links_of_responses;
 use faultline_spec::workload::{Instead, Responses};
-use regex::bytes::Regex;
 
-pub(crate) use self::census::Census;
+use self::census::Census;
+use self::selection::{SeenNames, Selection};
+pub(crate) use self::watch::RequestWatch;
 use super::effect::{Effect, link_name};
 use super::injection::{Inject, Injected, Injection, InjectionContext};
 use super::system::TestedSystem;
+use crate::protocols::{Protocol, Request};
 
-const NO_PANIC: &str = "no thread panics while it counts requests";
 /// The most requests, or kinds of them, that the effect names.
 const NAMED_MAX: usize = 3;
 const NAME_CHARS_MAX: usize = 200;
-/// How a record of application data begins in TLS.
-const TLS_DATA: [u8; 2] = [23, 3];
 
 /// An active fault of responses.
-struct ResponseFault {
+#[derive(Debug)]
+struct ActiveFault {
     id: String,
     fault: Responses,
-    pattern: Option<Regex>,
-    recorder: Arc<Recorder>,
+    /// The links from its servers to their clients.
+    links: Vec<LinkName>,
+    selection: Option<Selection>,
+    random: Random,
     census: Census,
-    counts: Mutex<Counts>,
+    counts: Counts,
 }
 
+/// Heals the fault with this id.
+struct Healer(String);
+
+#[derive(Debug, Default)]
 struct Counts {
-    random: Random,
     /// Requests that matched, and whose response can be replaced.
     matches: u64,
     /// Matches that cannot get the status, because their response is not HTTP.
@@ -62,41 +65,53 @@ impl Inject for Responses {
         let InjectionContext { system, planned, roles } = context;
         let switch = system.network.switch().context("only the switch sees TCP connections")?;
         let links = links_of_responses(self, &roles.view(&system.layout, planned.seed))?;
-        let random = stream(planned.seed, "responses");
-        let counts = Counts {
-            random,
-            matches: 0,
-            not_http: 0,
-            has_seen_tls: false,
-            hits: 0,
-            names: vec![],
-            named: 0,
-        };
-        let fault = Arc::new(ResponseFault {
-            id: planned.id.clone(),
-            fault: self.clone(),
-            pattern: self.pattern()?,
-            recorder: system.recorder.clone(),
-            census: Census::default(),
-            counts: Mutex::new(counts),
-        });
-        let begun = switch.intercept_responses(&fault.id, &links, fault.clone());
-        begun.context("cannot list the ports on which the servers listen")?;
         let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
         let names: Vec<_> = links.iter().map(link_name).collect();
-        Ok(Injection::new(action, FaultLine::default().links(names), fault))
+
+        system.requests.start(switch)?;
+        system.requests.add_fault(ActiveFault {
+            id: planned.id.clone(),
+            fault: self.clone(),
+            links,
+            selection: Selection::of(self)?,
+            random: stream(planned.seed, "responses"),
+            census: Census::default(),
+            counts: Counts::default(),
+        });
+        Ok(Injection::new(action, FaultLine::default().links(names), Healer(planned.id.clone())))
     }
 }
 
-impl Selector for ResponseFault {
-    fn select(&self, link: &LinkName, turn: Turn<'_>) -> Option<Replacement> {
+#[async_trait]
+impl Injected for Healer {
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let fault = system.requests.remove_fault(&self.0).expect("only its healer removes a fault");
+        let counts = &fault.counts;
+        let evidence = FaultLine::default().requests(fault.census.kinds());
+        let evidence = evidence.detail("matches", counts.matches).detail("lost", counts.hits);
+        Effect { effective: counts.hits > 0, healed: true, effect: fault.effect(), evidence }
+    }
+}
+
+impl ActiveFault {
+    /// Counts a request, and decides whether its response is lost.
+    fn select(
+        &mut self,
+        link: &LinkName,
+        request: &Request,
+        turn: Turn<'_>,
+        seen: &SeenNames,
+    ) -> Option<Replacement> {
         let Responses { instead, delay, share, nth, .. } = self.fault;
-        let name = self.census.count(link, turn);
-        if self.pattern.as_ref().is_some_and(|pattern| !pattern.is_match(turn.request)) {
-            self.counts.lock().expect(NO_PANIC).has_seen_tls |= turn.request.starts_with(&TLS_DATA);
+        if !self.links.contains(link) {
             return None;
         }
-        let mut counts = self.counts.lock().expect(NO_PANIC);
+        self.census.count(link, request);
+        let counts = &mut self.counts;
+        if self.selection.as_ref().is_some_and(|it| !it.selects(request, turn.request, seen)) {
+            counts.has_seen_tls |= request.protocol == Protocol::Tls;
+            return None;
+        }
         if matches!(instead, Instead::Status(_)) && !turn.response.starts_with(b"HTTP/1.") {
             counts.not_http += 1;
             return None;
@@ -104,43 +119,16 @@ impl Selector for ResponseFault {
 
         counts.matches += 1;
         let is_due = nth.is_none_or(|nth| nth.contains(counts.matches));
-        let is_hit = is_due && counts.random.chance(share);
+        let is_hit = is_due && self.random.chance(share);
         if !is_hit {
             return None;
         }
-        let name = sanitize::shortened(&name, NAME_CHARS_MAX);
-        self.record_hit(link, &name);
-        counts.add_hit(name);
+        counts.add_hit(sanitize::shortened(&request.name, NAME_CHARS_MAX));
         Some(Replacement { instead, delay })
     }
-}
 
-#[async_trait]
-impl Injected for Arc<ResponseFault> {
-    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
-        if let Some(switch) = system.network.switch() {
-            switch.end_intercepting(&self.id);
-        }
-        let counts = self.counts.lock().expect(NO_PANIC);
-        let evidence = FaultLine::default().requests(self.census.kinds());
-        let evidence = evidence.detail("matches", counts.matches).detail("lost", counts.hits);
-        Effect { effective: counts.hits > 0, healed: true, effect: self.effect(&counts), evidence }
-    }
-}
-
-impl ResponseFault {
-    fn record_hit(&self, link: &LinkName, request: &str) {
-        let (server, client) = link;
-        let Self { id, fault: Responses { instead, .. }, .. } = self;
-        let what =
-            format!("{id}: {client} got {instead} instead of {server}'s response to {request}");
-        let line = FaultLine::default().what(&what).name(request).detail("to", client);
-        let line = Line::note(Note::ResponseLost, line.detail("of", id));
-        self.recorder.record(Line { node: Some(server.clone()), ..line });
-    }
-
-    fn effect(&self, counts: &Counts) -> String {
-        let Counts { matches, not_http, hits, ref names, named, .. } = *counts;
+    fn effect(&self) -> String {
+        let Counts { matches, not_http, hits, ref names, named, .. } = self.counts;
         if hits > 0 {
             let mut names = names.clone();
             if hits > named {
@@ -156,17 +144,21 @@ impl ResponseFault {
                 "{requests} matched, but a status needs HTTP/1 without TLS: use `instead: close`"
             )
         } else {
-            self.without_match(counts)
+            self.without_match()
         }
     }
 
     /// Lists the kinds of request that were seen, so that the user can correct the pattern.
-    fn without_match(&self, counts: &Counts) -> String {
+    fn without_match(&self) -> String {
         let kinds = self.census.kinds();
         let seen = kinds.iter().take(NAMED_MAX).map(|(kind, count)| {
             format!("{} ({count})", sanitize::shortened(&kind.name, NAME_CHARS_MAX))
         });
-        let advice = if counts.has_seen_tls { "; under TLS, no `request` can match" } else { "" };
+        let advice = if self.counts.has_seen_tls {
+            "; TLS hides their names, so turn it off in the client"
+        } else {
+            ""
+        };
         let seen = Vec::from_iter(seen).join(", ");
         if seen.is_empty() {
             return "no whole request got a response".into();
@@ -184,11 +176,5 @@ impl Counts {
             self.named += 1;
             self.names.push(name);
         }
-    }
-}
-
-impl fmt::Debug for ResponseFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.id)
     }
 }

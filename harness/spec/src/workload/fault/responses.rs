@@ -24,7 +24,8 @@ pub struct Responses {
     /// Their clients: nodes, or `clients`. Default both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Target>,
-    /// A regular expression for a part of the request; any request if left out.
+    /// The name of a request as reports print it, such as `COMMIT`, or else a regular expression for
+    /// a part of the request. Any request if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
     /// What the client gets; default `close`.
@@ -83,6 +84,11 @@ pub enum RequestPurpose {
     Commit,
     Write,
     Read,
+}
+
+impl RequestKind {
+    /// The name of the requests that TLS hides.
+    pub const ENCRYPTED: &str = "encrypted requests";
 }
 
 impl Responses {

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::Cause;
+use checker::history::{ADAPTER_IS_STARTING, Cause};
 use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize::shortened;
 use faultline_spec::plan::Operation;
@@ -103,12 +103,13 @@ impl AdapterClient {
         let not_sent = |error| (Cause::NotSent, format!("not sent: {error}"));
         let node = self.target(node);
         let started = timeout_at(deadline, self.take_adapter(&node)).await;
-        let started = started.map_err(|_| not_sent("the adapter is still starting".into()))?;
+        let started = started.map_err(|_| (Cause::NotSent, ADAPTER_IS_STARTING.into()))?;
 
         // `first_node` is restored only on success, so that the successor of a failed adapter may
         // begin with another node.
         let first_node = self.first_node.take();
         let mut adapter = started.map_err(not_sent)?;
+        adapter.program.join_call();
 
         // Without a response the adapter is dropped, which kills it: a late response is never
         // received.

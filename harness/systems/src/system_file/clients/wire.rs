@@ -1,6 +1,9 @@
 //! A TCP connection over which a client asks one thing at a time.
 
+use std::net::SocketAddr;
+
 use bytes::BytesMut;
+use faultline_base::calls;
 use faultline_http::{Connector, Tls};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -14,6 +17,7 @@ use super::super::requester::RESPONSE_BYTES_MAX;
 pub(super) struct Wire {
     stream: Either<TcpStream, Box<TlsStream<TcpStream>>>,
     received: BytesMut,
+    local: SocketAddr,
 }
 
 impl Wire {
@@ -21,7 +25,8 @@ impl Wire {
     pub(super) async fn connect(address: &str) -> Result<Self, String> {
         let stream = TcpStream::connect(address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
-        Ok(Self { stream: Either::Left(stream), received: BytesMut::new() })
+        let local = stream.local_addr().map_err(|error| error.to_string())?;
+        Ok(Self { stream: Either::Left(stream), received: BytesMut::new(), local })
     }
 
     /// Continues with TLS.
@@ -30,7 +35,11 @@ impl Wire {
             return Err("the server sent unexpected data before the TLS handshake".into());
         };
         let stream = Connector::default().handshake(stream, tls).await?;
-        Ok(Self { stream: Either::Right(Box::new(stream)), received: self.received })
+        Ok(Self {
+            stream: Either::Right(Box::new(stream)),
+            received: self.received,
+            local: self.local,
+        })
     }
 
     /// Whether the next request can use the connection: it is open, and nothing arrived unasked.
@@ -44,6 +53,7 @@ impl Wire {
     }
 
     pub(super) async fn send(&mut self, request: &[u8]) -> Result<(), String> {
+        calls::note_socket(self.local);
         self.stream.write_all(request).await.map_err(|error| error.to_string())?;
         self.stream.flush().await.map_err(|error| error.to_string())
     }

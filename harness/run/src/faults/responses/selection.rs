@@ -1,0 +1,105 @@
+//! Decides whether the key `request` of a fault selects a request.
+//!
+//! `COMMIT` is a name that reports print, so it selects exactly the requests of that name. As a
+//! regular expression it would also match `READ COMMITTED`, and miss `commit`. `orders` is no name,
+//! and selects the requests that contain it.
+
+use std::collections::BTreeSet;
+
+use faultline_spec::workload::Responses;
+use regex::bytes::Regex;
+
+use crate::protocols::{COMMIT, Protocol, Request};
+
+/// The most names that are remembered for one server. An HTTP path may differ in each request.
+const NAMES_MAX: usize = 50_000;
+
+#[derive(Debug)]
+pub(super) struct Selection {
+    text: String,
+    pattern: Regex,
+}
+
+/// The names of the requests that a server has responded to, and of their kinds.
+#[derive(Debug, Default)]
+pub(super) struct SeenNames(BTreeSet<String>);
+
+impl Selection {
+    /// Returns None if the fault selects all requests.
+    pub(super) fn of(fault: &Responses) -> Result<Option<Self>, regex::Error> {
+        let both = fault.request.clone().zip(fault.pattern()?);
+        Ok(both.map(|(text, pattern)| Self { text, pattern }))
+    }
+
+    /// `seen` must include this request.
+    pub(super) fn selects(&self, request: &Request, bytes: &[u8], seen: &SeenNames) -> bool {
+        if request.has_name(&self.text) {
+            return true;
+        }
+        // A test may aim at its very first commit, which its server has not seen yet.
+        let is_commit_of_sql = self.text == COMMIT && request.protocol == Protocol::Sql;
+        let is_name = is_commit_of_sql || seen.0.contains(&self.text);
+        !is_name && self.pattern.is_match(bytes)
+    }
+}
+
+impl SeenNames {
+    pub(super) fn add(&mut self, request: &Request) {
+        let names = request.kinds.iter().map(|kind| &kind.name).chain([&request.name]);
+        for name in names {
+            if self.0.len() < NAMES_MAX && !self.0.contains(name) {
+                self.0.insert(name.clone());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::protocols::{Prepared, describe};
+
+    /// Returns the positions of the requests that a `request` selects, if they come in this order.
+    fn selected(text: &str, requests: &[&[u8]]) -> Vec<usize> {
+        let fault = serde_json::from_value(json!({ "request": text })).unwrap();
+        let selection = Selection::of(&fault).unwrap().unwrap();
+        let mut seen = SeenNames::default();
+        let mut is_selected = |bytes: &[u8]| {
+            let request = describe(bytes, b"", &mut Prepared::default());
+            seen.add(&request);
+            selection.selects(&request, bytes, &seen)
+        };
+        (0..requests.len()).filter(|place| is_selected(requests[*place])).collect()
+    }
+
+    #[test]
+    fn name_selects_exactly_its_requests() {
+        let sql: [&[u8]; 2] = [b"Q\0\0\0\x19BEGIN READ COMMITTED\0", b"Q\0\0\0\x0bcommit\0"];
+        assert_eq!(selected("COMMIT", &sql), [1]);
+
+        let redis: [&[u8]; 2] = [b"*1\r\n$3\r\nset\r\n", b"*1\r\n$4\r\nHSET\r\n"];
+        assert_eq!(selected("SET", &redis), [0]);
+
+        let http: [&[u8]; 3] = [
+            b"PUT /k/7 HTTP/1.1\r\n\r\n",
+            b"PUT /k/70 HTTP/1.1\r\n\r\n",
+            b"PUT /k/7 HTTP/1.1\r\nIf-Match: 1\r\n\r\n",
+        ];
+        assert_eq!(selected("PUT /k/7", &http), [0]);
+        assert_eq!(selected("PUT /k/*", &http), [0, 1]);
+        assert_eq!(selected("PUT /k/* (if-match)", &http), [2]);
+
+        let produce = b"\0\0\0\x11\0\0\0\x0a\0\0\0\x05\0\x07rdkafka";
+        assert_eq!(selected("Produce", &[produce]), [0]);
+    }
+
+    #[test]
+    fn any_other_text_is_a_regular_expression() {
+        let redis: [&[u8]; 2] = [b"*1\r\n$6\r\nINCRBY\r\n", b"*2\r\n$3\r\nGET\r\n$6\r\nORDERS\r\n"];
+        assert_eq!(selected("INCR", &redis), [0]);
+        assert_eq!(selected("ORDERS", &redis), [1]);
+        assert_eq!(selected("COMMIT", &[b"POST /sql HTTP/1.1\r\n\r\nCOMMIT"]), [0]);
+    }
+}

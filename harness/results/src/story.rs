@@ -144,6 +144,7 @@ impl Entry<'_> {
         let ViolationGroup { count, located, is_loss, from, .. } = self.group;
         match count {
             1 => ":",
+            _ if self.proof.outage.is_some() => ". The first:",
             _ if count == located && (is_loss || from == self.proof.time) => ". The first:",
             _ => ". One of them:",
         }

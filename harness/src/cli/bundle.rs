@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::analysis::RunVerdict;
-use checker::report::{check_of, without_signature};
+use checker::report::{check_of, is_outage, without_signature};
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{err, out};
@@ -357,7 +357,7 @@ impl<'a> Request<'a> {
 /// Returns what counts as the violation of a bundle. One bug shows as several anomalies of its
 /// check, but a crash with another signature is another bug.
 fn kind_of(fingerprint: &str) -> String {
-    let is_crash = without_signature(fingerprint) != fingerprint;
+    let is_crash = without_signature(fingerprint) != fingerprint && !is_outage(fingerprint);
     if is_crash { fingerprint } else { check_of(fingerprint) }.into()
 }
 

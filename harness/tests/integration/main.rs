@@ -29,6 +29,7 @@ mod nights;
 mod nodes;
 mod objects;
 mod on_demand;
+mod outages;
 mod prepared;
 mod processes;
 mod protocols;

@@ -40,7 +40,8 @@ fn retry_after_a_lost_response_commits_twice_and_the_logs_name_each_request() {
         |instead| format!("request: '(?is)^PUT .*if-none-match', share: 50%, instead: {instead}");
     place.run(&workload("with: { client: careful }", &fault("500")), 0, &[]);
     place.run(&workload("", &fault("reset")), 0, &[]);
-    place.run(&workload("", &fault("close")), 1, &["appears twice"]);
+    let story = ["appears twice", "but the client got a closed connection instead", "→ 412"];
+    place.run(&workload("", &fault("close")), 1, &story);
     let logs = check(&place, &["logs", "runs/latest"], 0, &["(if-none-match)"]);
     let hits =
         unwrapped(&logs).matches("clients got close instead of n1's response to PUT /k").count();
@@ -63,7 +64,18 @@ fn pattern_without_a_match_has_no_effect_and_links_without_the_switch_are_refuse
 fn key_that_a_lost_response_makes_unreadable_is_a_violation_of_recovery() {
     let Some(place) = table() else { return };
     let fragile = workload("with: { client: fragile }", "request: ^PUT /k1, share: 70%");
-    place.run(&format!("{fragile}expect: {{ recovers_within: 1s }}"), 1, &["a read of k1 again"]);
+    let words = ["a read of k1 again", "during f1 (close instead of", "The commonest error"];
+    place.run(&format!("{fragile}expect: {{ recovers_within: 1s }}"), 1, &words);
+}
+
+#[test]
+fn violation_says_if_it_rests_on_an_injected_status_alone() {
+    let Some(place) = table() else { return };
+    let fault = "request: PUT /*/* (if-none-match), share: 50%, instead: 500";
+    let only_because = "only because a client believed a status that Faultline injected";
+    place.run(&workload("with: { client: trusting }", fault), 1, &[only_because]);
+    let output = place.run(&workload("", fault), 1, &["appears twice"]);
+    assert!(!unwrapped(&output).contains(only_because), "{output}");
 }
 
 #[test]

@@ -1,10 +1,11 @@
 """An object store, and a table on it that takes its own commit for another writer's.
 
     own_commit.py store
-    own_commit.py naive|careful|fragile    a client adapter for `set-full`
+    own_commit.py naive|careful|fragile|trusting    a client adapter for `set-full`
 
 Like a client of S3, it repeats a request after a 5xx status or a close, but not after a reset. The
 careful one recognises its own commit. The fragile one cannot read k1 once that has a duplicate.
+The trusting one takes a 5xx status for a refusal.
 """
 
 import json
@@ -45,6 +46,8 @@ def call(method, path, body=None):
             text = response.read()
             if response.status < 500:
                 return response.status, text
+            if MODE == "trusting":
+                raise PermissionError(response.status)
         except RemoteDisconnected:
             connection.close()
 
@@ -80,5 +83,6 @@ for line in sys.stdin:
             reply["value"] = read(request["key"])
     except OSError as error:
         connection.close()
-        reply = {"type": "error", "code": 13, "text": repr(error)}
+        code = 11 if isinstance(error, PermissionError) else 13
+        reply = {"type": "error", "code": code, "text": repr(error)}
     print(json.dumps({"body": {**reply, "in_reply_to": request["msg_id"]}}), flush=True)

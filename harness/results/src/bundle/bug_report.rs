@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use checker::analysis::{Class, RunVerdict};
 use checker::linearizability;
+use checker::properties::faults_effective;
 use checker::report::{Report, Violation};
 use checker::verdict::{FaultReport, OperationReport, Verdict};
 use faultline_base::run_directory::RunInfo;
@@ -80,11 +81,20 @@ fn logs(log: &MergedLog) -> String {
 
 /// Lists the checks without a result, whose causes may also explain the violation.
 fn unknown(run_verdict: &RunVerdict) -> String {
-    let checks = run_verdict.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
+    let mut checks = Vec::from_iter(&run_verdict.checks);
+    checks.retain(|check| check.verdict == Verdict::Unknown);
+    // A run ends at an outage. The faults that it had no time for have nothing to do with that.
+    let mut injected = run_verdict.faults.iter().filter(|fault| fault.began.is_some());
+    if injected.all(|fault| fault.effective) {
+        checks.retain(|check| check.name != faults_effective::NAME);
+    }
     let line = |check: &Report| {
         format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
     };
-    section("## Caveats\n\nThese checks could not be decided:", checks.map(line).collect())
+    section(
+        "## Caveats\n\nThese checks could not be decided:",
+        checks.into_iter().map(line).collect(),
+    )
 }
 
 /// Formats a section, or nothing if it has no items.

@@ -30,7 +30,7 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
         let ends = format!("incident {number} ends: the system serves again");
         add(incident.recovered, "incident", None, ends);
     }
-    for fault in &verdict.faults {
+    for fault in verdict.faults.iter().filter(|fault| fault.began.is_some()) {
         add(fault.began, "fault", None, format!("{}: {}", fault.id, fault.action));
         let ends = format!("{} ends: {}; {}", fault.id, fault.action, fault.effect);
         add(fault.ended, "heal", None, ends);
@@ -68,7 +68,17 @@ fn describe_note(event: &history::Event) -> Option<(&'static str, String)> {
         let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
         Some(("restart", format!("{} restarted", nodes.join(", "))))
     } else if Note::ResponseLost.is(event) {
-        Some(("response", what.into()))
+        let process = FaultLine::of(event).processes()[0].as_u64();
+        let of_process = process.map(|it| format!(" of process {it}")).unwrap_or_default();
+        Some(("response", format!("{what}{of_process}")))
+    } else if Note::RequestAfterLoss.is(event) {
+        let request = FaultLine::of(event);
+        let status = request.status().map(|status| format!(" with {status}")).unwrap_or_default();
+        let process = &request.processes()[0];
+        Some((
+            "client",
+            format!("{node} responded{status} to {} of process {process}", request.name()?),
+        ))
     } else if Note::Unsupported.is(event) {
         Some(("refused", format!("{node} used {what}")))
     } else if Note::NotReady.is(event) || Note::Problem.is(event) {
@@ -99,8 +109,8 @@ pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> 
         line(Origin::Violation, time, "client", it.node.as_deref(), &text)
     });
     let summary = format!("{check}: {}", proof.summary);
-    let violation =
-        proof.time.map(|time| line(Origin::Violation, time, "VIOLATION", None, &summary));
+    let time = proof.outage.as_ref().map(|outage| outage.began).or(proof.time);
+    let violation = time.map(|time| line(Origin::Violation, time, "VIOLATION", None, &summary));
     operations.chain(violation).collect()
 }
 

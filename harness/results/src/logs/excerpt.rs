@@ -11,6 +11,8 @@ use crate::story::seconds;
 
 /// How much is shown on each side of a moment, in nanoseconds.
 const MARGIN: u64 = 2_000_000_000;
+/// How much of an outage is shown: enough for a failover that does not come.
+const OUTAGE_SHOWN: u64 = 10_000_000_000;
 /// From this many lines of a kind on, they are folded.
 const REPEATS_MIN: usize = 4;
 /// The most characters of a line in a folded excerpt.
@@ -64,6 +66,11 @@ impl Selection {
     /// else of the run.
     pub(crate) fn leading_to(Entry { group, incident, proof, .. }: &Entry<'_>) -> Self {
         let Some(first) = group.from else { return Self::between(0, u64::MAX) };
+        // An outage may last for minutes, in which nothing new happens.
+        if proof.outage.is_some() {
+            let from = incident.map_or(first, |(_, it)| it.began).min(first.saturating_sub(MARGIN));
+            return Self { from, to: first.saturating_add(OUTAGE_SHOWN), ..Self::around(first) };
+        }
         // Nodes discard data when they restart or rejoin.
         let heal = if group.is_loss { incident.and_then(|(_, it)| it.healed) } else { None };
         let around = Self::around(first.max(heal.unwrap_or(0)));

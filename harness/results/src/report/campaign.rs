@@ -42,7 +42,9 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
         // No table, which would break long lines: users copy both fingerprints and commands.
         let row = |group: &Group| {
             let also = group.also.iter().map(|also| format!("       also: {}\n", line(also)));
-            format!(" {:<5} {}\n{}", group.runs, line(&group.cause), String::from_iter(also))
+            let steps = group.explanation().iter().map(|step| format!("       - {}\n", line(step)));
+            let details = String::from_iter(also.chain(steps));
+            format!(" {:<5} {}\n{details}", group.runs, line(&group.cause))
         };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
         let rows = String::from_iter(groups.iter().map(row));
@@ -127,6 +129,8 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
             text.extend(
                 group.also.iter().map(|also| format!("| also: {} | | |\n", markdown(also))),
             );
+            let steps = group.explanation().iter();
+            text.extend(steps.map(|step| format!("| – {} | | |\n", markdown(step))));
         }
     }
     if !summary.never.is_empty() {

@@ -26,6 +26,8 @@ pub(super) struct Section<'a> {
 
 pub(super) struct Item<'a> {
     pub(super) text: String,
+    /// The steps that explain it.
+    pub(super) steps: &'a [String],
     /// A file or run directory within the directory of the search.
     pub(super) path: Option<&'a Path>,
     /// The command that repeats that run.
@@ -40,6 +42,7 @@ pub fn search_summary(summary: &Summary, directory: &Path, screen: &Screen) -> S
         for item in items {
             let path = item.path.map(|path| format!(" {}", directory.join(path).display()));
             text += &format!("  {}\n", line(&(item.text + &path.unwrap_or_default())));
+            text.extend(item.steps.iter().map(|step| format!("    - {}\n", line(step))));
             if let Some(command) = item.again {
                 text += &format!("    again: {}\n", line(&command));
             }
@@ -96,6 +99,7 @@ fn in_markdown(compared: &Compared<'_, Summary>) -> String {
         for item in items {
             let path = item.path.map(|path| format!(" {}", markdown_code(&path.to_string_lossy())));
             text += &format!("* {}{}\n", markdown(&item.text), path.unwrap_or_default());
+            text.extend(item.steps.iter().map(|step| format!("  * {}\n", markdown(step))));
             if let Some(command) = item.again {
                 text += &format!("  * again: {}\n", markdown_code(command));
             }
@@ -149,7 +153,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     let all = variants.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
     let also = BTreeSet::from_iter(all.filter(|it| !finding.title.starts_with(*it)));
 
-    let mut items = vec![plain(finding.summary.clone())];
+    let mut items = vec![Item { steps: &finding.explanation, ..plain(finding.summary.clone()) }];
     items.extend(also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
         plain(faults(finding)),
@@ -171,6 +175,7 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
             faults(it),
             repeats(it)
         ),
+        steps: &[],
         path: it.run.as_deref(),
         again: it.command.as_deref(),
     }));
@@ -253,6 +258,7 @@ fn notes<'a>(notes: &'a [Note]) -> Vec<Item<'a>> {
     };
     let item = |note: &'a Note| Item {
         text: text(note),
+        steps: &note.explanation,
         path: note.run.as_deref(),
         again: note.command.as_deref(),
     };
@@ -260,5 +266,5 @@ fn notes<'a>(notes: &'a [Note]) -> Vec<Item<'a>> {
 }
 
 fn plain<'a>(text: String) -> Item<'a> {
-    Item { text, path: None, again: None }
+    Item { text, steps: &[], path: None, again: None }
 }

@@ -28,6 +28,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         plan: RunPlan { workload: "w.yaml".into(), seed, variant: Variant::default() },
         took_ms: 3_000,
         violations: violations.iter().map(ToString::to_string).collect(),
+        explanations: Default::default(),
         former_fingerprints: Default::default(),
         logged_crashes: BTreeSet::new(),
         skipped_violations: BTreeSet::new(),

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::report::{Warning, WarningKind, status_only, without_detail, without_signature};
+use checker::report::{
+    Warning, WarningKind, is_outage, is_outage_named_by, status_only, without_detail,
+    without_signature,
+};
 use checker::sort::SharedSort;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
@@ -16,6 +19,7 @@ use super::results::Results;
 const FILE_MIB_MAX: u64 = 1;
 /// Ends a line that is meant to accept a signature with any detail.
 const ANY_DETAIL: &str = " -- *";
+const BEFORE_NEEDS: &str = "; needs: ";
 const QUOTES: [char; 3] = ['`', '"', '\''];
 
 /// The fingerprints of known failures.
@@ -62,7 +66,9 @@ impl Known {
     /// Returns a warning for each line that is none of these fingerprints.
     pub fn not_among(&self, seen: &BTreeSet<&str>) -> Vec<String> {
         let matched: BTreeSet<_> = seen.iter().flat_map(|it| spellings(it)).collect();
-        let lines = self.lines.iter().filter(|(line, _)| !matched.contains(line.as_str()));
+        let is_matched =
+            |line: &str| matched.contains(line) || seen.iter().any(|it| accepts_outage(line, it));
+        let lines = self.lines.iter().filter(|(line, _)| !is_matched(line));
         let seen: Vec<_> = seen.iter().copied().collect();
         let warning = |(line, at): (&String, &usize)| {
             let hint = suggest(line, &seen);
@@ -74,6 +80,7 @@ impl Known {
     /// Whether some line accepts this fingerprint, exactly or in a broader form.
     pub(crate) fn contains(&self, fingerprint: &str) -> bool {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
+            || self.lines.keys().any(|line| accepts_outage(line, fingerprint))
     }
 
     /// Whether a line has this fingerprint with its signature, and does not accept every crash.
@@ -83,6 +90,10 @@ impl Known {
 
     /// Warns if the line for a crash would accept other crashes too, which its author may not know.
     pub fn broad_line(&self, fingerprint: &str) -> Option<Warning> {
+        // Such a line was the only way to accept an outage, and `--deny-warnings` must go on passing.
+        if is_outage(fingerprint) {
+            return None;
+        }
         let broad = without_detail(fingerprint);
         let advice = if broad != fingerprint {
             format!("if this is the known crash, replace the line by `{fingerprint}`")
@@ -103,7 +114,8 @@ impl Known {
     /// Whether a line has the fingerprint, alone or with the faults that it needs.
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
         let spellings = spellings(fingerprint).map(|it| it.trim_end_matches(QUOTES));
-        self.lines.keys().any(|line| spellings.contains(&without_needs(line)))
+        let mut lines = self.lines.keys().map(|line| without_needs(line));
+        lines.any(|line| spellings.contains(&line) || is_outage_named_by(fingerprint, line))
     }
 
     /// Whether a violation of a run is known. One fingerprint of a crash may accept both.
@@ -134,9 +146,16 @@ fn spellings(fingerprint: &str) -> [&str; 3] {
     [fingerprint, without_detail(fingerprint), any_crash]
 }
 
+/// Whether a line has some parts of the signature of an outage, and the same faults if any.
+fn accepts_outage(line: &str, fingerprint: &str) -> bool {
+    let needs = |text: &str| text.split_once(BEFORE_NEEDS).map(|(_, needs)| needs.to_string());
+    is_outage_named_by(without_needs(fingerprint), without_needs(line))
+        && needs(line) == needs(fingerprint)
+}
+
 /// Removes the faults that a finding of a search needs from its line.
 fn without_needs(line: &str) -> &str {
-    line.split_once("; needs: ")
+    line.split_once(BEFORE_NEEDS)
         .map_or(line, |(fingerprint, _)| fingerprint.trim_end_matches(QUOTES))
 }
 
@@ -213,6 +232,22 @@ mod tests {
         assert!(
             !list(&other).mentions(&exit) && list(&format!("{exit}; needs: a")).mentions(&exit)
         );
+    }
+
+    #[test]
+    fn outage_is_accepted_by_its_released_line_or_by_parts_of_its_signature() {
+        let released = "progress: no write succeeded";
+        let lease = format!("{released} -- without a leader / no lease / peer is down");
+        let peers = format!("{released} -- without a leader / no peers / peer is down");
+        assert!(list(released).contains(&lease) && list(released).broad_line(&lease).is_none());
+        assert!(list(&lease).contains(&lease) && !list(&lease).contains(&peers));
+
+        let part = list(&format!("{released} -- no lease"));
+        assert!(part.contains(&lease) && !part.contains(&peers));
+        assert_eq!(part.not_among(&[lease.as_str()].into()), [""; 0]);
+        let after_kill = list(&format!("{released} -- no lease; needs: kill"));
+        assert!(after_kill.mentions(&lease) && !after_kill.contains(&lease));
+        assert!(after_kill.contains(&format!("{lease}; needs: kill")));
     }
 
     #[test]

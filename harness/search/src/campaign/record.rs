@@ -40,6 +40,9 @@ pub struct Record {
     /// The fingerprints of all violations. The first one is that of the report's first violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub violations: Vec<String>,
+    /// The summary and the explanation of the first violation with each fingerprint.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub explanations: BTreeMap<String, Vec<String>>,
     /// The crashes that have two fingerprints: that of the exit, and that of a log line.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) logged_crashes: BTreeSet<LoggedCrash>,
@@ -106,6 +109,7 @@ impl Record {
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,
             violations: violations(run),
+            explanations: run_verdict.map(explanations).unwrap_or_default(),
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
             figures: run.result.as_ref().map(figures).unwrap_or_default(),
@@ -174,6 +178,17 @@ impl Record {
 
 fn is_otherwise_unknown(run: &RunVerdict) -> bool {
     run.verdict == Verdict::Invalid && run.checks.iter().any(|it| it.verdict == Verdict::Unknown)
+}
+
+fn explanations(run_verdict: &RunVerdict) -> BTreeMap<String, Vec<String>> {
+    let mut explanations = BTreeMap::new();
+    for check in &run_verdict.checks {
+        for violation in &check.violations {
+            let text = || [vec![violation.summary.clone()], violation.brief_explanation()].concat();
+            explanations.entry(check.fingerprint(violation)).or_insert_with(text);
+        }
+    }
+    explanations
 }
 
 fn skipped_violations(run_verdict: &RunVerdict) -> BTreeSet<String> {

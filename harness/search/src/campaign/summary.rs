@@ -305,6 +305,11 @@ impl Summary {
 }
 
 impl Group {
+    /// Returns the summary and the explanation of the violation in its example, if it has one.
+    pub fn explanation(&self) -> &[String] {
+        self.example.explanations.get(&self.cause).map_or(&[], Vec::as_slice)
+    }
+
     fn new(cause: String, example: &Record) -> Self {
         let command = example.plan.command();
         let example = example.clone();

@@ -161,7 +161,7 @@ impl Runner {
     fn wait<T>(&self, outputs: &Receiver<T>, stop: &CancellationToken) -> Option<T> {
         if !stop.is_cancelled() && self.cutoff.is_some_and(|cutoff| Instant::now() >= cutoff) {
             err!(
-                "faultline: --time has expired: runs in progress are interrupted and do not count"
+                "faultline: --time has expired: runs in progress are interrupted, and count only if they fail"
             );
             stop.cancel();
         }

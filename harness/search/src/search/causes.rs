@@ -1,10 +1,10 @@
 //! Gives violations with one cause one title, and puts the worst first.
 //!
-//! Crashes have one cause if they have one signature. Other violations have one if they have the
+//! Crashes or outages have one cause if they have one signature. Other violations have one if they have the
 //! same fingerprint, or need the same faults and violate the same check or occur in the same run.
 
 use checker::properties::{commands, invariants, node_logs, state_digests};
-use checker::report::{check_of, without_signature};
+use checker::report::{check_of, is_outage, without_signature};
 use checker::sort::SharedSort;
 
 use super::data_loss::DATA_LOSS;
@@ -24,7 +24,12 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
-        match alike.find(|it| is_repetition(it, &group) || comes_with(it, &group, findings)) {
+        let belongs_to = |first: &&mut Group| {
+            is_same_violation(first, &group)
+                || is_repetition(first, &group)
+                || comes_with(first, &group, findings)
+        };
+        match alike.find(belongs_to) {
             Some(first) => absorb(first, group),
             None => groups.push(group),
         }
@@ -50,8 +55,16 @@ fn are_alike(one: &Group, other: &Group, known: &Known) -> bool {
     kind(one) == kind(other)
 }
 
+/// Whether two groups are one violation of one run. A repetition of many scenarios counts for the
+/// group that it repeats, and also begins one for the scenario in which the violation came.
+fn is_same_violation(first: &Group, other: &Group) -> bool {
+    let run = &first.example.directory;
+    first.fingerprint == other.fingerprint && run.is_some() && *run == other.example.directory
+}
+
 /// Whether two groups have one fingerprint, were never reproduced, and have faults that can lose
-/// data in the same ways. An outage that was kept is shown anyway: they all look alike.
+/// data in the same ways. An outage that was kept is shown anyway, because its signature may be
+/// too general to distinguish two bugs.
 fn is_repetition(first: &Group, other: &Group) -> bool {
     let is_established_outage = other.stall().is_some() && other.is_established();
     let is_kept_outage = is_established_outage && other.example.directory.is_some();
@@ -61,6 +74,7 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
     has_fingerprint(first, &other.fingerprint)
         && first.needs.losses() == other.needs.losses()
         && first.observation == other.observation
+        && first.signature.agrees_with(&other.signature)
 }
 
 /// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,
@@ -77,8 +91,8 @@ fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
 
     let run = &first.example.directory;
     let has_same_example = run.is_some() && *run == other.example.directory;
-    let is_same_run =
-        has_same_example || findings.rate(&first.workload, &other.fingerprint).hits > 0;
+    let is_same_run = has_same_example
+        || findings.rate(&first.workload, &other.fingerprint, &other.signature).hits > 0;
     let is_crash = signature(other).is_some();
     has_fault(first) && is_same_run && !is_crash
 }
@@ -108,6 +122,10 @@ fn have_one_cause(one: &Group, other: &Group) -> bool {
     let is_same_crash = signature(one).is_some() && signature(one) == signature(other);
     if is_same_crash {
         return true;
+    }
+
+    if is_outage(&one.fingerprint) && one.fingerprint == other.fingerprint {
+        return one.signature.agrees_with(&other.signature);
     }
 
     // Until its own faults are known, the fewer faults of the other may be all that it needs.

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 use checker::sort::SharedSort;
 
-use super::data_loss::of_checker;
 use super::findings::{Group, Stage};
 use super::job::{Job, Jobs};
 use super::record::Purpose;
@@ -139,7 +138,7 @@ fn may_become_finding(jobs: &Jobs<'_>, group: &Group) -> bool {
 /// that a frequent one cannot use up the time.
 fn by_urgency<'a>(jobs: &Jobs<'a>) -> Vec<&'a Group> {
     let all = jobs.state.findings.groups();
-    let kind = |group: &Group| (group.fingerprint.clone(), group.needs.losses());
+    let kind = |group: &Group| (group.title.clone(), group.needs.losses());
     let mut runs_of_kind = BTreeMap::<_, u32>::new();
     for group in all {
         *runs_of_kind.entry(kind(group)).or_default() += group.confirming.runs;
@@ -155,7 +154,7 @@ fn by_urgency<'a>(jobs: &Jobs<'a>) -> Vec<&'a Group> {
 fn needs_run(jobs: &Jobs<'_>, group: &Group) -> bool {
     let Some((_, workload)) = &group.next else { return false };
     let is_running = jobs.running.iter().any(|job| job.workload == *workload);
-    let is_accepted = jobs.known.contains(of_checker(&group.fingerprint));
+    let is_accepted = jobs.known.contains(&group.printed_fingerprint());
     !is_running && !is_accepted
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::report::{without_detail, without_signature};
+use checker::report::{Signature, with_outage_signature, without_detail, without_signature};
 use checker::sort::SharedSort;
 use serde_json::Value;
 
@@ -43,6 +43,7 @@ pub(super) struct Findings {
 struct Seen {
     fingerprint: String,
     alias: Option<String>,
+    signature: Signature,
     is_timeout: bool,
     observation: Observation,
     needs: Needs,
@@ -58,6 +59,9 @@ struct Seen {
 #[derive(Clone, Debug)]
 pub(super) struct Example {
     pub(super) summary: String,
+    pub(super) explanation: Vec<String>,
+    /// The kinds of fault whose turn never came in it.
+    pub(super) never_began: BTreeSet<String>,
     pub(super) directory: Option<PathBuf>,
     /// How long its cluster lived, in seconds.
     pub(super) seconds: f64,
@@ -70,21 +74,33 @@ struct Repetitions {
     /// Whether a cluster has served. Otherwise the runs say nothing about a violation.
     has_served: bool,
     has_verdict: bool,
-    /// The runs with a violation, by its fingerprint.
-    hits: BTreeMap<String, Hits>,
+    /// The violations of each run, in the order of the runs.
+    hits: Vec<Hit>,
 }
 
-/// The confirming runs of one workload that showed one fingerprint.
+/// A violation in a confirming run.
 #[derive(Debug)]
-struct Hits {
-    count: u32,
-    first: Example,
+struct Hit {
+    fingerprint: String,
+    signature: Signature,
+    example: Example,
+}
+
+impl Repetitions {
+    /// Lists the runs that showed a violation again. Another outage is no repetition.
+    fn hits_of(&self, fingerprint: &str, signature: &Signature) -> Vec<&Example> {
+        let is_same =
+            |hit: &&Hit| hit.fingerprint == fingerprint && signature.is_repeated_by(&hit.signature);
+        self.hits.iter().filter(is_same).map(|hit| &hit.example).collect()
+    }
 }
 
 impl Example {
     fn new(record: &Record, sighting: &Sighting) -> Self {
         Self {
             summary: sighting.summary.clone(),
+            explanation: sighting.explanation.clone(),
+            never_began: sighting.never_began.clone(),
             directory: record.directory.clone(),
             seconds: record.took - record.timing.start,
         }
@@ -107,6 +123,8 @@ pub(super) struct Group {
     pub(super) title: String,
     /// The other fingerprint of a crash that has two.
     pub(super) alias: Option<String>,
+    /// The signature of an outage, which `fingerprint` does not include.
+    pub(super) signature: Signature,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
     pub(super) observation: Observation,
@@ -158,10 +176,11 @@ impl Findings {
         let certain = all.filter(|it| it.observation.certainty != Certainty::Unexplained);
         let distinct = BTreeMap::from_iter(certain.map(|it| (&it.fingerprint, it)));
         for (fingerprint, sighting) in distinct {
-            let entry = repetitions.hits.entry(fingerprint.clone());
-            let hits =
-                entry.or_insert_with(|| Hits { count: 0, first: Example::new(record, sighting) });
-            hits.count += 1;
+            repetitions.hits.push(Hit {
+                fingerprint: fingerprint.clone(),
+                signature: sighting.signature.clone(),
+                example: Example::new(record, sighting),
+            });
         }
     }
 
@@ -178,6 +197,7 @@ impl Findings {
             self.seen.push(Seen {
                 fingerprint: sighting.fingerprint.clone(),
                 alias: sighting.alias.clone(),
+                signature: sighting.signature.clone(),
                 is_timeout: sighting.is_timeout,
                 observation: sighting.observation,
                 needs: sighting.needs.clone(),
@@ -207,20 +227,19 @@ impl Findings {
         let groups = self.groups();
         let repetitions = self.repetitions_of(&record.workload);
         let is_new = |sighting: &Sighting| {
-            let Sighting { fingerprint, needs, observation, .. } = sighting;
+            let Sighting { fingerprint, signature, needs, observation, .. } = sighting;
             let is_explained = groups.iter().any(|group| {
-                group.is_reproduced() && group.explains(fingerprint, needs, *observation)
+                group.is_reproduced() && group.explains(fingerprint, signature, needs, *observation)
             });
             if is_explained || self.seen.iter().any(|seen| seen.is(sighting)) {
                 return false;
             }
-            let earlier = self.seen.iter().filter(|seen| seen.fingerprint == *fingerprint);
+            let earlier = self.seen.iter().filter(|seen| seen.has_symptom_of(sighting));
             earlier.filter(|seen| seen.example.directory.is_some()).count() < EXAMPLES_MAX
         };
         record.violations.iter().any(|it| match record.purpose {
-            Purpose::Confirm => {
-                repetitions.is_none_or(|earlier| !earlier.hits.contains_key(&it.fingerprint))
-            }
+            Purpose::Confirm => repetitions
+                .is_none_or(|earlier| earlier.hits_of(&it.fingerprint, &it.signature).is_empty()),
             _ => is_new(it),
         })
     }
@@ -241,7 +260,9 @@ impl Findings {
                 it.is_reproduced() || is_open_suspicion
             };
             let mut earlier = groups.iter_mut().filter(may_explain);
-            match earlier.find(|it| it.explains(&seen.fingerprint, &seen.needs, seen.observation)) {
+            match earlier.find(|it| {
+                it.explains(&seen.fingerprint, &seen.signature, &seen.needs, seen.observation)
+            }) {
                 Some(group) => group.count += seen.count,
                 None => add_group(&mut groups, self.group(seen)),
             }
@@ -262,29 +283,30 @@ impl Findings {
         self.repetitions.get(&workload.to_string())
     }
 
-    pub(super) fn rate(&self, workload: &Value, fingerprint: &str) -> Rate {
+    /// Returns how often a workload has shown a violation.
+    pub(super) fn rate(&self, workload: &Value, fingerprint: &str, signature: &Signature) -> Rate {
         let Some(repetitions) = self.repetitions_of(workload) else { return Rate::default() };
-        Rate {
-            runs: repetitions.runs,
-            hits: repetitions.hits.get(fingerprint).map_or(0, |hits| hits.count),
-        }
+        let hits = repetitions.hits_of(fingerprint, signature).len() as u32;
+        Rate { runs: repetitions.runs, hits }
     }
 
     /// Follows the repetitions from a violation to its smallest workload so far.
     fn group(&self, seen: &Seen) -> Group {
-        let Seen { fingerprint, alias, needs, example, first, count, workloads, .. } = seen;
+        let Seen { fingerprint, alias, signature, needs, example, first, count, workloads, .. } =
+            seen;
         let whole = workloads.last().cloned().unwrap_or_default();
         let mut group = Group {
             fingerprint: fingerprint.clone(),
-            title: fingerprint.clone(),
+            title: with_outage_signature(fingerprint, signature),
             alias: alias.clone(),
+            signature: signature.clone(),
             is_timeout: seen.is_timeout,
             observation: seen.observation,
             also: BTreeSet::new(),
             needs: needs.clone(),
             first: *first,
             count: *count,
-            rate: self.rate(&whole, fingerprint),
+            rate: self.rate(&whole, fingerprint, signature),
             workload: whole,
             confirming: Rate::default(),
             was_checked: false,
@@ -301,7 +323,10 @@ impl Findings {
     fn follow(&self, group: &mut Group, reproducers: &[Value]) {
         let fingerprint = &group.fingerprint.clone();
         let stall = group.stall();
-        let hit = |workload: &Value| self.repetitions_of(workload)?.hits.get(fingerprint);
+        let signature = &group.signature.clone();
+        let hit = |workload: &Value| {
+            self.repetitions_of(workload)?.hits_of(fingerprint, signature).first().copied()
+        };
         let Some(place) = reproducers.iter().position(|it| hit(it).is_some()) else {
             self.count_runs(group, reproducers);
             group.next = self.next_repetition(stall, reproducers);
@@ -311,7 +336,7 @@ impl Findings {
         // A stall that stays a suspicion is not worth a minute for each smaller workload.
         let shrinks = stall.is_none_or(Stall::is_outage);
         let candidates = |workload: &Value| match hit(workload) {
-            Some(hits) if shrinks => smaller(workload, hits.first.seconds),
+            Some(example) if shrinks => smaller(workload, example.seconds),
             _ => Vec::new(),
         };
         let mut all = reproducers.to_vec();
@@ -326,8 +351,8 @@ impl Findings {
         }
 
         self.count_runs(group, &all);
-        group.example = self.repetitions[&smallest.to_string()].hits[fingerprint].first.clone();
-        group.rate = self.rate(&smallest, fingerprint);
+        group.example = hit(&smallest).expect("the descent follows only hits").clone();
+        group.rate = self.rate(&smallest, fingerprint, signature);
         group.needs = Needs::of(&smallest);
 
         let mut open = Vec::new();
@@ -390,7 +415,7 @@ impl Findings {
         let distinct = BTreeSet::from_iter(workloads.iter().map(Value::to_string));
         for repetitions in distinct.iter().filter_map(|it| self.repetitions.get(it)) {
             group.confirming.hits +=
-                repetitions.hits.get(&group.fingerprint).map_or(0, |it| it.count);
+                repetitions.hits_of(&group.fingerprint, &group.signature).len() as u32;
             group.confirming.runs += repetitions.runs;
             group.was_checked |= repetitions.has_verdict;
         }
@@ -399,15 +424,24 @@ impl Findings {
 
 impl Seen {
     fn is(&self, sighting: &Sighting) -> bool {
-        self.fingerprint == sighting.fingerprint
+        self.has_symptom_of(sighting)
             && self.needs == sighting.needs
             && self.observation == sighting.observation
+    }
+
+    fn has_symptom_of(&self, sighting: &Sighting) -> bool {
+        self.fingerprint == sighting.fingerprint && self.signature.agrees_with(&sighting.signature)
     }
 }
 
 impl Group {
     pub(super) fn stall(&self) -> Option<Stall> {
         Stall::of(&self.fingerprint)
+    }
+
+    /// Returns its fingerprint as reports print it, and as `--allow-known` matches it.
+    pub(super) fn printed_fingerprint(&self) -> String {
+        with_outage_signature(of_checker(&self.fingerprint), &self.signature)
     }
 
     pub(super) fn is_reproduced(&self) -> bool {
@@ -425,9 +459,9 @@ impl Group {
 
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
-        let fingerprint = of_checker(&self.fingerprint);
+        let fingerprint = &self.printed_fingerprint();
         let mut spellings = vec![
-            &self.fingerprint,
+            self.fingerprint.as_str(),
             fingerprint,
             without_detail(fingerprint),
             without_signature(fingerprint),
@@ -444,7 +478,7 @@ impl Group {
 
     /// Whether a line has its fingerprint, alone or with the faults that it needs.
     pub(super) fn is_mentioned(&self, known: &Known) -> bool {
-        known.mentions(of_checker(&self.fingerprint))
+        known.mentions(&self.printed_fingerprint())
             || self.former_fingerprint().is_some_and(|former| known.mentions(former))
     }
 
@@ -462,13 +496,20 @@ impl Group {
     }
 
     /// Whether a violation with this fingerprint and these faults belongs to this group.
-    fn explains(&self, fingerprint: &str, needs: &Needs, observation: Observation) -> bool {
+    fn explains(
+        &self,
+        fingerprint: &str,
+        signature: &Signature,
+        needs: &Needs,
+        observation: Observation,
+    ) -> bool {
         // A loss of data shows as stale reads too.
         let is_loss_behind = self.is_reproduced() && of_checker(&self.fingerprint) == fingerprint;
         let is_as_certain =
             self.is_reproduced() || self.observation.certainty >= observation.certainty;
         let is_same_symptom = self.fingerprint == fingerprint || is_loss_behind;
         is_same_symptom
+            && self.signature.agrees_with(signature)
             && self.needs.is_subset(needs)
             && self.observation.is_leaderless == observation.is_leaderless
             && is_as_certain
@@ -483,7 +524,8 @@ pub(super) fn with_needs(fingerprint: &str, needs: &dyn Display) -> String {
 /// Adds a group. Shrinking may have led it to a known cause, or to the cause of earlier groups.
 fn add_group(groups: &mut Vec<Group>, mut group: Group) {
     let causes = |cause: &Group, it: &Group| {
-        cause.is_reproduced() && cause.explains(&it.fingerprint, &it.needs, it.observation)
+        cause.is_reproduced()
+            && cause.explains(&it.fingerprint, &it.signature, &it.needs, it.observation)
     };
     if let Some(known) = groups.iter_mut().find(|it| causes(it, &group)) {
         known.count += group.count;

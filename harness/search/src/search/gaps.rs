@@ -1,5 +1,7 @@
 //! What a search cannot see or do, and which line would change that.
 
+use faultline_spec::workload::RequestKind;
+
 use super::catalog;
 use super::crash_points::{never_syncs, tour};
 use super::record::Purpose;
@@ -7,6 +9,10 @@ use super::scenario::{ABSENCES, Writer};
 use super::setup::{CLIENT, choice};
 use super::state::State;
 use super::subject::Subject;
+
+const TLS_ADVICE: &str = "TLS hides their requests, so faults hit them only by position. Many drivers \
+    choose TLS by themselves: turn it off with `sslmode=disable` for PostgreSQL, with \
+    `ssl_disabled=True` or `sslMode=DISABLED` for MySQL, or with an http:// URL";
 
 /// Returns a sentence for each gap.
 pub(super) fn gaps(subject: &Subject) -> Vec<String> {
@@ -104,6 +110,11 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     }
     if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
         all.push("`responses` faults: no request over TCP was seen between two hosts".into());
+    }
+    let encrypted = state.requests.iter().filter(|(_, kind)| kind.name == RequestKind::ENCRYPTED);
+    for (client, kind) in encrypted {
+        let senders = if kind.of_clients { format!("`{client}` clients") } else { "nodes".into() };
+        all.push(format!("lost commits of {senders}: {TLS_ADVICE}"));
     }
     for name in subject.clients.iter().map(|client| client.name.as_str()) {
         if !state.choices.contains_key(&choice(CLIENT, &name.into())) {

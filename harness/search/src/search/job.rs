@@ -139,9 +139,7 @@ impl Jobs<'_> {
         // The rate of a lock depends on whether its holder has survived.
         let client = subject.client(&setup);
         if matches!(purpose, Purpose::Explore(_)) && !client.holds_locks() {
-            if client.name != "commands" {
-                workload["expect"]["recovers_between_rules"] = true.into();
-            }
+            workload["expect"]["recovers_between_rules"] = true.into();
             workload = self.observing_requests(workload, &setup);
         }
         Job { scenarios, full_duration: Some(full), ..self.with_setup(setup, purpose, workload) }

@@ -101,6 +101,12 @@ impl Needs {
         Some(Self([point.clone()].into()))
     }
 
+    /// Returns it without the faults of some kinds.
+    pub(super) fn without(&self, kinds: &BTreeSet<String>) -> Self {
+        let is_kept = |need: &&Need| need.kind().is_none_or(|kind| !kinds.contains(kind));
+        Self(self.0.iter().filter(is_kept).cloned().collect())
+    }
+
     pub(super) fn is_subset(&self, other: &Self) -> bool {
         self.0.is_subset(&other.0)
     }

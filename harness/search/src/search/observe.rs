@@ -1,9 +1,11 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
+mod interrupted;
 mod requests;
 mod stalls;
 mod waits;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
@@ -16,16 +18,16 @@ use checker::properties::{
     recovery,
 };
 use checker::report::Report;
-use checker::verdict::Verdict;
+use checker::verdict::{FaultReport, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
 use serde_json::Value;
 
 use super::job::Job;
 use super::needs::Needs;
-use super::record::{Outcome, Played, Purpose, Record, UnknownCause};
+use super::record::{Outcome, Played, Purpose, Record, Sighting, UnknownCause};
 use super::scenario::{Family, Scenario};
-use super::sightings::sightings;
+use super::sightings::{believed_status, sightings};
 use super::stalls::{Certainty, Stall};
 use super::timing::{MissedFailover, Timing};
 use super::{crash_points, log_lines, situations, verdict};
@@ -43,6 +45,10 @@ struct Observed<'a> {
     history: History,
     /// The time of each rule with `after` that began, until the next one does.
     spans: Vec<Range<u64>>,
+    /// Whether the end of the search cut it short.
+    was_interrupted: bool,
+    /// A cache, because finding it reads the logs.
+    stall: OnceCell<Option<Sighting>>,
 }
 
 /// Returns the record of a run that ended so many seconds into the search.
@@ -78,7 +84,15 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         // Without the history, no scenario counts, but the violations still do.
         let history = History::read(&directory.join("history.jsonl"));
         let history = history.unwrap_or_else(|_| Recorder::new().history());
-        let observed = Observed { job, directory, run_verdict, spans: spans(&history), history };
+        let observed = Observed {
+            job,
+            directory,
+            run_verdict,
+            spans: spans(&history),
+            history,
+            was_interrupted: run.was_interrupted,
+            stall: OnceCell::new(),
+        };
         observed.fill(&mut record);
         began = observed.spans.len();
     } else if let (Purpose::Explore(_), Some(directory)) = (job.purpose, run.directory()) {
@@ -92,7 +106,8 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         record.unknown_cause = None;
         record.suspicions.clear();
         record.cannot_pass = None;
-        record.violations.retain(|it| Stall::of(&it.fingerprint).is_none_or(Stall::is_outage));
+        // A node that is not ready may only have lacked the time.
+        record.violations.retain(|it| Stall::of(&it.fingerprint) != Some(Stall::Node));
     } else if record.scenarios.is_empty() {
         record.scenarios = job.scenarios.iter().map(never_began).collect();
     }
@@ -146,7 +161,11 @@ impl Observed<'_> {
         record.suspicions =
             log_lines::crash_messages(self.directory, &self.nodes_with_known_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
+        record.suspicions.extend(believed_status(self.run_verdict));
         self.fill_for_purpose(record);
+        for sighting in &mut record.violations {
+            sighting.never_began = self.never_began(&sighting.rules);
+        }
 
         if self.is_swarm() && !record.violations.is_empty() {
             let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);
@@ -205,7 +224,7 @@ impl Observed<'_> {
             }
             // A system need not fail over, but it has to recover.
             Purpose::Failover if self.final_outage().or_else(|| self.unready_node()).is_none() => {}
-            _ => record.violations.extend(self.stall()),
+            _ => record.violations.extend(self.stall().cloned()),
         }
 
         // A short fault, or one on another node, may just have met nothing.
@@ -306,8 +325,10 @@ impl Observed<'_> {
 
     /// Returns the outcome of a run without a violation, and the cause if that is unknown.
     fn outcome(&self) -> (Outcome, Option<UnknownCause>) {
-        let is_open =
-            |check: &&Report| check.verdict != Verdict::Valid && check.name != durable_copies::NAME;
+        let is_open = |check: &&Report| {
+            let is_ignored = check.name == durable_copies::NAME || has_only_injected_status(check);
+            check.verdict != Verdict::Valid && !is_ignored
+        };
         // Missing evidence decides the search. A cluster that did not recover explains the others.
         let cause = Unknown::of(self.run_verdict).map(|unknown| &unknown.check.name);
         // `false` sorts first: the evidence check, then violated checks, then the unknown one.
@@ -431,9 +452,8 @@ impl Observed<'_> {
 
     /// Returns why a fault of a rule had no effect, if one had none.
     fn missed(&self, rule: usize, needs: &Needs) -> Option<String> {
-        let lines = self.history.nemesis().iter().filter(|event| rule_of(event) == rule);
-        let ids: BTreeSet<_> = lines.filter_map(|event| event.fault.as_ref()).collect();
-        let faults = || self.run_verdict.faults.iter().filter(|fault| ids.contains(&fault.id));
+        let faults = self.faults_of(&[rule]);
+        let faults = || faults.iter();
         // A crash within a hook makes the hook fail.
         let is_cut_short = |kind: &str| kind == "hook" && needs.crash_point().is_some();
         // A reset may come before the connections of the last one are back, and clients may not
@@ -448,11 +468,35 @@ impl Observed<'_> {
         Some(format!("{}: {}", fault.kind, fault.effect))
     }
 
+    fn faults_of(&self, rules: &[usize]) -> Vec<&FaultReport> {
+        let lines = self.history.nemesis().iter().filter(|event| rules.contains(&rule_of(event)));
+        let ids: BTreeSet<_> = lines.filter_map(|event| event.fault.as_ref()).collect();
+        self.run_verdict.faults.iter().filter(|fault| ids.contains(&fault.id)).collect()
+    }
+
+    /// Returns the kinds of fault that some rules have planned, but not injected. A finding that a
+    /// repetition shows has the faults of all its rules.
+    fn never_began(&self, rules: &[usize]) -> BTreeSet<String> {
+        let faults = match self.job.purpose {
+            Purpose::Confirm => self.run_verdict.faults.iter().collect(),
+            _ => self.faults_of(rules),
+        };
+        let has_begun =
+            |kind: &String| faults.iter().any(|it| it.kind == *kind && it.began.is_some());
+        faults.iter().map(|fault| fault.kind.clone()).filter(|kind| !has_begun(kind)).collect()
+    }
+
     /// Returns the fewest durable copies that an acknowledged write had.
     fn copies(&self) -> Option<u64> {
         let counts = self.check(durable_copies::NAME)?.figures.get("writes_by_copies")?;
         counts.as_object()?.keys().filter_map(|copies| copies.parse().ok()).min()
     }
+}
+
+/// Whether a check is violated only because clients believed an injected status.
+fn has_only_injected_status(check: &Report) -> bool {
+    let believed = &check.attachments.from_injected_status;
+    !believed.is_empty() && check.fingerprints().iter().all(|it| believed.contains(it))
 }
 
 /// Returns the rule of a nemesis line, counted from 0. A line without a rule gives `usize::MAX`,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use checker::report::Signature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -234,13 +235,19 @@ pub(super) struct Played {
 }
 
 /// A violation in one run.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Sighting {
     pub(super) fingerprint: String,
     /// The other fingerprint of a crash that has two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) alias: Option<String>,
     pub(super) summary: String,
+    /// The steps that explain it. Builds up to 2852b448 did not store them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) explanation: Vec<String>,
+    /// What distinguishes an outage from those with other causes.
+    #[serde(default, skip_serializing_if = "Signature::is_empty")]
+    pub(super) signature: Signature,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
     /// Whether its repetition should ask every node, in case only the `leader` probe has failed.
@@ -254,6 +261,9 @@ pub(super) struct Sighting {
     pub(super) rules: Vec<usize>,
     /// The faults of these rules.
     pub(super) needs: Needs,
+    /// The kinds of fault that were planned there, but whose turn never came.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) never_began: BTreeSet<String>,
 }
 
 /// Something that may be a bug, but breaks no stated guarantee.

@@ -6,14 +6,13 @@ use std::ops::Range;
 use checker::analysis::RunVerdict;
 use checker::history::History;
 use checker::properties::{convergence, progress, recovery};
-use checker::report::{Report, Violation};
+use checker::report::{Report, Signature, Violation, without_signature};
 use checker::verdict::Verdict;
 
 use super::data_loss::{DATA_LOSS, STALE_READ, first_loss};
 use super::job::Job;
 use super::needs::Needs;
-use super::record::Sighting;
-use super::stalls::Observation;
+use super::record::{Sighting, Suspicion};
 use crate::shrink::list;
 
 /// Returns the violations, one for each fingerprint and set of faults. `spans` has the time of each
@@ -37,6 +36,9 @@ pub(super) fn sightings(
         let unexplained = check.violations.is_empty().then_some(None);
         for violation in check.violations.iter().map(Some).chain(unexplained) {
             let mut sighting = sighting(job, check, violation, spans);
+            if check.attachments.from_injected_status.contains(&sighting.fingerprint) {
+                continue;
+            }
             let alias =
                 run_verdict.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
             let former = check.attachments.former_fingerprints.get(&sighting.fingerprint);
@@ -68,7 +70,28 @@ fn sighting(
     let is_timeout = check.name == convergence::NAME || is_own_progress_limit;
     let time = violation.and_then(time_of);
     let fingerprint = violation.map_or_else(|| check.name.clone(), |it| check.fingerprint(it));
-    Sighting { is_timeout, ..attributed(job, fingerprint, summary, time, spans) }
+    let explanation = violation.map(Violation::brief_explanation).unwrap_or_default();
+
+    // The signature of an outage is compared by its parts, and not as text.
+    let (fingerprint, signature) = match violation.and_then(|it| it.outage.as_ref()) {
+        Some(outage) => (without_signature(&fingerprint).into(), outage.signature.clone()),
+        None => (fingerprint, Signature::default()),
+    };
+    let sighting = attributed(job, fingerprint, summary, time, spans);
+    Sighting { is_timeout, explanation, signature, ..sighting }
+}
+
+/// Returns a suspicion if a violation rests only on a status that the search has injected. The
+/// client may be right to believe that status, and has done nothing else.
+pub(super) fn believed_status(run_verdict: &RunVerdict) -> Option<Suspicion> {
+    let mut checks = run_verdict.checks.iter();
+    let fingerprint = checks.find_map(|check| check.attachments.from_injected_status.first())?;
+    let text = format!(
+        "a client took an injected 500 for a refusal and sent nothing further, which gave \
+         `{fingerprint}`. If the server sends a 500 only for requests that it has not applied, that \
+         is no bug: set `search: {{ skip: [responses] }}`"
+    );
+    Some(Suspicion { group: "injected status".into(), text })
 }
 
 /// Builds a sighting that suspects the rules that were active at that time, or else all that began.
@@ -89,21 +112,15 @@ fn attributed(
         rules = (0..count).collect();
     }
     let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
-    Sighting {
-        fingerprint,
-        alias: None,
-        summary,
-        is_timeout: false,
-        may_reroute: false,
-        observation: Observation::default(),
-        rules,
-        needs,
-    }
+    Sighting { fingerprint, summary, rules, needs, ..Sighting::default() }
 }
 
 /// Returns the time between the last two operations of a violation. One showed the correct state,
-/// and the next one did not.
+/// and the next one did not. An outage has the time of its first failure.
 fn time_of(violation: &Violation) -> Option<Range<u64>> {
+    if let Some(outage) = &violation.outage {
+        return Some(outage.began..outage.began);
+    }
     let mut invoked = violation.operations.iter().rev().map(|operation| operation.invoked);
     let last = invoked.next();
     let to = violation.time.or(last)?;

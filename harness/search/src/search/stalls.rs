@@ -30,8 +30,8 @@ pub(super) enum Stall {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Observation {
     pub(super) certainty: Certainty,
-    /// Whether the leader was down, and no other was elected. A leader that cannot commit has
-    /// another bug.
+    /// Whether the leader was down, and no other was elected. Only 2852b448 set it, because its
+    /// outages had no signature.
     pub(super) is_leaderless: bool,
 }
 

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::archive::Archive;
-use super::data_loss::{is_stale_read, of_checker};
+use super::data_loss::is_stale_read;
 use super::findings::{Group, with_needs};
 use super::record::{FORMAT, Purpose};
 use super::scenario::Family;
@@ -76,6 +76,9 @@ pub struct Finding {
     /// The fingerprints that come with it.
     pub also: BTreeSet<String>,
     pub summary: String,
+    /// The steps of its explanation, as the report of its run has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub explanation: Vec<String>,
     /// Whether the search has named it, after a wait that was in vain.
     #[serde(skip)]
     pub is_outage: bool,
@@ -106,6 +109,9 @@ pub struct Finding {
 #[derive(Clone, Debug, Serialize)]
 pub struct Note {
     pub text: String,
+    /// The steps that explain an outage.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub explanation: Vec<String>,
     pub count: u64,
     /// A run with the first of them.
     pub run: Option<PathBuf>,
@@ -233,11 +239,18 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
     if group.is_shrunk && group.workload["faults"][0]["after"].is_string() {
         merge(&mut group.workload, &json!({ "expect": { "faults": null } }));
     }
+    let needs = if group.is_shrunk {
+        group.needs.clone()
+    } else {
+        group.needs.without(&group.example.never_began)
+    };
     Finding {
         known: group.is_known(known),
+        fingerprint: group.printed_fingerprint(),
         is_outage: group.stall().is_some(),
         summary: group.example.summary,
-        needs: group.needs.to_string(),
+        explanation: group.example.explanation,
+        needs: needs.to_string(),
         first_seconds: group.first.round(),
         seen: group.count,
         reproduced: group.rate,
@@ -245,7 +258,6 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
         shrunk: group.is_shrunk,
         workload: file_text(&format!("finding-{number}"), &group.workload),
         run: group.example.directory,
-        fingerprint: of_checker(&group.fingerprint).into(),
         title: group.title,
         also: group.also,
         workload_file: None,
@@ -269,7 +281,13 @@ fn suspicion(group: Group) -> Note {
             _ => format!("reproduced by {}: {summary}", group.needs),
         }
     };
-    Note { text, count: group.count, run: group.example.directory, command: None }
+    Note {
+        text,
+        explanation: group.example.explanation,
+        count: group.count,
+        run: group.example.directory,
+        command: None,
+    }
 }
 
 /// Returns what all shards have left out: the intersection of their lists.
@@ -303,6 +321,7 @@ fn time(state: &State) -> BTreeMap<&'static str, f64> {
 fn note(tally: &Tally) -> Note {
     Note {
         text: tally.text.clone(),
+        explanation: Vec::new(),
         count: tally.count,
         run: tally.directory.clone(),
         command: None,
@@ -344,7 +363,8 @@ fn setups(state: &State) -> BTreeMap<String, Vec<String>> {
 }
 
 fn not_reached(state: &State) -> Vec<Note> {
-    let line = |text, count| Note { text, count, run: None, command: None };
+    let line =
+        |text, count| Note { text, explanation: Vec::new(), count, run: None, command: None };
     let mut notes = Vec::new();
     if state.lacks_crash_points() {
         let text = "crash points: the nodes do not serve while their file operations are observed";

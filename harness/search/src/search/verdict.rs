@@ -31,10 +31,9 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     if let Some(why) = &state.failure {
         return (ExitCode::RunFailed, format!("the system did not start: {why}"));
     }
-    if let Some(why) = why_unfinished(state) {
-        return (ExitCode::Undecided, why);
-    }
-    if let Some(why) = suspicions.into_iter().find_map(why_unresolved) {
+    // An outage may be the reason why the search got no further.
+    let unresolved = suspicions.into_iter().find_map(why_unresolved);
+    if let Some(why) = unresolved.or_else(|| why_unfinished(state)) {
         return (ExitCode::Undecided, why);
     }
 
@@ -134,6 +133,9 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
             runs += spent.runs;
             checked += spent.checked;
         }
+    }
+    if runs == 0 && !state.findings.groups().is_empty() {
+        return Some("the time ended while a cluster was recovering: raise --time".into());
     }
     if runs == 0 {
         return Some("no scenario was played: raise --time".into());

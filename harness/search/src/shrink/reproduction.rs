@@ -4,7 +4,9 @@ use std::fmt;
 
 use checker::analysis::RunVerdict;
 use checker::properties::{progress, recovery};
-use checker::report::{Report, WarningKind, is_named_by, status_only, without_signature};
+use checker::report::{
+    Report, WarningKind, is_named_by, is_outage_named_by, status_only, without_signature,
+};
 use checker::verdict::Verdict;
 use serde::Serialize;
 
@@ -107,8 +109,14 @@ pub fn is_same(wanted: &str, found: &str) -> bool {
     let has_wanted_status =
         wanted.strip_suffix(ANY_MESSAGE).is_some_and(|it| status_only(found) == Some(it));
     let is_same_crash = is_named_by(found, wanted) || has_wanted_status;
+    // A run with fewer faults may show fewer of the lines that an outage had.
+    let is_same_outage = is_outage_named_by(wanted, found);
     let is_renamed = wanted == FORMER_STALE_READ && found == STALE_READ;
     let is_of_wanted_kind =
         found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "));
-    is_same_crash || without_signature(found) == wanted || is_renamed || is_of_wanted_kind
+    is_same_crash
+        || is_same_outage
+        || without_signature(found) == wanted
+        || is_renamed
+        || is_of_wanted_kind
 }

@@ -123,7 +123,7 @@ fn list(directory: &Path, items: &[Item<'_>], with_logs: bool) -> String {
     format!("<ul>{}</ul>\n", String::from_iter(items.iter().map(entry)))
 }
 
-fn item(directory: &Path, Item { text, path, again }: &Item<'_>) -> String {
+fn item(directory: &Path, Item { text, steps, path, again }: &Item<'_>) -> String {
     let link = path.map(|path| {
         let name = path.to_string_lossy();
         let page =
@@ -131,7 +131,9 @@ fn item(directory: &Path, Item { text, path, again }: &Item<'_>) -> String {
         format!(" <a href=\"{}{page}\">{}</a>", address(&name), escape(&name))
     });
     let again = again.map(|command| format!("<br>again: <code>{}</code>", escape(command)));
-    prose(text) + &link.unwrap_or_default() + &again.unwrap_or_default()
+    let steps = String::from_iter(steps.iter().map(|step| format!("<li>{}</li>", escape(step))));
+    let steps = if steps.is_empty() { steps } else { format!("<ul>{steps}</ul>") };
+    prose(text) + &link.unwrap_or_default() + &again.unwrap_or_default() + &steps
 }
 
 #[cfg(test)]

@@ -1,14 +1,20 @@
 //! Finds the stall of a run, and decides of which kind it is and how much it proves.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use checker::history::{Access, Event, Stage};
+use checker::history::{Event, Stage};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::baseline::Throughput;
-use checker::properties::{degradation, final_reads, nodes_alive, progress, recovery};
-use checker::report::{Report, Warning, WarningKind};
+use checker::properties::commands::{End, Execution};
+use checker::properties::{
+    ADAPTERS_WERE_STARTING, degradation, final_reads, nodes_alive, progress, recovery,
+    were_adapters_starting,
+};
+use checker::report::{Outage, Report, Violation, Warning, WarningKind};
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
+use serde::Deserialize;
 
 use super::waits::Wait;
 use super::{Observed, seconds};
@@ -22,13 +28,25 @@ pub(super) struct Stalled {
     kind: Stall,
     certainty: Certainty,
     summary: String,
-    /// The rule and the time of the wait that showed it, unless that came after the last rule.
-    wait: Option<(usize, u64)>,
+    explanation: Vec<String>,
+    /// The rule of the wait that showed it, unless that came after the last rule.
+    rule: Option<usize>,
+    /// The outage, if it is one.
+    outage: Option<Outage>,
 }
 
 impl Stalled {
-    fn new(kind: Stall, certainty: Certainty, summary: impl Into<String>) -> Self {
-        Self { kind, certainty, summary: summary.into(), wait: None }
+    pub(super) fn new(kind: Stall, certainty: Certainty, summary: impl Into<String>) -> Self {
+        let summary = summary.into();
+        Self { kind, certainty, summary, explanation: Vec::new(), rule: None, outage: None }
+    }
+
+    fn of_violation(kind: Stall, violation: &Violation) -> Self {
+        Self {
+            explanation: violation.brief_explanation(),
+            outage: violation.outage.clone(),
+            ..Self::new(kind, Certainty::Violation, &violation.summary)
+        }
     }
 }
 
@@ -40,7 +58,11 @@ impl Observed<'_> {
     }
 
     /// Returns the most certain stall of the run, unless a violation covers it.
-    pub(super) fn stall(&self) -> Option<Sighting> {
+    pub(super) fn stall(&self) -> Option<&Sighting> {
+        self.stall.get_or_init(|| self.find_stall()).as_ref()
+    }
+
+    fn find_stall(&self) -> Option<Sighting> {
         // The user has set a limit for recovery, so the outage is reported as its violation.
         if self.job.requires_recovery && self.is_violated(recovery::NAME) {
             return None;
@@ -62,19 +84,27 @@ impl Observed<'_> {
             self.final_outage(),
         ];
         let stalled = all.into_iter().flatten().max_by_key(|it| it.certainty);
-        Some(self.sighting_of(stalled.or_else(|| self.other_stall())?))
+        let stalled = match stalled {
+            Some(stalled) => stalled,
+            // An interruption ends every wait, so those say nothing.
+            None if self.was_interrupted => self.unfinished_recovery()?,
+            None => self.other_stall()?,
+        };
+        Some(self.sighting_of(stalled))
     }
 
-    /// Attributes a stall to the rule in which it showed, or else to the last one that began.
-    fn sighting_of(&self, Stalled { kind, certainty, mut summary, wait }: Stalled) -> Sighting {
+    /// Attributes a stall to the rule of its first failure, or else to the one in which it showed.
+    fn sighting_of(&self, stalled: Stalled) -> Sighting {
+        let Stalled { mut kind, certainty, mut summary, explanation, rule, outage } = stalled;
         let workload = &self.job.workload;
         let all = list(&self.job.workload["faults"]);
-        let rule = wait.map(|(rule, _)| rule).or_else(|| self.spans.len().checked_sub(1));
+        let rule_at = |time| self.spans.iter().position(|span| span.contains(&time));
+        let of_first_failure = outage.as_ref().and_then(|outage| rule_at(outage.began));
+        let rule = of_first_failure.or(rule).or_else(|| self.spans.len().checked_sub(1));
         let rules = Vec::from_iter(rule.map_or(0..all.len(), |rule| rule..rule + 1));
-        let kind = if self.may_stay_broken(kind) { Stall::Other } else { kind };
-        let is_leaderless = wait.is_some_and(|(_, end)| self.is_leaderless(end));
-        if is_leaderless {
-            summary += "; the leader was down, and no other was elected";
+
+        if self.may_stay_broken(kind, outage.as_ref()) {
+            kind = Stall::Other;
         }
         if let Some((rule, scenario)) = rule.and_then(|it| Some((it, self.job.scenarios.get(it)?)))
         {
@@ -84,17 +114,28 @@ impl Observed<'_> {
         // A shortened wait is only a reason to repeat it.
         let was_short = certainty == Certainty::Unexplained && !has_full_recovery_time(workload);
         let certainty = if was_short { Certainty::Suspected } else { certainty };
-        let observation = Observation { certainty, is_leaderless };
+        let observation = Observation { certainty, ..Observation::default() };
         Sighting {
-            alias: None,
             fingerprint: kind.fingerprint().into(),
             summary,
+            explanation,
+            signature: outage.map(|outage| outage.signature).unwrap_or_default(),
             is_timeout: true,
-            may_reroute: false,
             observation: if kind.is_decisive() { observation } else { Observation::default() },
             needs: Needs::of_rules(workload, rules.iter().filter_map(|rule| all.get(*rule))),
             rules,
+            ..Sighting::default()
         }
+    }
+
+    /// Explains an outage that violates no check, as a check would have.
+    pub(super) fn with_outage(&self, stalled: Stalled, time: Range<u64>) -> Stalled {
+        if were_adapters_starting(&self.history, &time) {
+            let summary = format!("no operation could be tested, since {ADAPTERS_WERE_STARTING}");
+            return Stalled::new(Stall::Other, Certainty::Suspected, summary);
+        }
+        let (outage, explanation) = self.outages().explain(time);
+        Stalled { explanation, outage: Some(outage), ..stalled }
     }
 
     /// Returns how much a check proves about a wait that was in vain. A wait that `was_cut_short`
@@ -118,23 +159,25 @@ impl Observed<'_> {
             self.check(final_reads::NAME).is_some_and(|it| it.verdict != Verdict::Valid);
         let never_came = self.gave_up() || has_unread_key;
         let check = check.filter(|it| it.verdict == Verdict::Invalid || never_came);
-        let certainty = self.certainty(check, self.gave_up() || self.ended_in_outage())?;
+        if let Some(violation) = check.and_then(|check| check.violations.first()) {
+            return Some(Stalled::of_violation(Stall::Outage, violation));
+        }
+
+        let unfinished = self.unfinished_outage();
+        let certainty = self.certainty(check, self.gave_up() || unfinished.is_some())?;
         let summary = match check {
             Some(check) if certainty > Certainty::Suspected => check.summary(),
             _ => "the healed cluster did not serve until its run ended",
         };
-        Some(Stalled::new(Stall::Outage, certainty, summary))
+        let stalled = Stalled::new(Stall::Outage, certainty, summary);
+        match unfinished.or_else(|| self.time_after_heal()) {
+            Some(time) => Some(self.with_outage(stalled, time)),
+            None => Some(stalled),
+        }
     }
 
-    /// Whether the run was interrupted while clients had been writing in vain since long after the
-    /// last fault.
-    fn ended_in_outage(&self) -> bool {
-        let last_try =
-            self.history.views().rfind(|it| Access::in_run(it.f(), it.key().is_some()).may_write());
-        let faults = self.run_verdict.faults.iter().filter_map(|fault| fault.ended);
-        let silence = self.write_times().chain(faults).max().zip(last_try);
-        self.history.is_interrupted()
-            && silence.is_some_and(|(from, last)| self.is_long(&(from..last.invoked_time())))
+    fn time_after_heal(&self) -> Option<Range<u64>> {
+        Some(self.history.phase("heal")?.time..self.history.views().next_back()?.invoked_time())
     }
 
     /// Returns an outage during the rules. It counts only if the run waited for its end: a system
@@ -147,25 +190,28 @@ impl Observed<'_> {
                 // A healed cluster may use all of its time.
                 _ => return None,
             };
-            let (certainty, summary) =
-                self.violation_during(&wait).or_else(|| self.unproven_outage(&wait))?;
-            let summary = format!("{summary}; {}", self.return_after(&wait));
-            Some(Stalled { kind, certainty, summary, wait: Some((wait.rule, wait.time.end)) })
+            let stalled = match self.violation_during(&wait) {
+                Some(violation) => Stalled::of_violation(kind, violation),
+                None => {
+                    let (certainty, summary) = self.unproven_outage(&wait)?;
+                    self.with_outage(Stalled::new(kind, certainty, summary), wait.second_half())
+                }
+            };
+            let summary = format!("{}; {}", stalled.summary, self.return_after(&wait));
+            Some(Stalled { summary, rule: Some(wait.rule), ..stalled })
         });
         outages.max_by_key(|it| it.certainty)
     }
 
     /// Returns the violation of `progress` that overlaps the second half of a wait.
-    fn violation_during(&self, wait: &Wait<'_>) -> Option<(Certainty, &str)> {
+    fn violation_during(&self, wait: &Wait<'_>) -> Option<&Violation> {
         if !self.job.expects_failover {
             return None;
         }
-        let check = self.check(progress::NAME)?;
-        let violation = check.violations.iter().find(|it| {
+        self.check(progress::NAME)?.violations.iter().find(|it| {
             let first = it.operations.first().map(|operation| operation.invoked);
             first < Some(wait.time.end) && Some(wait.second_half().start) < it.time
-        })?;
-        Some((Certainty::Violation, violation.summary.as_str()))
+        })
     }
 
     /// Returns an outage during a wait that violated no check. None if no majority was healthy,
@@ -206,17 +252,6 @@ impl Observed<'_> {
             Some(time) => format!("it returned {:.1} s {after}", seconds(time - wait.time.end)),
             None => format!("no write succeeded {after}"),
         }
-    }
-
-    /// Whether the node that was last seen to lead has been down since.
-    fn is_leaderless(&self, time: u64) -> bool {
-        let before = self.history.nemesis().iter().rev().filter(|event| event.time <= time);
-        let Some(leader) = before.clone().find(|event| event.f == "leader") else { return false };
-        let mut since = before.take_while(|event| event.time >= leader.time);
-        since.any(|event| {
-            let mut down = list(&event.value["down"]).iter();
-            event.f == "conditions" && down.any(|node| node.as_str() == leader.node.as_deref())
-        })
     }
 
     /// Whether the check `recovery` is about the rate, and not about an outage.
@@ -278,11 +313,16 @@ impl Observed<'_> {
     }
 
     /// Whether a correct system may stall like this until an operator helps.
-    fn may_stay_broken(&self, stall: Stall) -> bool {
+    fn may_stay_broken(&self, stall: Stall, outage: Option<&Outage>) -> bool {
         let workload = &self.job.workload;
-        // A lock may have lost its holder, and commands may just be slow.
-        let kind = workload["workload"]["kind"].as_str();
-        if stall.is_outage() && matches!(kind, Some("lock" | "lease" | "commands")) {
+        let may_be_normal = match workload["workload"]["kind"].as_str() {
+            // A lock may have lost its holder.
+            Some("lock" | "lease") => true,
+            // Commands that do not exit with an error may just be slow.
+            Some("commands") => !outage.is_some_and(|it| self.has_failed_command(&it.time)),
+            _ => false,
+        };
+        if stall.is_outage() && may_be_normal {
             return true;
         }
         // A node may refuse to serve from corrupt files.
@@ -292,6 +332,14 @@ impl Observed<'_> {
         }
         // After a disk error, a node may stop serving until it is restarted.
         self.broken_disks().any(|(time, node)| !self.was_restarted(node, time))
+    }
+
+    /// Whether a test command that began during a time exited with an error.
+    fn has_failed_command(&self, time: &Range<u64>) -> bool {
+        let lines = self.history.nemesis().iter().filter(|line| line.f == Execution::F);
+        let mut executions = lines.filter_map(|line| Execution::deserialize(&line.value).ok());
+        executions
+            .any(|it| time.contains(&it.began) && matches!(it.end, End::Failed | End::Excused))
     }
 
     /// Returns the nodes that got errors from their disks, or corrupt data.

@@ -35,14 +35,12 @@ fn timing() -> Timing {
 /// Returns the record of a run in which all rules together caused these violations.
 fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
     let sighting = |fingerprint: &&str| Sighting {
-        alias: None,
         fingerprint: fingerprint.to_string(),
         summary: fingerprint.to_string(),
         is_timeout: fingerprint.starts_with("progress") || Stall::of(fingerprint).is_some(),
-        may_reroute: false,
-        observation: Default::default(),
         rules: (0..list(&workload["faults"]).len()).collect(),
         needs: Needs::of(workload),
+        ..Sighting::default()
     };
     Record {
         number: 0,

@@ -9,6 +9,7 @@ use super::{record, subject, timing, workload};
 use crate::campaign::Known;
 use crate::search::catalog::scenarios;
 use crate::search::causes::grouped;
+use crate::search::needs::Needs;
 use crate::search::record::{Line, Purpose};
 use crate::search::scenario::Family;
 use crate::search::stalls::{Certainty, Observation, Stall};
@@ -72,6 +73,52 @@ fn outage_without_a_leader_is_not_merged_with_one_that_has_a_leader() {
     repeat(&mut state, Stall::Majority, |workload| workload.to_string().contains("kill"));
     observe(&mut state, Stall::Majority, Certainty::Violation, true);
     assert_eq!(grouped(&state.findings, &Known::default()).len(), 2);
+}
+
+/// Adds a run in whose outage the healthy nodes repeated these lines.
+fn add_outage(state: &mut State, purpose: Purpose, workload: &Value, lines: &[&str]) {
+    let mut run = record(purpose, workload, &[Stall::Majority.fingerprint()]);
+    let last_rule = workload["faults"].as_array().unwrap().len() - 1;
+    let sighting = &mut run.violations[0];
+    sighting.observation.certainty = Certainty::Violation;
+    sighting.signature.lines = lines.iter().map(ToString::to_string).collect();
+    sighting.rules = vec![last_rule];
+    sighting.needs = Needs::of_rules(workload, [&workload["faults"][last_rule]]);
+    run.directory = Some(format!("trials/{}/run", state.kept.len()).into());
+    state.kept.extend(run.directory.clone());
+    state.add(&Line::Run(Box::new(run)));
+}
+
+fn titles(state: &State) -> Vec<String> {
+    grouped(&state.findings, &Known::default()).into_iter().map(|it| it.title).collect()
+}
+
+#[test]
+fn outages_are_one_finding_only_if_their_signatures_agree() {
+    let mut state = State::default();
+    let explore = Purpose::Explore(Family::Return);
+    add_outage(&mut state, explore, &workload(&[&["kill"]]), &["no lease"]);
+    add_outage(&mut state, explore, &workload(&[&["kill"]]), &["no peers"]);
+    add_outage(&mut state, explore, &workload(&[&["pause"]]), &["no lease", "peer is down"]);
+    let title = |line: &str| format!("{} -- {line}", Stall::Majority.fingerprint());
+    assert_eq!(titles(&state), ["no lease", "no peers", "no lease"].map(title));
+}
+
+#[test]
+fn another_outage_is_no_repetition() {
+    let mut state = State::default();
+    add_outage(&mut state, Purpose::Explore(Family::Return), &history(), &["no lease"]);
+    add_outage(&mut state, Purpose::Confirm, &history(), &["no peers"]);
+    let groups = state.findings.groups();
+    assert_eq!(Vec::from_iter(groups.iter().map(|it| it.rate.hits)), [0, 1]);
+}
+
+#[test]
+fn repetition_is_no_variant_of_the_finding_that_it_repeats() {
+    let mut state = State::default();
+    add_outage(&mut state, Purpose::Explore(Family::Return), &history(), &["no lease"]);
+    add_outage(&mut state, Purpose::Confirm, &history(), &["no lease", "peer is down"]);
+    assert_eq!(titles(&state).len(), 1);
 }
 
 #[test]

@@ -44,7 +44,7 @@ pub enum Effect {
     DisturbsCalls,
     /// The nodes lose data that they had made durable, so their terms may decrease.
     LosesDurableData,
-    /// The nodes rejoin as new members, so earlier damage to their data excuses nothing.
+    /// The nodes rejoin as new members, so earlier damage to their data exempts nothing.
     ReplacesNodes,
     /// The set of voters changes.
     ChangesMembers,

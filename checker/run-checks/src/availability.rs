@@ -21,7 +21,7 @@ use checker_base::text::{
 use checker_base::verdict::FaultReport;
 use checker_timeline::faults::until_healed;
 use checker_timeline::gaps::{Gap, GapTracker, steps};
-use checker_timeline::host::{Excuse, Host};
+use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::before_final_reads;
 use checker_timeline::pauses::writes_held;
 use serde_json::{Map, Value, json};
@@ -59,8 +59,8 @@ pub fn check(history: &History, options: &Options) -> Report {
     figures.insert("recovery_ns".to_string(), recovery_times.into());
     figures.insert("success_share".to_string(), json!(share));
     let scope = scope(&gaps, &recoveries, options);
-    let excused_ns = limits.excuse.map(|excuse| excuse.slow);
-    Report { excused_ns, ..limits.findings.report(NAME, scope, &limits.doubts, figures) }
+    let exempt_ns = limits.exemption.map(|exemption| exemption.slow);
+    Report { exempt_ns, ..limits.findings.report(NAME, scope, &limits.doubts, figures) }
 }
 
 /// Describes the longest gaps and the slowest recovery.
@@ -94,22 +94,22 @@ struct Limits {
     host: Host,
     findings: Findings,
     doubts: Vec<String>,
-    /// The slowness of the host that last excused an exceeded limit.
-    excuse: Option<Excuse>,
+    /// The slowness of the host that last exempted an exceeded limit.
+    exemption: Option<Exemption>,
 }
 
 impl Limits {
     fn check_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
         let Some(limit) = tracker.limit else { return };
         for gap in &tracker.too_long {
-            match self.host.excuse_outage(gap.from, gap.to, limit) {
+            match self.host.outage_exemption(gap.from, gap.to, limit) {
                 None => self
                     .findings
                     .add("gap over the limit", || gap_violation(gap, history, name, limit)),
-                Some(excuse) => {
+                Some(exemption) => {
                     let length = duration(gap.length());
-                    self.doubts.push(excuse.doubt(&format!("no {name} succeeded for {length}")));
-                    self.excuse = Some(excuse);
+                    self.doubts.push(exemption.doubt(&format!("no {name} succeeded for {length}")));
+                    self.exemption = Some(exemption);
                 }
             }
         }
@@ -126,11 +126,11 @@ impl Limits {
         let expected = operations as f64 * self.host.slowdown();
         // In floating point, 1 - 0.9 is less than 0.1.
         let allowed = ((1.0 - least) * expected + 1e-9) as usize;
-        let mut unexcused = failed().filter(|operation| !self.host.explains(history, operation));
-        let is_within_limit = unexcused.nth(allowed).is_none();
-        if is_within_limit && let Some(excuse) = self.host.ever_slow() {
-            self.doubts.push(excuse.doubt("too few operations of the run succeeded"));
-            self.excuse = Some(excuse);
+        let mut not_exempt = failed().filter(|operation| !self.host.explains(history, operation));
+        let is_within_limit = not_exempt.nth(allowed).is_none();
+        if is_within_limit && let Some(exemption) = self.host.ever_slow() {
+            self.doubts.push(exemption.doubt("too few operations of the run succeeded"));
+            self.exemption = Some(exemption);
             return;
         }
 
@@ -167,12 +167,12 @@ impl Limits {
         match recovery.is_in_time(history, limit) {
             Ok(true) => {}
             Ok(false) => {
-                match self.host.excuse_outage(recovery.ended, recovery.served(history), limit) {
+                match self.host.outage_exemption(recovery.ended, recovery.served(history), limit) {
                     None => self.findings.add("slow recovery", || recovery.violation(limit)),
-                    Some(excuse) => {
+                    Some(exemption) => {
                         let late = format!("too slow to recover after {}", recovery.fault.id);
-                        self.doubts.push(excuse.doubt(&late));
-                        self.excuse = Some(excuse);
+                        self.doubts.push(exemption.doubt(&late));
+                        self.exemption = Some(exemption);
                     }
                 }
             }

@@ -87,7 +87,7 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
         return converged(nodes.len(), &kept_behind);
     }
 
-    // Some member is behind. That is a violation only if none of these excuses applies.
+    // Some member is behind. That is a violation only if none of these exemptions applies.
     if active.may_keep_from_committing(&leader) {
         return unknown(&format!("faults that are still active may keep {leader} from committing"));
     }
@@ -108,8 +108,8 @@ fn evaluate(history: &History, host: &Host, line: &Event, logs: Logs) -> Report 
         let detail = format!("{detail}; how long these nodes may take is unknown");
         return Report::new(NAME, Verdict::Valid, detail);
     }
-    if let Some(excuse) = host.excuse(started, line.time, LIMIT) {
-        return excuse.report(NAME, "in the end not every member had the whole log");
+    if let Some(exemption) = host.exemption(started, line.time, LIMIT) {
+        return exemption.report(NAME, "in the end not every member had the whole log");
     }
 
     let mut explanation =
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_host_excuses_a_member_that_is_behind() {
+    fn slow_host_exempts_a_member_that_is_behind() {
         let checked = |slow: u64| {
             let noises = [noise(1, slow, 1), noise(2, slow, 1)];
             let mut events: Vec<_> =

@@ -11,7 +11,7 @@ use checker_base::report::{Fingerprint, Report, Violation, fingerprint};
 use checker_base::verdict::Verdict;
 use checker_timeline::baseline::{Calm, Miss, RATE_PERIOD, Severity, Throughput};
 use checker_timeline::demands::Demands;
-use checker_timeline::host::{Excuse, Host};
+use checker_timeline::host::{Exemption, Host};
 use checker_timeline::operator;
 use checker_timeline::service::{Requests, Service};
 
@@ -43,7 +43,7 @@ enum Outcome {
     Reached,
     NotCompared,
     /// The system stayed below, but the time that the host took can explain that.
-    SlowHost(Excuse),
+    SlowHost(Exemption),
     /// It was below when `stall_limit` ended the wait.
     CutShort,
     Below {
@@ -81,8 +81,8 @@ impl Degradation<'_> {
             Outcome::NotCompared if has_minimum => {
                 unknown(format!("`recovers_to` is set, but {text}"))
             }
-            Outcome::SlowHost(excuse) if has_minimum => {
-                Report { excused_ns: Some(excuse.slow), ..unknown(text) }
+            Outcome::SlowHost(exemption) if has_minimum => {
+                Report { exempt_ns: Some(exemption.slow), ..unknown(text) }
             }
             Outcome::CutShort if has_minimum => {
                 unknown(format!("{text}, but `stall_limit` ended the wait"))
@@ -98,10 +98,10 @@ impl Degradation<'_> {
             return Some(Finding { text: describe(&miss), outcome });
         }
         if let Some(miss) = self.first_miss(severity, &Host::default())
-            && let Some(excuse) = self.host.excuse(miss.healed, miss.time.end, u64::MAX)
+            && let Some(exemption) = self.host.exemption(miss.healed, miss.time.end, u64::MAX)
         {
-            let text = excuse.doubt(&describe(&miss));
-            return Some(Finding { text, outcome: Outcome::SlowHost(excuse) });
+            let text = exemption.doubt(&describe(&miss));
+            return Some(Finding { text, outcome: Outcome::SlowHost(exemption) });
         }
         self.unfinished(severity).or_else(|| self.end_of_last_wait())
     }
@@ -163,8 +163,8 @@ impl Degradation<'_> {
                 );
                 // A system that has recovered would have had those successes within this time.
                 let enough = successes as f64 / (self.demands.share_of_baseline() * baseline);
-                match self.host.excuse_outage(from, time, (1e9 * enough) as u64) {
-                    Some(excuse) => (excuse.doubt(&text), Outcome::SlowHost(excuse)),
+                match self.host.outage_exemption(from, time, (1e9 * enough) as u64) {
+                    Some(exemption) => (exemption.doubt(&text), Outcome::SlowHost(exemption)),
                     None if waited < self.limit => (text, Outcome::CutShort),
                     None => (text, Outcome::Below { from }),
                 }

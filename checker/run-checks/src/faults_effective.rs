@@ -90,9 +90,9 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     for rule in rules.iter().filter(|rule| !injections.left_out.contains(&rule.rule)) {
         let (count, words) = injections.describe(rule);
         // A suite may ask for quiet periods, but not for a run without any fault.
-        let is_excused =
+        let is_exempt =
             injections.suspended.contains_key(&rule.rule) && !injections.affected.is_empty();
-        if count < rule.at_least && !is_excused {
+        if count < rule.at_least && !is_exempt {
             doubts.push(format!("{words}, expected at least {}", rule.at_least));
         } else {
             affected.push(words);

@@ -90,14 +90,13 @@ pub fn check(history: &History) -> Option<Report> {
     })
 }
 
-/// Reports the first counterexample of each invariant that no disk loss excuses.
+/// Reports the first counterexample of each invariant that no disk loss exempts.
 fn report(
     history: &History,
     found: Vec<Counterexample>,
     totals: &BTreeMap<String, Totals>,
 ) -> Report {
-    let (excused, found): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|it| it.is_excused(history));
+    let (exempt, found): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| it.is_exempt(history));
     let mut names = Vec::new();
     let mut violations = Vec::new();
     for counterexample in found {
@@ -118,7 +117,7 @@ fn report(
             remarks.push(format!("{} {gap}", name(invariant)));
         }
     }
-    for counterexample in &excused {
+    for counterexample in &exempt {
         let invariant = name(&counterexample.name);
         let for_peer = counterexample.for_peer();
         remarks.push(format!("{invariant} was not checked{for_peer} after it lost its data"));
@@ -169,7 +168,7 @@ impl Totals {
 
 impl Counterexample {
     /// What a node knows of a peer, such as its match index, may start over with that peer's data.
-    fn is_excused(&self, history: &History) -> bool {
+    fn is_exempt(&self, history: &History) -> bool {
         disk_losses(history).iter().any(|(node, during)| {
             self.peer.as_deref() == Some(node) && *during.start() <= self.sample.time
         })
@@ -228,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn each_invariant_is_reported_at_its_first_violation_that_no_wipe_excuses() {
+    fn each_invariant_is_reported_at_its_first_violation_that_no_wipe_exempts() {
         let wipe = nemesis("wipe", r#"{"nodes":[{"node":"n2"}]}"#);
         let mut lines = vec![violated("a", "n2", 1), violated("a", "n3", 2)];
         lines.extend([violated("b", "n2", 6), violated("b", "n3", 7)]);

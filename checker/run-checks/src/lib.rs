@@ -6,7 +6,7 @@
 //! 1. `warnings`: what makes a pass worth less. `outages`: when an outage began, and what the
 //!    system said meanwhile.
 //! 2. The checks, one module each.
-//! 3. `excuses`: which failures are not the system's fault.
+//! 3. `exemptions`: which failures are not the system's fault.
 //! 4. `incidents`: from a fault until the system serves as it did before.
 //!
 //! Below them, the crate `checker_timeline` reads what a history says about faults, nodes and
@@ -40,7 +40,7 @@ pub mod slow_host;
 pub mod state_digests;
 pub mod writes;
 
-pub mod excuses;
+pub mod exemptions;
 
 pub mod incidents;
 

@@ -10,7 +10,7 @@ use checker_base::verdict::Verdict;
 use checker_timeline::demands::Demands;
 use checker_timeline::symptoms::Symptom;
 
-use super::excuses::crashes::{Blamed, Contract, Excuses};
+use super::exemptions::crashes::{Blamed, Contract, Exemptions};
 
 /// Name of the check.
 pub const NAME: &str = "node-logs";
@@ -23,10 +23,10 @@ pub fn check(history: &History) -> Option<Report> {
 /// The same for the history of a run.
 pub fn check_on(history: &History, demands: &Demands) -> Option<Report> {
     Note::LogMatch.lines(history).next()?;
-    let excuses = Excuses::of(history, demands, Contract::AnyProgram);
+    let exemptions = Exemptions::of(history, demands, Contract::AnyProgram);
     let mut matches = Blamed::default();
     for line in Note::LogMatch.lines(history) {
-        matches.add(violation(line, history), excuses.blame(&Symptom::of(line)));
+        matches.add(violation(line, history), exemptions.blame(&Symptom::of(line)));
     }
     if !matches.violations.is_empty() {
         let lines = counted(matches.violations.len(), "line");
@@ -36,7 +36,7 @@ pub fn check_on(history: &History, demands: &Demands) -> Option<Report> {
     if let Some(unknown) = matches.doubt(NAME) {
         return Some(unknown);
     }
-    let lines = counted(matches.excused, "line");
+    let lines = counted(matches.exempt, "line");
     let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
     Some(Report::new(NAME, Verdict::Valid, detail))
 }

@@ -17,7 +17,7 @@ use checker_timeline::host::Host;
 use checker_timeline::not_ready::NotReady;
 use checker_timeline::symptoms::{FailedStart, Symptom};
 
-use super::excuses::crashes::{Blame, Blamed, Contract, Excuses};
+use super::exemptions::crashes::{Blame, Blamed, Contract, Exemptions};
 use super::node_logs;
 
 /// Name of the check.
@@ -28,19 +28,19 @@ const TERMINATED: &str = "terminated unexpectedly";
 const DID_NOT_START: &str = "did not start again on its own data";
 
 /// Checks a history of nodes that may end as they like when a fault damages their files. A slow
-/// host excuses nothing.
+/// host exempts nothing.
 pub fn check(history: &History) -> Report {
     check_on(history, &Demands::of(history), &Host::of(history, None), Contract::AnyProgram)
 }
 
 /// Checks the history of a run.
 pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Contract) -> Report {
-    let excuses = Excuses::of(history, demands, contract);
-    let exits = exits(history, &excuses);
-    let (failed_starts, late_starts) = starts(history, &excuses);
+    let exemptions = Exemptions::of(history, demands, contract);
+    let exits = exits(history, &exemptions);
+    let (failed_starts, late_starts) = starts(history, &exemptions);
     if let Some(report) = failure(&exits, &failed_starts) {
         // `node-logs` may report the same crash by its message, so link the two fingerprints.
-        let logged = excuses.processes.all_exits(history).flat_map(|it| logged(&it, history));
+        let logged = exemptions.processes.all_exits(history).flat_map(|it| logged(&it, history));
         let fingerprints = report.fingerprints();
         let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
         return Report { logged_crashes, ..report };
@@ -51,38 +51,38 @@ pub fn check_on(history: &History, demands: &Demands, host: &Host, contract: Con
         return late_start(start, host);
     }
     let (damaged, not_ready): (Vec<_>, Vec<_>) =
-        NotReady::all(history).partition(|node| excuses.refuses_damaged_files(&node.symptom()));
+        NotReady::all(history).partition(|node| exemptions.refuses_damaged_files(&node.symptom()));
     if let Some(first) = not_ready.first() {
         let all = Vec::from_iter(not_ready.iter().map(NotReady::describe));
         return never_ready(all.join("; "), first, host);
     }
 
-    let mut detail = all_alive(exits.excused, &damaged);
-    if let Some(allowed) = supervised_exits(history, &excuses) {
+    let mut detail = all_alive(exits.exempt, &damaged);
+    if let Some(allowed) = supervised_exits(history, &exemptions) {
         detail += &format!("; {allowed}");
     }
     Report::new(NAME, Verdict::Valid, detail)
 }
 
 /// Collects the unexpected exits, each with what is to blame for it.
-fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
+fn exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Blamed {
     let died = Note::NodeDied.lines(history).map(Symptom::of);
     // The system file expects these exits, but it cannot mean a segmentation fault.
     let expected = Note::NodeExited.lines(history).map(Symptom::of);
     let crashed = expected.filter(Symptom::has_fatal_signal);
     let mut exits = Blamed::default();
-    let gave_up = excuses.processes.gave_up(history).filter(|exit| !exit.is_supervised());
+    let gave_up = exemptions.processes.gave_up(history).filter(|exit| !exit.is_supervised());
     for exit in died.chain(gave_up).chain(crashed) {
-        exits.add(violation(&exit, TERMINATED), excuses.blame(&exit));
+        exits.add(violation(&exit, TERMINATED), exemptions.blame(&exit));
     }
     exits
 }
 
 /// Counts the exits that a restart policy allows, by node and status, because a pass must not hide
 /// them.
-fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<String> {
+fn supervised_exits<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> Option<String> {
     let mut counts = BTreeMap::<_, usize>::new();
-    for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
+    for exit in exemptions.processes.all_exits(history).filter(Symptom::is_supervised) {
         *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
     }
     if counts.is_empty() {
@@ -97,12 +97,12 @@ fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<S
 }
 
 /// Returns the starts that failed, and those that were only late.
-fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Symptom<'a>>) {
+fn starts<'a>(history: &'a History, exemptions: &Exemptions<'a>) -> (Blamed, Vec<Symptom<'a>>) {
     let mut failed = Blamed::default();
     let mut late = Vec::new();
-    for start in excuses.processes.failed_starts(history) {
+    for start in exemptions.processes.failed_starts(history) {
         let symptom = start.symptom;
-        let blame = excuses.blame(&start.symptom);
+        let blame = exemptions.blame(&start.symptom);
         if may_fail(&start) || blame == Blame::Fault {
             continue;
         }
@@ -127,7 +127,7 @@ fn may_fail(start: &FailedStart<'_>) -> bool {
     has_other_data && !symptom.has_fatal_signal()
 }
 
-/// Reports the exits and failed starts that no fault excuses, if there are any.
+/// Reports the exits and failed starts that no fault exempts, if there are any.
 fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
     let mut details = Vec::new();
     let mut violations = Vec::new();
@@ -147,9 +147,9 @@ fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
 fn never_ready(late: String, first: &NotReady<'_>, host: &Host) -> Report {
     let (from, to) = first.wait();
     let half_of_wait = (to - from) / 2;
-    match host.excuse_outage(from, to, half_of_wait) {
+    match host.outage_exemption(from, to, half_of_wait) {
         None => Report::new(NAME, Verdict::Unknown, late),
-        Some(excuse) => excuse.report(NAME, &late),
+        Some(exemption) => exemption.report(NAME, &late),
     }
 }
 
@@ -172,7 +172,7 @@ fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
     let late = format!("{} was not ready {} after its restart", start.node, duration(waited));
     match host.mostly_slow(start.time.saturating_sub(waited), start.time) {
         None => Report::new(NAME, Verdict::Unknown, late + ", and may need longer"),
-        Some(excuse) => excuse.report(NAME, &late),
+        Some(exemption) => exemption.report(NAME, &late),
     }
 }
 

@@ -99,19 +99,19 @@ fn conclude(
 ) -> Report {
     let mut violations = Vec::new();
     let mut doubt = None;
-    let mut excused_ns = None;
+    let mut exempt_ns = None;
     for stall in too_long {
-        match host.excuse_outage(stall.from, stall.to, within) {
+        match host.outage_exemption(stall.from, stall.to, within) {
             None if operator::was_needed(history, stall.from, stall.to) => {
                 let length = duration(stall.length());
                 doubt = Some(format!("the cluster waited for an operator for {length}"));
             }
             None => violations.push(stall.violation(history, within)),
-            Some(excuse) => {
+            Some(exemption) => {
                 let length = duration(stall.length());
                 doubt =
-                    Some(excuse.doubt(&format!("{} succeeded for {length}", stall.goal.none())));
-                excused_ns = Some(excuse.slow);
+                    Some(exemption.doubt(&format!("{} succeeded for {length}", stall.goal.none())));
+                exempt_ns = Some(exemption.slow);
             }
         }
     }
@@ -120,7 +120,7 @@ fn conclude(
         (true, Some(doubt)) => Report::new(NAME, Verdict::Unknown, doubt),
         (true, None) => Report::new(NAME, Verdict::Valid, scope),
     };
-    Report { figures, excused_ns, ..report }
+    Report { figures, exempt_ns, ..report }
 }
 
 /// What counts as progress.

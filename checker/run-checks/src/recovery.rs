@@ -195,7 +195,7 @@ impl<'a> Wait<'a> {
         if self.asked.is_none() || is_served_in_time {
             return Report::new(NAME, Verdict::Valid, "");
         }
-        self.excused(history, within, host).unwrap_or_else(|| self.violation(history, within))
+        self.exempted(history, within, host).unwrap_or_else(|| self.violation(history, within))
     }
 
     /// The time until the first success or the end of the history.
@@ -250,7 +250,7 @@ impl<'a> Wait<'a> {
     }
 
     /// Returns an unknown verdict if the wait was too long, but not by a fault of the system.
-    fn excused(&self, history: &History, within: Duration, host: &Host) -> Option<Report> {
+    fn exempted(&self, history: &History, within: Duration, host: &Host) -> Option<Report> {
         let unknown = |detail: &str| Some(Report::new(NAME, Verdict::Unknown, detail));
         if self.served.is_none() && interrupted(history) {
             return unknown("the run was interrupted before an operation succeeded");
@@ -268,8 +268,8 @@ impl<'a> Wait<'a> {
             return unknown(&why);
         }
         let limit = within.as_nanos() as u64;
-        let excuse = host.excuse_outage(self.since(), self.until(history), limit)?;
-        Some(excuse.report(NAME, &format!("after the heal the system {}", self.describe())))
+        let exemption = host.outage_exemption(self.since(), self.until(history), limit)?;
+        Some(exemption.report(NAME, &format!("after the heal the system {}", self.describe())))
     }
 
     fn violation(&self, history: &History, within: Duration) -> Report {

@@ -17,7 +17,7 @@ pub fn check(host: &Host, checks: &[&Report], history: &History) -> Option<Repor
 
 /// Whether the host is why a check is unknown.
 fn has_affected(host: &Host, check: &Report, history: &History) -> bool {
-    if check.is_excused() {
+    if check.is_exempt() {
         return true;
     }
     // An interrupted run lacks its evidence on any host.

@@ -24,7 +24,7 @@ use checker_base::report::{Report, Violation, fingerprint};
 use checker_base::text::{counted, name, printable, seconds};
 use checker_base::trace::{self, Trace};
 use checker_timeline::conditions::conditions_at;
-use checker_timeline::host::{Excuse, Host};
+use checker_timeline::host::{Exemption, Host};
 use checker_timeline::not_ready::NotReady;
 use serde_json::{Value, json};
 
@@ -55,11 +55,11 @@ pub fn check(history: &History, traces: &[Trace]) -> Report {
     compare(history, traces, true)
 }
 
-/// Compares the digests of a run on a host that may be slow. Slowness excuses a node that is still
+/// Compares the digests of a run on a host that may be slow. Slowness exempts a node that is still
 /// behind in its last digest, but never a difference at the same index.
 pub fn check_on(history: &History, traces: &[Trace], host: &Host) -> Report {
-    let excuse = host.mostly_slow_end(history);
-    Excuse::apply(excuse, check(history, traces), |_| compare(history, traces, false))
+    let exemption = host.mostly_slow_end(history);
+    Exemption::apply(exemption, check(history, traces), |_| compare(history, traces, false))
 }
 
 /// Compares the digests with an index, and the last ones without if the nodes had time to catch up.

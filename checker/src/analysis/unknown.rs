@@ -112,7 +112,7 @@ impl<'a> Unknown<'a> {
 
     /// Whether a check is unknown by chance, so that another attempt may well decide it.
     fn is_bad_luck(&self, check: &Report) -> bool {
-        let saw_violation = check.has_possible_violation || check.is_excused();
+        let saw_violation = check.has_possible_violation || check.is_exempt();
         if saw_violation {
             return false;
         }
@@ -154,7 +154,7 @@ impl Explanation {
         if check.attachments.failed_hook.is_some() {
             return Self::FailedHook;
         }
-        if check.is_excused() {
+        if check.is_exempt() {
             return Self::SlowHost;
         }
         match checks::rank_as_cause(check) {
@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn slow_host_does_not_explain_a_check_that_it_has_not_affected() {
         let unknown = |name| Report::new(name, Verdict::Unknown, "");
-        let late = Report { excused_ns: Some(1), ..unknown("recovery") };
+        let late = Report { exempt_ns: Some(1), ..unknown("recovery") };
         let mut host = unknown("host");
         host.attachments.affected = Some(vec!["recovery".into()]);
         let mut run = RunVerdict::of_checks(vec![late, host]);

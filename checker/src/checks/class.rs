@@ -1,9 +1,9 @@
-//! The classes of checks. Retries, excuses and reports ask for the class, and not for the name.
+//! The classes of checks. Retries, exemptions and reports ask for the class, and not for the name.
 
 /// What the verdicts of a check mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// The system did something wrong, such as a stale read. Nothing excuses that.
+    /// The system did something wrong, such as a stale read. Nothing exempts that.
     Safety,
     /// The same for a rule of Raft. It is unknown only if its situation did not arise.
     Protocol,

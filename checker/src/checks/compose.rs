@@ -6,7 +6,7 @@ use checker_algorithms::transactions::{Consistency, Drawing};
 use checker_base::proof::ObjectProof;
 use checker_base::report::Report;
 use checker_base::verdict::Verdict;
-use checker_run_checks::excuses::outages;
+use checker_run_checks::exemptions::outages;
 
 use super::input::Input;
 use super::{Check, Error, Output, Task};
@@ -91,7 +91,7 @@ impl Task<'_> {
             && report.verdict != Verdict::Valid
             && let Some(shown) = self.unavailability(report, input)
         {
-            outages::excuse(report, shown, input.history, &run.demands);
+            outages::exempt(report, shown, input.history, &run.demands);
         }
         Ok(output)
     }

@@ -6,7 +6,6 @@
 
 mod class;
 mod compose;
-mod excusable;
 mod input;
 mod models;
 mod notices;
@@ -18,6 +17,7 @@ mod tag;
 #[cfg(test)]
 mod tests;
 mod traces;
+mod unavailability;
 mod unframed;
 
 use checker_algorithms::transactions::{Consistency, Drawing, InvalidTransaction};

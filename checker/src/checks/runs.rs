@@ -9,7 +9,7 @@ use checker_base::report::Report;
 use checker_base::trace::Trace;
 use checker_base::verdict::Verdict;
 use checker_run_checks::consensus::{follower_reads, split_votes};
-use checker_run_checks::excuses::crashes::Contract;
+use checker_run_checks::exemptions::crashes::Contract;
 use checker_run_checks::writes::Writes;
 use checker_run_checks::{
     availability, commands, durable_copies, evidence, faults_effective, final_reads,

@@ -25,7 +25,7 @@ use crate::mutation;
 pub(super) struct Row {
     pub(super) when: When,
     pub(super) check: &'static dyn Check,
-    /// What its verdicts mean. That decides retries and excuses.
+    /// What its verdicts mean. That decides retries and exemptions.
     pub(super) class: Class,
     /// What to do if it is unknown.
     pub(super) next_step: &'static str,

@@ -13,7 +13,7 @@ use checker_history_checks::{
     unique_ids,
 };
 use checker_run_checks::{availability, state_digests};
-use checker_timeline::host::{Excuse, Host};
+use checker_timeline::host::{Exemption, Host};
 
 use super::guard;
 
@@ -98,15 +98,15 @@ fn check_delivery(history: &History, options: &Options) -> Report {
         let limit = options.redelivers_within.map(|limit| limit.saturating_add(slow));
         delivery::check(history, options.delivery, limit)
     };
-    let excuse = Host::of(history, options.slow_host).slow_final_reads(history);
-    Excuse::apply(excuse, check(0), |excuse| check(excuse.slow))
+    let exemption = Host::of(history, options.slow_host).slow_final_reads(history);
+    Exemption::apply(exemption, check(0), |exemption| check(exemption.slow))
 }
 
 /// A slow host relaxes the limits.
 fn check_latency(history: &History, options: &Options) -> Report {
     let report = latency::check(history, &options.latency_max);
-    Excuse::apply(Host::of(history, options.slow_host).ever_slow(), report, |excuse| {
-        let relaxed = options.latency_max.iter().map(|(f, it)| (f.clone(), excuse.relax(it)));
+    Exemption::apply(Host::of(history, options.slow_host).ever_slow(), report, |exemption| {
+        let relaxed = options.latency_max.iter().map(|(f, it)| (f.clone(), exemption.relax(it)));
         latency::check(history, &relaxed.collect())
     })
 }

@@ -12,7 +12,7 @@ pub use checker_base::options::CheckOptions;
 pub use checker_base::options::Options;
 pub use checker_run_checks::consensus::disk_repairs;
 #[doc(hidden)]
-pub use checker_run_checks::excuses::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
+pub use checker_run_checks::exemptions::outages::{ADAPTERS_WERE_STARTING, were_adapters_starting};
 pub use checker_run_checks::state_digests::{APPLIED_INDEX, SAMPLE as DIGEST_SAMPLE};
 pub use checker_run_checks::{
     commands, convergence, degradation, evidence, incidents, invariants, progress, recovery,

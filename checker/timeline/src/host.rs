@@ -1,11 +1,11 @@
-//! A slow host stretches a deadline by the time that it took from the run. It excuses nothing
+//! A slow host stretches a deadline by the time that it took from the run. It exempts nothing
 //! else: a stale read is a violation on any host.
 //!
 //! For example, a limit of 4 s becomes one of 6 s while other programs take a third of the
 //! time. A system that misses only the plain deadline is unknown, and one that misses the
 //! stretched deadline fails. `noise.rs` computes the lost time, for the checks and the harness.
 //!
-//! Nodes that respond quickly were not held up, so their waits for a CPU excuse no outage
+//! Nodes that respond quickly were not held up, so their waits for a CPU exempt no outage
 //! (`responses.rs`).
 
 mod noise;
@@ -49,7 +49,7 @@ pub struct Host {
     noise: Vec<Noise>,
     bound: Option<u64>,
     losses: Vec<Loss>,
-    /// The losses that can excuse an outage. They omit the waits of nodes that responded quickly.
+    /// The losses that can exempt an outage. They omit the waits of nodes that responded quickly.
     outage_losses: Vec<Loss>,
     responses: Responses,
 }
@@ -80,26 +80,26 @@ impl Host {
         self.losses.iter().map(Loss::time).collect()
     }
 
-    /// Returns an excuse if the host was slow for most of the time between two moments.
-    pub fn mostly_slow(&self, from: u64, to: u64) -> Option<Excuse> {
-        self.excuse(from, to, to.saturating_sub(from) / 2)
+    /// Returns an exemption if the host was slow for most of the time between two moments.
+    pub fn mostly_slow(&self, from: u64, to: u64) -> Option<Exemption> {
+        self.exemption(from, to, to.saturating_sub(from) / 2)
     }
 
-    /// Returns an excuse if the host was slow for most of the end of a run, in which the harness
+    /// Returns an exemption if the host was slow for most of the end of a run, in which the harness
     /// waits for nodes to catch up.
-    pub fn mostly_slow_end(&self, history: &History) -> Option<Excuse> {
+    pub fn mostly_slow_end(&self, history: &History) -> Option<Exemption> {
         self.mostly_slow(history.phase("final-reads")?.time, self.noise.last()?.to)
     }
 
-    /// Returns an excuse if the host was slow at all during the final reads.
-    pub fn slow_final_reads(&self, history: &History) -> Option<Excuse> {
+    /// Returns an exemption if the host was slow at all during the final reads.
+    pub fn slow_final_reads(&self, history: &History) -> Option<Exemption> {
         let last = history.time(history.operations().last()?.invoked as usize);
-        self.excuse(history.phase("final-reads")?.time, last, u64::MAX)
+        self.exemption(history.phase("final-reads")?.time, last, u64::MAX)
     }
 
-    /// Returns an excuse if the host was slow at any time.
-    pub fn ever_slow(&self) -> Option<Excuse> {
-        self.excuse(0, u64::MAX, u64::MAX)
+    /// Returns an exemption if the host was slow at any time.
+    pub fn ever_slow(&self) -> Option<Exemption> {
+        self.exemption(0, u64::MAX, u64::MAX)
     }
 
     /// How many times more operations the clients may have completed without the slow time.
@@ -110,17 +110,17 @@ impl Host {
         (whole / usable).max(1.0)
     }
 
-    /// Returns an excuse if a wait ended within its stretched limit.
-    pub fn excuse(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
-        Excuse::of(&self.losses, from, to, limit)
+    /// Returns an exemption if a wait ended within its stretched limit.
+    pub fn exemption(&self, from: u64, to: u64, limit: u64) -> Option<Exemption> {
+        Exemption::of(&self.losses, from, to, limit)
     }
 
-    /// Returns an excuse if an outage ended within its stretched limit. The outage counts only
+    /// Returns an exemption if an outage ended within its stretched limit. The outage counts only
     /// until the last request, because nothing is known about the time after it.
-    pub fn excuse_outage(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
+    pub fn outage_exemption(&self, from: u64, to: u64, limit: u64) -> Option<Exemption> {
         let last_asked = self.responses.last;
         let known_until = if last_asked > from { to.min(last_asked) } else { to };
-        Excuse::of(&self.outage_losses, from, known_until, limit)
+        Exemption::of(&self.outage_losses, from, known_until, limit)
     }
 
     /// Whether the host slowed the requests of a phase down. Too few successes are its doing only
@@ -149,15 +149,15 @@ impl Host {
         has_leaders && !is_served(operation)
     }
 
-    /// Builds the report. `excused` names the checks that the host has made unknown.
-    pub fn report(&self, excused: Vec<String>, is_violated: bool) -> Option<Report> {
+    /// Builds the report. `exempt` names the checks that the host has made unknown.
+    pub fn report(&self, exempt: Vec<String>, is_violated: bool) -> Option<Report> {
         let first = self.noise.first()?;
         let last = self.noise.last()?;
         let slow = self.slow(first.from, last.to);
         let of = duration(last.to.saturating_sub(first.from));
         let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
-        let (verdict, detail) = if !excused.is_empty() {
-            let names = excused.join(" and ");
+        let (verdict, detail) = if !exempt.is_empty() {
+            let names = exempt.join(" and ");
             (Verdict::Unknown, format!("the host was too slow to check {names}: {words}"))
         } else if slow == 0 {
             (Verdict::Valid, words)
@@ -170,7 +170,7 @@ impl Host {
         let mut figures = self.figures();
         figures.insert(LOST.into(), json!(slow));
         let mut report = Report { figures, ..Report::new(NAME, verdict, detail) };
-        report.attachments.affected = Some(excused);
+        report.attachments.affected = Some(exempt);
         Some(report)
     }
 
@@ -217,12 +217,12 @@ impl Host {
 
 /// Evidence that the host, and not the system, may have been slow.
 #[derive(Clone, Copy, Debug)]
-pub struct Excuse {
+pub struct Exemption {
     /// By how much the deadline is stretched, in nanoseconds.
     pub slow: u64,
 }
 
-impl Excuse {
+impl Exemption {
     fn of(losses: &[Loss], from: u64, to: u64, limit: u64) -> Option<Self> {
         let slow = lost(losses, from, to);
         let explains_delay = slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow);
@@ -231,16 +231,16 @@ impl Excuse {
 
     /// Makes a violation unknown if the same check finds none with a relaxed deadline.
     pub fn apply(
-        excuse: Option<Self>,
+        exemption: Option<Self>,
         report: Report,
         relaxed: impl FnOnce(Self) -> Report,
     ) -> Report {
         if report.verdict != Verdict::Invalid {
             return report;
         }
-        match excuse {
-            Some(excuse) if relaxed(excuse).verdict != Verdict::Invalid => {
-                let unknown = excuse.report(&report.name, &report.detail);
+        match exemption {
+            Some(exemption) if relaxed(exemption).verdict != Verdict::Invalid => {
+                let unknown = exemption.report(&report.name, &report.detail);
                 Report { figures: report.figures, groups: report.groups, ..unknown }
             }
             _ => report,
@@ -260,7 +260,7 @@ impl Excuse {
     /// The report of a check that this leaves unknown.
     pub fn report(self, name: &str, what: &str) -> Report {
         Report {
-            excused_ns: Some(self.slow),
+            exempt_ns: Some(self.slow),
             ..Report::new(name, Verdict::Unknown, self.doubt(what))
         }
     }

@@ -96,7 +96,8 @@ pub enum End {
     /// It exited with another code, or crashed.
     Failed,
     /// It failed in a way that the workload or a disk fault explains.
-    Excused,
+    #[serde(rename = "excused")]
+    Tolerated,
     /// It was killed with its node, or before the final command.
     Killed,
     /// It was killed at its time limit.
@@ -200,7 +201,7 @@ impl Execution {
     pub fn was_cut_short(&self) -> bool {
         match self.end {
             End::Killed | End::TimedOut | End::Disturbed => true,
-            End::Excused => self.had_disk_error,
+            End::Tolerated => self.had_disk_error,
             End::Ok | End::Failed => false,
         }
     }

@@ -1,4 +1,4 @@
-//! Excuses that end, retries and warnings.
+//! Exemptions that end, retries and warnings.
 
 use serde_json::{Value, json};
 
@@ -53,13 +53,13 @@ fn rejected_writes_are_an_outage_whatever_their_message() {
 }
 
 #[test]
-fn livelock_does_not_excuse_itself() {
+fn livelock_does_not_exempt_itself() {
     let Some(place) = server("spin", Some("kill: { node: n1 }")) else { return };
     check(&place, &["run", "w.yaml", "--set=expect.stall_limit=4s"], 1, &["never served"]);
 }
 
 #[test]
-fn disk_error_excuses_no_segmentation_fault() {
+fn disk_error_exempts_no_segmentation_fault() {
     let fault = "disk: { node: n1, on: write, error: ENOSPC }";
     let Some(place) = server("segfault", Some(fault)) else { return };
     check(&place, &["run", "w.yaml"], 1, &["n1 terminated unexpectedly (signal 11)"]);

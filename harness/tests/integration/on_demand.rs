@@ -127,7 +127,7 @@ fn heal_waits_for_a_driver_that_requests_faults() {
 }
 
 #[test]
-fn refused_fault_does_not_excuse_a_crash_that_a_shell_reports() {
+fn refused_fault_does_not_exempt_a_crash_that_a_shell_reports() {
     let place = with_script(
         r#"grep -q '"phase":"heal"' "$(dirname "$0")/runs/latest/history.jsonl" || exit 0
         faultline fault 'kill: { node: n1 }' || exit 139"#,

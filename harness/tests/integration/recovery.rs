@@ -155,7 +155,7 @@ fn operator_who_could_lose_data_gives_up_and_reports_no_violation() {
 }
 
 #[test]
-fn operator_excuses_no_other_exit() {
+fn operator_exempts_no_other_exit() {
     concurrently(["crash", "SIGSEGV"], |how| {
         run(FROM_FILE, &format!("without_cluster: {how}"), KILL_ALL, 1, &["FAIL nodes-alive"]);
     });

@@ -95,7 +95,7 @@ impl ProcessEnd {
         matches!(self.signal(), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV))
     }
 
-    /// Whether it crashed as no program does on purpose, so that no fault excuses it. SIGBUS is how
+    /// Whether it crashed as no program does on purpose, so that no fault exempts it. SIGBUS is how
     /// Linux reports a disk error in a mapped file, and some runtimes abort with SIGILL.
     pub fn is_never_deliberate(&self) -> bool {
         matches!(self.signal(), Some(SIGFPE | SIGSEGV))

@@ -45,8 +45,8 @@ pub struct Report {
     pub figures: BTreeMap<String, Value>,
     /// Whether the check saw a violation that it could not attribute to the system.
     pub has_possible_violation: bool,
-    /// The nanoseconds that a slow host took from a deadline, if they excuse that it was missed.
-    pub excused_ns: Option<u64>,
+    /// The nanoseconds that a slow host took from a deadline, if they explain why it was missed.
+    pub exempt_ns: Option<u64>,
     /// Whether it is unknown although its situation arose. Only a new report says that.
     #[serde(rename = "has_undecided_case")]
     pub has_unknown_case: bool,
@@ -114,7 +114,7 @@ impl Report {
             groups: Vec::new(),
             figures: BTreeMap::new(),
             has_possible_violation: false,
-            excused_ns: None,
+            exempt_ns: None,
             has_unknown_case: false,
             logged_crashes: BTreeSet::new(),
             attachments: Attachments::default(),
@@ -142,8 +142,8 @@ impl Report {
     }
 
     /// Whether a deadline was missed that a slow host has stretched.
-    pub fn is_excused(&self) -> bool {
-        self.excused_ns.is_some()
+    pub fn is_exempt(&self) -> bool {
+        self.exempt_ns.is_some()
     }
 
     /// Returns the fingerprints of its violations in order, as `--allow-known` matches them.

@@ -38,7 +38,7 @@ impl From<Report> for CheckReport {
             groups,
             mut figures,
             has_possible_violation,
-            excused_ns,
+            exempt_ns,
             has_unknown_case: _,
             logged_crashes,
             attachments,
@@ -61,7 +61,7 @@ impl From<Report> for CheckReport {
             (FINGERPRINTS, !is_implied, json!(stated)),
             (GROUPS, !groups.is_empty(), json!(groups)),
             (POSSIBLE_VIOLATION, has_possible_violation, json!(true)),
-            (EXCUSED, excused_ns.is_some(), json!(excused_ns)),
+            (EXCUSED, exempt_ns.is_some(), json!(exempt_ns)),
             (AFFECTED, affected.is_some(), json!(affected)),
             (SKIPPED, !skipped.is_empty(), json!(skipped)),
             (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
@@ -98,7 +98,7 @@ impl From<CheckReport> for Report {
             violations,
             groups: take(&mut figures, GROUPS).unwrap_or_default(),
             has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
-            excused_ns: take(&mut figures, EXCUSED),
+            exempt_ns: take(&mut figures, EXCUSED),
             has_unknown_case: false,
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             attachments: Attachments {
@@ -194,7 +194,7 @@ mod tests {
         });
         let old = stored(json!({ "summary": "lost", "explanation": [] }), figures);
         let report = read(&old);
-        assert!(report.has_possible_violation && report.is_excused());
+        assert!(report.has_possible_violation && report.is_exempt());
         assert_eq!(report.attachments.skipped[0].name, "bank");
         assert_eq!(Vec::from_iter(report.figures.keys()), ["count"]);
         assert_eq!(json!(report), old);

@@ -73,13 +73,13 @@ fn certainly_missing<'a>(
     let is_due = |copies: &Copies<'_>, publish| {
         is_acknowledged(copies, publish) && drain.is_due(copies.message.queue, publish)
     };
-    let is_excused = |delivery: u32| {
+    let is_exempt = |delivery: u32| {
         let fate = &replies.fates[delivery as usize];
         fate.settled != Evidence::None || drain.may_hold(delivery, fate)
     };
     let with_strays = true;
-    let unexcused = remaining(messages, is_due, is_excused);
-    let mut left = fill_slots(unexcused, replies, with_strays, is_excused);
+    let not_exempt = remaining(messages, is_due, is_exempt);
+    let mut left = fill_slots(not_exempt, replies, with_strays, is_exempt);
     left.retain(|copy| copy.is_proved);
     left
 }

@@ -34,7 +34,7 @@ use checker_base::history::{Object, Objects};
 use checker_base::options::Options;
 use checker_base::report::Report;
 use checker_base::report::findings::at_key;
-use checker_timeline::host::{Excuse, Host};
+use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::{LastRead, MAY_LEARN, QuietTime};
 use rustc_hash::FxHashSet;
 
@@ -63,9 +63,9 @@ pub fn check_with(history: &History, options: &Options) -> Report {
     if options.stable_latency_max.is_empty() {
         return report;
     }
-    // A slow host excuses late elements, and no lost ones.
-    Excuse::apply(Host::of(history, options.slow_host).ever_slow(), report, |excuse| {
-        evaluate(history, &reads, true).report(&excuse.relax(&options.stable_latency_max))
+    // A slow host exempts late elements, and no lost ones.
+    Exemption::apply(Host::of(history, options.slow_host).ever_slow(), report, |exemption| {
+        evaluate(history, &reads, true).report(&exemption.relax(&options.stable_latency_max))
     })
 }
 

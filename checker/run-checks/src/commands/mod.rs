@@ -156,12 +156,12 @@ impl<'a> Suite<'a> {
         let mut report = findings.report(NAME, self.scope(&reached), &reasons, figures);
         report.has_possible_violation = has_possible_violation;
         // An allowed failure can hide a real error, so a pass shows what it has allowed.
-        let errors = distinct_errors(self.ended_as(End::Excused), NAMED_MAX);
+        let errors = distinct_errors(self.ended_as(End::Tolerated), NAMED_MAX);
         if report.verdict == Verdict::Valid && !errors.is_empty() {
             report.detail += &format!("; allowed errors: {}", errors.join("; "));
         }
         report.attachments.allowed_errors =
-            distinct_errors(self.ended_as(End::Excused), ALLOWED_MAX);
+            distinct_errors(self.ended_as(End::Tolerated), ALLOWED_MAX);
         report
     }
 
@@ -314,7 +314,7 @@ impl<'a> Suite<'a> {
         let counts = [
             (count(End::Killed), "killed"),
             (count(End::TimedOut), "timed out"),
-            (count(End::Excused), "failed as allowed"),
+            (count(End::Tolerated), "failed as allowed"),
             (self.leftovers.len(), "left processes that were killed"),
         ];
         for (count, what) in counts {

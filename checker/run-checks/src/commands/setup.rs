@@ -5,7 +5,7 @@ use checker_base::history::{Event, History};
 use checker_base::nemesis::Note;
 use checker_timeline::conditions::conditions_at;
 
-use super::super::excuses::{refusals, shared_disks};
+use super::super::exemptions::{refusals, shared_disks};
 use super::{Assertion, End, Execution, Suite, UNKNOWN_SOURCE, quoted};
 
 /// Says why the cluster cannot be expected to serve after the heal.

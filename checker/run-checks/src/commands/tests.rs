@@ -153,7 +153,7 @@ fn failure_is_shown_as_a_claim_with_its_output_and_earlier_kills() {
 }
 
 #[test]
-fn lost_shared_disk_excuses_only_the_processes_that_saw_it() {
+fn lost_shared_disk_exempts_only_the_processes_that_saw_it() {
     let lost = json!(["shared-disk-lost", { "owner": "db", "since": 4 }, "n1"]);
     let failed = |node, began| json!({ "end": "failed", "node": node, "began": began });
     let violated = |source| json!(["assertion", { "state": "violated", "source": source }]);
@@ -258,7 +258,7 @@ fn warnings_of_pass(outline: &Value, steps: Value) -> String {
 }
 
 #[test]
-fn excuse_outside_an_incident_is_a_warning() {
+fn tolerated_failure_outside_an_incident_is_a_warning() {
     let run = |inside| json!([{ "end": "excused", "in_incident": inside }, "heal", {}]);
     assert_eq!(warnings_of_pass(&json!({}), run(false)), "failure-outside-incident");
     assert_eq!(warnings_of_pass(&json!({}), run(true)), "");
@@ -298,9 +298,10 @@ fn node_without_a_client_is_a_warning() {
 
 #[test]
 fn only_driver_that_requests_faults_must_succeed_in_its_last_execution() {
-    let [ok, excused] = ["ok", "excused"].map(|end| json!({ "requested_fault": true, "end": end }));
-    passes(json!({}), json!([excused, ok, "heal"]));
-    is_unknown(json!({}), json!([ok, excused, "heal"]), "no driver succeeded");
+    let [ok, tolerated] =
+        ["ok", "excused"].map(|end| json!({ "requested_fault": true, "end": end }));
+    passes(json!({}), json!([tolerated, ok, "heal"]));
+    is_unknown(json!({}), json!([ok, tolerated, "heal"]), "no driver succeeded");
 }
 
 #[test]

@@ -13,8 +13,8 @@ use super::{End, RESPONSES, Suite};
 const ERRORS_MAX: usize = 2;
 
 /// Warns of allowed failures that no fault explains.
-pub(crate) fn excused_outside_incidents(suite: &Suite<'_>) -> Option<String> {
-    let allowed = suite.ended_as(End::Excused);
+pub(crate) fn tolerated_outside_incidents(suite: &Suite<'_>) -> Option<String> {
+    let allowed = suite.ended_as(End::Tolerated);
     let failures = Vec::from_iter(allowed.filter(|it| it.in_incident == Some(false)));
     let first = failures.first()?.ended;
     Some(format!(

@@ -1,6 +1,6 @@
 //! Only a disk that a fault damaged needs a repair.
 //!
-//! A node that says that it lacks entries is excused for having lost them (`raft/log_repair.rs`).
+//! The loss of entries is tolerated if the node says that it lacks them (`raft/log_repair.rs`).
 //! So it must not say that of a disk that was not touched: it would have lost them by itself.
 
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@
 //! as it did before (`end.rs`). A fault that starts in that time joins the incident. An outage or a
 //! series of elections that begins at another time is an incident without faults (`unprovoked.rs`).
 //!
-//! No excuse depends on an incident, so a longer one excuses nothing more.
+//! No exemption depends on an incident, so a longer one exempts nothing more.
 
 mod comparison;
 mod end;

@@ -134,7 +134,7 @@ fn run_that_stopped_early_is_checked_by_what_it_awaited() {
 }
 
 #[test]
-fn membership_change_that_needs_a_dead_node_excuses_the_recovery() {
+fn membership_change_that_needs_a_dead_node_exempts_the_recovery() {
     let kill = |stage, value| {
         let fault = Some("f1".to_string());
         Event { fault, stage: Some(stage), ..nemesis("kill", value) }
@@ -202,7 +202,7 @@ fn recovery_without_a_majority_is_unknown() {
 }
 
 #[test]
-fn fault_beyond_the_budget_excuses_nothing_once_a_majority_is_whole_again() {
+fn fault_beyond_the_budget_exempts_nothing_once_a_majority_is_whole_again() {
     let kill = r#"{"action":"kill n2","beyond_budget":"1 of 3","nodes":[{"node":"n2"}]}"#;
     let fault = Some("f1".to_string());
     let kill = Event { fault, stage: Some(Stage::Done), ..nemesis("kill", kill) };
@@ -238,9 +238,9 @@ fn slow_host_makes_a_late_recovery_unknown() {
         super::check(&history, within, &Host::of(&history, Some(75_000_000)))
     };
     for success in ["0 ok read 1", "0 info read null"] {
-        let excused = checked(success, 80, 2_100);
-        assert_eq!(excused.verdict, Verdict::Unknown, "{excused:?}");
-        assert!(excused.detail.contains("the host was slow, which cost 900"), "{}", excused.detail);
+        let exempt = checked(success, 80, 2_100);
+        assert_eq!(exempt.verdict, Verdict::Unknown, "{exempt:?}");
+        assert!(exempt.detail.contains("the host was slow, which cost 900"), "{}", exempt.detail);
         // Too late even for the stretched limit, or no slow second at all.
         assert_eq!(checked(success, 80, 2_099).verdict, Verdict::Invalid);
         assert_eq!(checked(success, 70, 2_100).verdict, Verdict::Invalid);

@@ -1,4 +1,4 @@
-//! What a slow host excuses in the share of successes.
+//! What a slow host exempts in the share of successes.
 
 use checker_base::fixtures::{history, noise};
 use checker_base::options::Options;
@@ -24,7 +24,7 @@ fn few_early_failures_do_not_count_for_more_because_the_clients_starved_later() 
 }
 
 #[test]
-fn timeout_just_after_slow_time_is_excused() {
+fn timeout_just_after_slow_time_is_exempt() {
     let verdict = |invoked_ms: u64| {
         let (end, noise) = noise(0, 80, 2);
         let at = invoked_ms * 1_000_000;
@@ -44,7 +44,7 @@ fn timeout_just_after_slow_time_is_excused() {
 }
 
 #[test]
-fn slow_host_excuses_timeouts_in_the_share_of_successes_and_no_refusal() {
+fn slow_host_exempts_timeouts_in_the_share_of_successes_and_no_refusal() {
     let verdict = |late: u64, completion: &str| {
         let (end, noise) = noise(0, late, 2);
         let lines = ["0 invoke read", "0 ok read 1", "0 invoke read", completion];

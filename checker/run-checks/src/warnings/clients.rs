@@ -134,7 +134,7 @@ fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
             let from = gap.from.max(stretch.from);
             let to = gap.to.min(stretch.to);
             let healthy = to - from;
-            if healthy > allowed && run.host.excuse_outage(from, to, allowed).is_none() {
+            if healthy > allowed && run.host.outage_exemption(from, to, allowed).is_none() {
                 outages.push((*gap, healthy));
             }
         }

@@ -96,7 +96,7 @@ const WARNINGS: &[Row] = &[
     },
     Row {
         kind: Kind::FailureOutsideIncident,
-        find: Find::WithSuite(suite::excused_outside_incidents),
+        find: Find::WithSuite(suite::tolerated_outside_incidents),
         advice: "no fault explains them, so look for their cause with `faultline logs`",
     },
     Row {

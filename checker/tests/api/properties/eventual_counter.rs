@@ -71,7 +71,7 @@ fn node_that_still_learns_proves_no_loss() {
 }
 
 #[test]
-fn slow_host_excuses_a_node_that_is_behind() {
+fn slow_host_exempts_a_node_that_is_behind() {
     let verdict = |woke_late: u64| {
         let spread = format!(r#"{{"p50_ns":0,"p99_ns":0,"max_ns":{woke_late}}}"#);
         let noise = format!(

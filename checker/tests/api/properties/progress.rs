@@ -164,7 +164,7 @@ fn sharded_cluster_must_survive_only_the_loss_of_one_node() {
 }
 
 #[test]
-fn a_slow_host_excuses_a_stall() {
+fn a_slow_host_exempts_a_stall() {
     let mut lines = killed();
     let spread = |ms: u64| json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": ms * 1_000_000 });
     let noise = json!({ "from": 6_000_000_000_u64, "to": 12_000_000_000_u64, "phase": "drive", "scheduling": spread(400), "fsync": spread(1) });

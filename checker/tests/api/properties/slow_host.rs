@@ -1,4 +1,4 @@
-//! A slow host at the end of a run excuses a missed deadline, and nothing else.
+//! A slow host at the end of a run exempts a missed deadline, and nothing else.
 
 use checker::models::Model;
 use checker::properties::{self, Options};

@@ -264,7 +264,7 @@ fn consumer_may_jump_if_it_lost_its_assignment_and_whenever_it_is_subscribed() {
     let subscribed = ["3 invoke subscribe [0]", "3 ok subscribe [0]"];
     let again = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[0 1]]}]]"];
     assert_eq!(polls(&[subscribed, again].concat()).verdict, Verdict::Valid);
-    // Within one response there is no excuse.
+    // Within one response nothing is tolerated.
     let within = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[0 1] [2 4]]}]]"];
     assert_eq!(figure(&polls(&[subscribed, within].concat()), "skipped"), 1);
 }

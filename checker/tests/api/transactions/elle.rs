@@ -107,8 +107,8 @@ impl<'a> Case<'a> {
             ruled_out(visible).not().map(|model| model.name().to_string()).collect();
         let same_not = expect["valid?"] == true || not == names(&expect["not"]);
         let agrees = same_types && same_not;
-        let excused = EXCEPTIONS.iter().any(|(id, _)| *id == self.id);
-        (agrees == excused).then(|| {
+        let tolerated = EXCEPTIONS.iter().any(|(id, _)| *id == self.id);
+        (agrees == tolerated).then(|| {
             format!(
                 "case {} {}: {ours:?} not {not:?}, Elle {expected:?} not {}",
                 self.id, self.case["test"], expect["not"]

@@ -17,8 +17,9 @@ fn stall_stretches_a_deadline_and_only_a_standstill_stops_it() {
     };
     assert_eq!([0, 1, 2, 3].map(|second| lost(Some(75_000_000), second)), [0, 900, 900, 1_000]);
     assert_eq!([lost(Some(85_000_000), 1), lost(None, 3)], [0, 0]);
-    let is_excused = |limit| host(&noises, Some(75_000_000)).excuse(0, 4 * SECOND, limit).is_some();
-    assert!(is_excused(1_200_000_000) && !is_excused(1_199_999_999));
+    let is_exempt =
+        |limit| host(&noises, Some(75_000_000)).exemption(0, 4 * SECOND, limit).is_some();
+    assert!(is_exempt(1_200_000_000) && !is_exempt(1_199_999_999));
 }
 
 #[test]

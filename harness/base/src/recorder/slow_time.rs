@@ -11,7 +11,7 @@ use tokio::time::Instant;
 pub struct SlowTime(Arc<AtomicU64>);
 
 /// A time limit that slow time extends, to twice its length at most. A wait that ended at the plain
-/// limit would be excused by a single slow second, even if the system never recovers.
+/// limit would be waived for a single slow second, even if the system never recovers.
 #[derive(Debug)]
 pub struct Deadline {
     start: Instant,

@@ -303,7 +303,7 @@ fn culprit(run_verdict: &RunVerdict) -> &'static str {
             }
         }
         Verdict::Unknown => match Unknown::of(run_verdict).filter(Unknown::is_due_to_host) {
-            Some(it) if it.check.is_excused() => "unknown: the host was too slow to check timing",
+            Some(it) if it.check.is_exempt() => "unknown: the host was too slow to check timing",
             Some(_) => "unknown: the host was too slow",
             None => "unknown",
         },

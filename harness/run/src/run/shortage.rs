@@ -58,7 +58,7 @@ pub(super) fn explain(error: anyhow::Error, resources: &ResourceWatch) -> anyhow
 
 /// Takes the verdict back if a node has crashed, and a resource was low enough to be the cause.
 pub(super) fn confirm(run: Finished, resources: &ResourceWatch) -> anyhow::Result<Finished> {
-    // No shortage excuses a wrong response.
+    // No shortage exempts a wrong response.
     let mut violated = run.run_verdict.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
     if violated.any(|it| it.name != node_logs::NAME && !Class::of(it).is_about_availability()) {
         return Ok(run);

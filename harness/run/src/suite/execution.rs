@@ -120,7 +120,7 @@ impl Job {
         // Classify its end, and record it.
         (execution.end, execution.status) = self.classify(status, &execution);
         if self.failed_for_lack_of_fault(status, &execution) {
-            execution.end = End::Excused;
+            execution.end = End::Tolerated;
             execution.in_incident = None;
             execution.status += ", it requested a fault after `duration`";
         }
@@ -192,7 +192,7 @@ impl Job {
 
         // The workload's rules decide what the status means in these circumstances.
         let circumstances = Circumstances {
-            // A final command has no excuse if the system serves.
+            // A final command is not exempt if the system serves.
             may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
             // A driver that has requested a fault asserts how the system behaves during it.
             in_incident: execution.in_incident == Some(true) && !execution.requested_fault,

@@ -3,7 +3,7 @@
 //!
 //! The grace period begins with a fault, and lasts until the command has succeeded again on each of
 //! its nodes: n2 may serve while n1 still replays its log. It does not depend on the rate of
-//! successes, so a system that stays slow is not excused for longer.
+//! successes, so a system that stays slow is not tolerated for longer.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -103,7 +103,7 @@ impl Rules {
         }
     }
 
-    /// `Failed` fails the run, `Disturbed` makes it unknown, and `Excused` does neither.
+    /// `Failed` fails the run, `Disturbed` makes it unknown, and `Tolerated` does neither.
     fn cause(
         &self,
         status: &ProcessEnd,
@@ -124,12 +124,12 @@ impl Rules {
         // unlike a node, it does not get the benefit of the doubt for SIGILL.
         let is_bug = status.is_never_deliberate() || status.is_illegal_instruction();
         if given.had_disk_error && !is_bug {
-            return (End::Excused, " after an injected disk error");
+            return (End::Tolerated, " after an injected disk error");
         }
         if given.may_be_limited && says("too many open files") {
-            return (End::Excused, " at an injected limit of open files");
+            return (End::Tolerated, " at an injected limit of open files");
         }
-        // A command that never started has tested nothing, so no declaration below may excuse it.
+        // A command that never started has tested nothing, so no declaration below may exempt it.
         let shell_cannot_start = matches!(status, ProcessEnd::Exited(126 | 127));
         if shell_cannot_start || STARTERS.iter().any(|it| output.starts_with(it)) {
             return (End::Disturbed, ", a program could not be started");
@@ -142,10 +142,10 @@ impl Rules {
         let has_info_output = self.info_output.as_ref().is_some_and(|it| it.is_match(output));
         let is_declared = is_listed || (has_info_output && !has_crashed);
         if given.may_lose_connection && is_declared {
-            return (End::Excused, "");
+            return (End::Tolerated, "");
         }
         if self.may_fail_in_incidents && given.in_incident && !has_crashed {
-            return (End::Excused, " during an incident");
+            return (End::Tolerated, " during an incident");
         }
         // A signal can interrupt an intercepted file operation, which it cannot on a real disk.
         if given.is_intercepted && says("interrupted system call") {
@@ -193,12 +193,12 @@ mod tests {
             let given = Circumstances { in_incident, ..Circumstances::default() };
             rules.classify(ExitStatus::from_raw(status), "", given).0
         };
-        assert_eq!(end(1 << 8, true), End::Excused);
+        assert_eq!(end(1 << 8, true), End::Tolerated);
         assert_eq!([end(1 << 8, false), end(11, true)], [End::Failed; 2]);
     }
 
     #[test]
-    fn only_a_stated_cause_excuses_a_failure_and_none_excuses_a_crash_or_a_foreign_kill() {
+    fn only_a_stated_cause_exempts_a_failure_and_none_exempts_a_crash_or_a_foreign_kill() {
         let info_exits = Some(vec![2]);
         let info_output = Some("^refused$".into());
         let rules = Rules::of(&Suite { info_exits, info_output, ..Suite::default() });
@@ -210,11 +210,11 @@ mod tests {
         for (status, output, circumstances, end) in [
             (exit(0), "refused", driver, End::Ok),
             (exit(1), "Too many open files", driver, End::Failed),
-            (exit(2), "", driver, End::Excused),
+            (exit(2), "", driver, End::Tolerated),
             (exit(2), "", last, End::Failed),
-            (exit(1), "a\nrefused\r\nb", driver, End::Excused),
-            (exit(1), "", on_bad_disk, End::Excused),
-            (signal(6), "", on_bad_disk, End::Excused),
+            (exit(1), "a\nrefused\r\nb", driver, End::Tolerated),
+            (exit(1), "", on_bad_disk, End::Tolerated),
+            (signal(6), "", on_bad_disk, End::Tolerated),
             (signal(4), "", on_bad_disk, End::Failed),
             (signal(4), "refused", driver, End::Failed),
             (exit(136), "", on_bad_disk, End::Failed),

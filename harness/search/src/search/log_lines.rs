@@ -25,14 +25,14 @@ const EXPECTED: [&str; 8] = [
 ];
 
 /// Returns such lines of a run, except those of nodes that had a reason to crash.
-pub(super) fn crash_messages(run: &Path, excused: &BTreeSet<&str>) -> Vec<Suspicion> {
+pub(super) fn crash_messages(run: &Path, exempt: &BTreeSet<&str>) -> Vec<Suspicion> {
     let mut found = BTreeMap::new();
     for log in std::fs::read_dir(run.join("logs")).into_iter().flatten().flatten() {
         let name = log.file_name().to_string_lossy().into_owned();
         let is_of = |node: &&str| name.strip_prefix(node).is_some_and(|rest| rest.starts_with('.'));
         // Client adapters log here too, but without the number of an incarnation.
         let is_of_node = name.split('.').skip(1).any(|part| part.parse::<u64>().is_ok());
-        if !is_of_node || excused.iter().any(is_of) {
+        if !is_of_node || exempt.iter().any(is_of) {
             continue;
         }
         let text = std::fs::read(log.path()).unwrap_or_default();

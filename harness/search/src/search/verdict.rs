@@ -102,7 +102,7 @@ fn why_unresolved(group: &Group) -> Option<String> {
 /// Describes a violation that a check saw, but could not blame on the system. Bugs are rare, so
 /// other runs that pass do not outweigh it.
 pub(super) fn withheld(check: &Report, is_users_limit: bool) -> Option<String> {
-    let is_late = is_users_limit && check.is_excused();
+    let is_late = is_users_limit && check.is_exempt();
     let may_be_violated = is_late || check.has_possible_violation;
     if check.verdict != Verdict::Unknown || !may_be_violated {
         return None;

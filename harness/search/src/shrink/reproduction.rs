@@ -65,7 +65,7 @@ impl fmt::Display for Reproduction {
 }
 
 /// Returns what to reproduce of a run that has an outage, but no violation. A slow host may have
-/// excused that outage, but one that it excuses is no reproduction.
+/// exempted that outage, but one that it exempts is no reproduction.
 pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
     if verdict.verdict == Verdict::Invalid {
         return None;
@@ -73,8 +73,8 @@ pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
     if let Some(outage) = outages(verdict).next() {
         return Some(outage.into());
     }
-    let is_excused = deadline_checks(verdict).any(Report::is_excused);
-    if is_excused { Some(OUTAGE.into()) } else { None }
+    let is_exempt = deadline_checks(verdict).any(Report::is_exempt);
+    if is_exempt { Some(OUTAGE.into()) } else { None }
 }
 
 /// Returns the substitute fingerprints for the warnings and missed deadlines of a run.

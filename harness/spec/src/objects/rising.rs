@@ -1,5 +1,5 @@
 //! Lower bounds for tokens and revisions: after `accept: result > state.token`, a token that no
-//! client saw is still not below the one before it. Without that, one unknown result would excuse
+//! client saw is still not below the one before it. Without that, one unknown result would exempt
 //! any later token that is too small.
 //!
 //! Only a few forms of expressions are recognised. Any other form loses the bound, which can turn

@@ -347,9 +347,9 @@ fn custom_objects_have_the_verdicts_of_the_built_in_ones() {
             let [own, expected] = [check_object(&history, &object), check(&history, model)];
             let operations = || history.views().map(|view| format!("{view:?}")).collect::<Vec<_>>();
             // The file does not say which tokens an `acquire` without a result may have got.
-            let is_excused = model == Model::Lock && own.detail.contains("no recorded result");
-            unknown += u64::from(is_excused);
-            let agrees = is_excused || own.verdict == expected.verdict;
+            let is_tolerated = model == Model::Lock && own.detail.contains("no recorded result");
+            unknown += u64::from(is_tolerated);
+            let agrees = is_tolerated || own.verdict == expected.verdict;
             assert!(agrees, "{model}, seed {seed}: {own:?} {:#?}", operations());
             valid += u64::from(own.verdict == Verdict::Valid);
         }

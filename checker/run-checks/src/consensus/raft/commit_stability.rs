@@ -72,7 +72,7 @@ impl<'a> Commits<'a> {
                     let hash = commit.line().event.position().map(|at| at.hash);
                     hash.is_some() && hash_at(index, *last_index, last_hashes) == hash
                 };
-                // A commit that damage removed is excused if the repair will fetch it again.
+                // A commit that damage removed is tolerated if the repair will fetch it again.
                 if self.highest.is_some_and(|commit| !is_there(commit)) {
                     self.missing = self.highest.take_if(|(highest, _)| *highest <= *up_to);
                 }
@@ -107,7 +107,7 @@ impl<'a> Commits<'a> {
         }
     }
 
-    /// Moves a commit that is still missing back to `highest`, so that each start must excuse it.
+    /// Moves a commit that is still missing back to `highest`, so that each start must exempt it.
     fn remember_missing(&mut self) {
         let index = |(index, _): &(u64, Place<'_>)| *index;
         self.highest = self.highest.into_iter().chain(self.missing.take()).max_by_key(index);

@@ -4,7 +4,7 @@
 //! Until it has committed everything up to the index that it names, it gives no vote and
 //! acknowledges nothing. Then no node relies on what it has forgotten, and losing it is no
 //! violation. A node that names too low an index, or forgets that it lacks entries, gets no such
-//! excuse.
+//! exemption.
 
 use checker_base::trace::Event;
 

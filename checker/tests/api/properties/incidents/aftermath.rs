@@ -186,7 +186,7 @@ fn nodes_that_still_start_are_not_healthy() {
 }
 
 #[test]
-fn wipe_excuses_an_exit_until_the_first_fault_after_the_node_was_ready() {
+fn wipe_exempts_an_exit_until_the_first_fault_after_the_node_was_ready() {
     let exit = |run: Run| {
         let node =
             json!({ "node": "n1", "aside": "old", "pid": 7, "new_pid": 8, "incarnation": 2 });

@@ -1,4 +1,4 @@
-//! Incidents, the excuses that belong to them, and warnings.
+//! Incidents, the exemptions that belong to them, and warnings.
 
 mod aftermath;
 mod script;
@@ -57,7 +57,7 @@ fn neither_a_read_only_transaction_nor_the_text_of_an_error_is_a_recovery() {
 }
 
 #[test]
-fn disk_error_excuses_an_exit_until_the_node_writes_or_another_incident_begins() {
+fn disk_error_exempts_an_exit_until_the_node_writes_or_another_incident_begins() {
     let follower = || disk_error().refusing("n1", "write", 0.0..31.0);
     assert_eq!(exit(disk_error(), 1.5, EXIT), Valid);
     assert_eq!(exit(disk_error(), 5.0, EXIT), Unknown);
@@ -66,7 +66,7 @@ fn disk_error_excuses_an_exit_until_the_node_writes_or_another_incident_begins()
 }
 
 #[test]
-fn nothing_excuses_a_segmentation_fault() {
+fn nothing_exempts_a_segmentation_fault() {
     for status in ["signal 11", "exit status: 139"] {
         assert_eq!(exit(disk_error(), 1.5, status), Invalid);
     }
@@ -79,7 +79,7 @@ fn nothing_excuses_a_segmentation_fault() {
 }
 
 #[test]
-fn damage_excuses_a_node_until_it_writes_again() {
+fn damage_exempts_a_node_until_it_writes_again() {
     for f in ["node-died", "not-ready"] {
         let node = json!({ "node": "n1", "damaged": [1] });
         let damaged = || Run::new().fault(["damage-files", "restart"], &node, 1.0..2.0);
@@ -92,7 +92,7 @@ fn damage_excuses_a_node_until_it_writes_again() {
 }
 
 #[test]
-fn refused_call_excuses_a_node_only_until_it_serves() {
+fn refused_call_exempts_a_node_only_until_it_serves() {
     let refuse =
         |run: Run, time, what| run.note(time, "unsupported", "n1", json!({ "what": what }));
     let refused = || refuse(Run::new(), 3.0, "io_setup");

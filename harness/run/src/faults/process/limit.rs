@@ -83,7 +83,7 @@ impl Injected for LimitedNodes {
     /// Whether the fault explains the exit of a node. It does if the node reported that it could
     /// not continue, but not if it crashed.
     ///
-    /// Only the reference node guarantees an exit status. Any other is excused if it has
+    /// Only the reference node guarantees an exit status. Any other is tolerated if it has
     /// complained.
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let limited = |node: &&mut Node| node.name == exit.node && node.limited.pid == exit.pid;

@@ -143,7 +143,7 @@ impl Observed<'_> {
     fn certainty(&self, check: Option<&Report>, was_cut_short: bool) -> Option<Certainty> {
         match check {
             Some(check) if check.verdict == Verdict::Invalid => Some(Certainty::Violation),
-            Some(check) if check.is_excused() => Some(Certainty::Unexplained),
+            Some(check) if check.is_exempt() => Some(Certainty::Unexplained),
             _ if was_cut_short && self.job.purpose != Purpose::Confirm => {
                 Some(Certainty::Suspected)
             }
@@ -339,7 +339,7 @@ impl Observed<'_> {
         let lines = self.history.nemesis().iter().filter(|line| line.f == Execution::F);
         let mut executions = lines.filter_map(|line| Execution::deserialize(&line.value).ok());
         executions
-            .any(|it| time.contains(&it.began) && matches!(it.end, End::Failed | End::Excused))
+            .any(|it| time.contains(&it.began) && matches!(it.end, End::Failed | End::Tolerated))
     }
 
     /// Returns the nodes that got errors from their disks, or corrupt data.

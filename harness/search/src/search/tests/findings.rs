@@ -308,11 +308,11 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
 }
 
 #[test]
-fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
+fn limit_of_the_user_that_a_slow_host_exempted_is_a_possible_violation() {
     use checker::report::Report;
     use checker::verdict::Verdict;
     let mut late = Report::new("recovery", Verdict::Unknown, "late");
-    late.excused_ns = Some(1);
+    late.exempt_ns = Some(1);
     assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
     assert_eq!(withheld(&late, false), None);
 }

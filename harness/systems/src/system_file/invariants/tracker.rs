@@ -40,7 +40,7 @@ pub(super) struct Tracker {
     /// For `agree`: the first sample of each value of `per`, and those values, oldest first.
     first: BTreeMap<(String, Peer), Sample>,
     groups: VecDeque<(String, Peer)>,
-    /// A fault may excuse the counterexample of one peer, so each gets its own.
+    /// A fault may exempt the counterexample of one peer, so each gets its own.
     violated: BTreeSet<Peer>,
 }
 

@@ -32,8 +32,8 @@ pub enum Contract {
     ReferenceNode,
 }
 
-/// The excuses that the nodes of a run have.
-pub(crate) struct Excuses<'a> {
+/// The exemptions that the nodes of a run have.
+pub(crate) struct Exemptions<'a> {
     pub(crate) processes: Processes<'a>,
     history: &'a History,
     disks: Disks<'a>,
@@ -44,7 +44,7 @@ pub(crate) struct Excuses<'a> {
     contract: Contract,
 }
 
-impl<'a> Excuses<'a> {
+impl<'a> Exemptions<'a> {
     pub(crate) fn of(history: &'a History, demands: &'a Demands, contract: Contract) -> Self {
         let processes = Processes::of(history);
         let disks = Disks::of(history, &processes);
@@ -140,8 +140,8 @@ impl<'a> Excuses<'a> {
         shared_disks::lost_between(self.history, node, 0, symptom.time)
     }
 
-    /// Whether a disturbance still excuses a node. A follower may never acknowledge a write, so the
-    /// first fault after the heal also ends its excuse.
+    /// Whether a disturbance still exempts a node. A follower may never acknowledge a write, so the
+    /// first fault after the heal also ends its exemption.
     fn is_current(&self, disturbance: &Disturbance<'_>, symptom: &Symptom<'_>) -> bool {
         !self.had_fault_since(disturbance.healed, symptom)
             && !self.has_written(symptom, disturbance.healed)
@@ -196,7 +196,7 @@ pub(crate) struct Blamed {
     /// The first symptom whose blame is unknown, with the reason.
     doubt: Option<(Violation, String)>,
     /// The number of symptoms that faults explain.
-    pub(crate) excused: usize,
+    pub(crate) exempt: usize,
 }
 
 impl Blamed {
@@ -204,7 +204,7 @@ impl Blamed {
         match blame {
             Blame::System => self.violations.push(violation),
             Blame::Unknown(cause) => _ = self.doubt.get_or_insert((violation, cause)),
-            Blame::Fault => self.excused += 1,
+            Blame::Fault => self.exempt += 1,
         }
     }
 
@@ -239,7 +239,7 @@ mod tests {
     fn checked(events: Vec<Event>, evidence: &str) -> Verdict {
         let history = of_nemesis(events);
         let death = Event { node: Some("n1".into()), time: 9, ..nemesis("node-died", evidence) };
-        match Excuses::of(&history, &Demands::default(), Contract::AnyProgram)
+        match Exemptions::of(&history, &Demands::default(), Contract::AnyProgram)
             .blame(&Symptom::of(&death))
         {
             Blame::Fault => Verdict::Valid,
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn next_fault_ends_the_excuse_also_beside_a_permanent_one() {
+    fn next_fault_ends_the_exemption_also_beside_a_permanent_one() {
         let fault = |id, f, times: &[u64]| {
             let line = |(stage, time): (Stage, &u64)| Event {
                 time: *time,

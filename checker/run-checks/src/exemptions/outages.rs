@@ -29,12 +29,12 @@ pub enum Unavailability {
 }
 
 /// Makes a report unknown if the test setup can have caused what it shows, and names that cause.
-pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, demands: &Demands) {
+pub fn exempt(report: &mut Report, shown: Unavailability, history: &History, demands: &Demands) {
     if report.has_possible_violation {
         return; // It names another cause already.
     }
     // A slow host may have made the violation unknown already.
-    let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
+    let saw_violation = report.verdict == Verdict::Invalid || report.is_exempt();
     let until = first_violation(report, history);
     let cause = cause(shown, saw_violation, until, history, demands);
     let Some(cause) = cause.or_else(|| starting_adapters(report, history)) else { return };
@@ -44,7 +44,7 @@ pub fn excuse(report: &mut Report, shown: Unavailability, history: &History, dem
     report.violations.clear();
     report.has_possible_violation = saw_violation;
     // This cause is more specific than a slow host.
-    report.excused_ns = None;
+    report.exempt_ns = None;
 }
 
 /// Returns the time by which a report's first violation had happened. No later event has caused it.

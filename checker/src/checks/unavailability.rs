@@ -1,9 +1,9 @@
-//! Which reports may only show that nodes did not serve. The test setup can excuse those.
+//! Which reports may only show that nodes did not serve. The test setup can exempt those.
 
 use checker_base::models::Model;
 use checker_base::report::Report;
 use checker_base::verdict::Verdict;
-use checker_run_checks::excuses::outages::Unavailability;
+use checker_run_checks::exemptions::outages::Unavailability;
 use checker_run_checks::state_digests;
 
 use super::class::Class;
@@ -31,7 +31,7 @@ impl Task<'_> {
             Class::Lag => true,
             // Digests at the same index must be equal however far behind a node is.
             Class::Divergence => state_digests::are_without_index(input.history),
-            // Its violations are crashes, which have their own excuses.
+            // Its violations are crashes, which have their own exemptions.
             Class::Crash => report.verdict == Verdict::Unknown,
             // A node that stops serving cannot violate linearizability, for example. But for an
             // eventual model, this covers every violation, not only an update that is late.

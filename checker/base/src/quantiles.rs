@@ -20,12 +20,15 @@ impl Quantiles {
     pub fn of(mut times: Vec<u64>) -> Self {
         times.sort_unstable();
         let count = times.len();
-        let value = |share: f64| {
-            let rank = (share * count as f64).ceil() as usize;
+        let value = |fraction: f64| {
+            let rank = (fraction * count as f64).ceil() as usize;
             times[rank.clamp(1, count) - 1]
         };
         let all = if count == 0 { &[][..] } else { &QUANTILES[..] };
-        Self { count, values: all.iter().map(|(name, share)| (*name, value(*share))).collect() }
+        Self {
+            count,
+            values: all.iter().map(|(name, fraction)| (*name, value(*fraction))).collect(),
+        }
     }
 
     /// Returns a quantile by its name.

@@ -46,7 +46,7 @@ pub enum Object {
         keys: usize,
         /// The number of distinct values; 0 means that every write is unique.
         domain: u64,
-        /// The share of cas operations.
+        /// The fraction of cas operations.
         cas: f64,
         /// Whether one read near the end is stale.
         bad: bool,

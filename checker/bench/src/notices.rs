@@ -40,8 +40,8 @@ struct Noticed {
 const MISTAKES: [&str; 5] =
     ["lost_write", "lost_after_read", "read_100ms_old", "read_10ms_old", "missed_write"];
 
-/// Draws a point for each group: the mean share of mutants that `correct` would have noticed, and
-/// the share of the runs in `bugs` whose clients saw a violation. All are directories of
+/// Draws a point for each group: the mean fraction of mutants that `correct` would have noticed,
+/// and the fraction of the runs in `bugs` whose clients saw a violation. All are directories of
 /// campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
     let power = groups(correct)?.into_iter().map(|(group, runs)| (group, power(&runs)));
@@ -85,14 +85,14 @@ fn groups(directory: &Path) -> Result<BTreeMap<Vec<String>, Vec<Run>>> {
     Ok(groups)
 }
 
-/// Returns the mean share of the mutants that the runs would have noticed, in percent.
+/// Returns the mean fraction of the mutants that the runs would have noticed, in percent.
 fn power(runs: &[Run]) -> f64 {
-    let share = |mistake: &&str| {
+    let fraction = |mistake: &&str| {
         let all = runs.iter().filter_map(|run| run.notices.get(*mistake));
         let sum = all.fold((0.0, 0.0), |sum, one| (sum.0 + one.noticed, sum.1 + one.told));
         100.0 * sum.0 / f64::max(sum.1, 1.0)
     };
-    MISTAKES.iter().map(share).sum::<f64>() / MISTAKES.len() as f64
+    MISTAKES.iter().map(fraction).sum::<f64>() / MISTAKES.len() as f64
 }
 
 /// Returns Pearson's coefficient.
@@ -110,15 +110,15 @@ fn correlation(points: &[(f64, f64)]) -> f64 {
 fn draw(points: &[(f64, f64)]) -> String {
     let highest = points.iter().map(|point| point.1).fold(1.0, f64::max) * 1.1;
     let x = |power: f64| MARGIN + power / 100.0 * (WIDTH - 2.0 * MARGIN);
-    let y = |share: f64| HEIGHT - MARGIN - share / highest * (HEIGHT - 2.0 * MARGIN);
+    let y = |fraction: f64| HEIGHT - MARGIN - fraction / highest * (HEIGHT - 2.0 * MARGIN);
     let percent = |value: f64| format!("{value:.0} %");
     let mut svg = axes((100.0, &percent), (highest, &percent));
-    for (power, share) in points {
+    for (power, fraction) in points {
         let _ = writeln!(
             svg,
             r##"<circle cx="{:.1}" cy="{:.1}" r="5" fill="#1b6ca8"/>"##,
             x(*power),
-            y(*share)
+            y(*fraction)
         );
     }
     let _ = writeln!(

@@ -19,7 +19,7 @@ pub struct Load {
     pub operations: usize,
     /// The number of clients. Each has at most one open operation.
     pub clients: usize,
-    /// The share of operations with unknown outcome.
+    /// The fraction of operations with unknown outcome.
     pub info: f64,
     /// The seed.
     pub seed: u64,

@@ -12,7 +12,7 @@ pub struct Registers {
     values: Vec<Option<u64>>,
     /// The number of distinct values; 0 means that every write is unique.
     domain: u64,
-    /// The share of cas operations.
+    /// The fraction of cas operations.
     cas: f64,
     /// The index of the read that returns a value from long before.
     bad_read: Option<usize>,

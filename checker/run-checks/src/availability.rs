@@ -48,16 +48,16 @@ pub fn check(history: &History, options: &Options) -> Report {
     if let Some(limit) = options.recovery_max {
         recoveries.iter().for_each(|recovery| limits.check_recovery(history, recovery, limit));
     }
-    let share = success_share(history);
+    let fraction = success_fraction(history);
     if let Some(least) = options.success_share_min {
-        limits.check_successes(history, share, least);
+        limits.check_successes(history, fraction, least);
     }
 
     let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
     let mut figures = gaps.figures();
     figures.insert("recovery_ns".to_string(), recovery_times.into());
-    figures.insert("success_share".to_string(), json!(share));
+    figures.insert("success_share".to_string(), json!(fraction));
     let scope = scope(&gaps, &recoveries, options);
     let exempt_ns = limits.exemption.map(|exemption| exemption.slow);
     Report { exempt_ns, ..limits.findings.report(NAME, scope, &limits.doubts, figures) }
@@ -77,7 +77,7 @@ fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String 
 }
 
 /// Returns the fraction of operations that succeeded, or 1 if there are none.
-fn success_share(history: &History) -> f64 {
+fn success_fraction(history: &History) -> f64 {
     let operations = attempts(history).count();
     let succeeded = attempts(history).filter(|it| it.outcome() == Outcome::Ok).count();
     if operations == 0 { 1.0 } else { succeeded as f64 / operations as f64 }
@@ -115,9 +115,9 @@ impl Limits {
         }
     }
 
-    /// Reports a success share below `least`, unless a slow host explains the excess failures.
-    fn check_successes(&mut self, history: &History, share: f64, least: f64) {
-        if share >= least {
+    /// Reports a fraction of successes below `least`, unless a slow host explains the shortfall.
+    fn check_successes(&mut self, history: &History, fraction: f64, least: f64) {
+        if fraction >= least {
             return;
         }
         let operations = attempts(history).count();
@@ -151,7 +151,7 @@ impl Limits {
                 "{} of {} succeeded, which is {:.2} %; the limit is {} %",
                 operations - failed().count(),
                 counted(operations, "operation"),
-                100.0 * share,
+                100.0 * fraction,
                 100.0 * least
             ),
             time: None,

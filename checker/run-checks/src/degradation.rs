@@ -162,7 +162,7 @@ impl Degradation<'_> {
                     duration(waited_ns),
                 );
                 // A system that has recovered would have had those successes within this time.
-                let enough = successes as f64 / (self.demands.share_of_baseline() * baseline);
+                let enough = successes as f64 / (self.demands.fraction_of_baseline() * baseline);
                 match self.host.outage_exemption(from, time, (1e9 * enough) as u64) {
                     Some(exemption) => (exemption.doubt(&text), Outcome::SlowHost(exemption)),
                     None if waited < self.limit => (text, Outcome::CutShort),
@@ -189,7 +189,7 @@ impl Degradation<'_> {
     }
 
     fn percent(&self) -> String {
-        format!("{:.0} %", 100.0 * self.demands.share_of_baseline())
+        format!("{:.0} %", 100.0 * self.demands.fraction_of_baseline())
     }
 }
 

@@ -61,7 +61,7 @@ pub struct Expectations {
     /// How soon something must succeed while a majority is healthy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<ProgressLimit>,
-    /// The share of the mutants of each kind that the run must detect, in percent.
+    /// The fraction of the mutants of each kind that the run must detect, in percent.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notices: BTreeMap<String, f64>,
 }

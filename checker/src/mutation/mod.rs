@@ -2,7 +2,7 @@
 //! detected?
 //!
 //! A mutant is the history with one anomaly, such as a lost write. It is checked like any history.
-//! The share of the mutants that are detected is the mutation score. A run with few reads, or
+//! The fraction of the mutants that are detected is the mutation score. A run with few reads, or
 //! with reads long after the writes, shows little, and a pass of it is worth little.
 //!
 //! Mutants of objects and transactions are replays with one anomaly (`replay.rs`). Those of other

@@ -36,9 +36,9 @@ impl<'a> Series<'a> {
         }
     }
 
-    /// Tries mutants until all that were tried have taken `share`.
-    fn advance(&mut self, share: Duration, budget: &Budget) {
-        while !self.is_complete && self.spent < share && !budget.is_over() {
+    /// Tries mutants until all that were tried have taken `time_slice`.
+    fn advance(&mut self, time_slice: Duration, budget: &Budget) {
+        while !self.is_complete && self.spent < time_slice && !budget.is_over() {
             let begun = Instant::now();
             match self.mutants.next() {
                 // The clock may have ended its check, so its result says nothing.
@@ -56,10 +56,10 @@ impl<'a> Series<'a> {
 
 /// Tries the mutants of all kinds. The kinds take turns, so that each gets its share of the time.
 pub(super) fn score(mut all: Vec<Series<'_>>, budget: &Budget) -> Scores {
-    let mut share = Duration::from_millis(1);
+    let mut time_slice = Duration::from_millis(1);
     while all.iter().any(|series| !series.is_complete) && !budget.is_over() {
-        all.par_iter_mut().for_each(|series| series.advance(share, budget));
-        share = share.saturating_add(share / 2);
+        all.par_iter_mut().for_each(|series| series.advance(time_slice, budget));
+        time_slice = time_slice.saturating_add(time_slice / 2);
     }
     let tried = all.iter().filter(|series| series.score.told > 0);
     let incomplete = all.iter().filter(|series| !series.is_complete);

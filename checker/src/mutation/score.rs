@@ -29,12 +29,12 @@ pub struct Noticed {
 }
 
 impl Noticed {
-    /// Returns the share of the mutants that were detected, in percent.
+    /// Returns the fraction of the mutants that were detected, in percent.
     pub fn percent(self) -> f64 {
         100.0 * f64::from(self.noticed) / f64::from(self.told.max(1))
     }
 
-    /// Returns the share in whole percent, rounded down: what is shown was reached.
+    /// Returns the fraction in whole percent, rounded down: what is shown was reached.
     pub fn whole_percent(self) -> u32 {
         self.percent() as u32
     }

@@ -92,8 +92,8 @@ impl Random {
         (mixed ^ (mixed >> 31)) % limit
     }
 
-    fn in_hundred(&mut self, share: u64) -> bool {
-        self.below(100) < share
+    fn in_hundred(&mut self, percent: u64) -> bool {
+        self.below(100) < percent
     }
 }
 

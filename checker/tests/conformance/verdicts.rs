@@ -6,7 +6,7 @@ use checker::Verdict;
 use crate::case::Case;
 use crate::subject::{File, Sample, Subject, cases, describe, samples};
 
-/// The largest share of invalid histories that may be unknown, in percent.
+/// The largest fraction of invalid histories that may be unknown, in percent.
 const UNKNOWN_PERCENT_MAX: u64 = 5;
 
 pub(crate) fn check(subject: &dyn Subject) {

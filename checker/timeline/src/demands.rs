@@ -7,7 +7,7 @@ use checker_base::options::{CheckOptions, Options, StreamOptions};
 use checker_base::report::WarningKind;
 use serde::{Deserialize, Serialize};
 
-/// The share of the baseline that counts as recovery, unless the workload sets another.
+/// The fraction of the baseline that counts as recovery, unless the workload sets another.
 const RECOVERS_TO: f64 = 0.5;
 
 /// The object `demands` of `run.json`.
@@ -24,7 +24,7 @@ pub struct Demands {
     /// Whether clients use only the leader that the harness sees, instead of trying every node.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub routed: bool,
-    /// The share of the baseline below which the run fails. Without it, there is only a warning.
+    /// The fraction of the baseline below which the run fails. Without it, there is only a warning.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovers_to: Option<f64>,
     /// The warnings that the workload accepts.
@@ -71,8 +71,8 @@ impl Demands {
         line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
     }
 
-    /// Returns the share of the baseline at which the system has recovered.
-    pub fn share_of_baseline(&self) -> f64 {
+    /// Returns the fraction of the baseline at which the system has recovered.
+    pub fn fraction_of_baseline(&self) -> f64 {
         self.recovers_to.unwrap_or(RECOVERS_TO)
     }
 

@@ -344,7 +344,8 @@ async fn forward(
 
 /// Begins a fault that inspects every packet between two ends, and affects none.
 pub(super) fn inspect_all(links: &dyn Links, a: &str, b: &str) {
-    let rule = Rule::Impair(Impairment { loss: Some(Loss::Share(0.0)), ..Impairment::default() });
+    let rule =
+        Rule::Impair(Impairment { loss: Some(Loss::Independent(0.0)), ..Impairment::default() });
     let both = [(a, b), (b, a)].map(|(from, to)| ((from.into(), to.into()), rule.clone()));
     links.begin("judging", &both);
 }

@@ -37,7 +37,7 @@ pub struct Recording {
     protocol: &'static str,
     /// Recorded operations per second. Each is an invocation and a completion.
     rate: f64,
-    /// The share of one core that the null system used.
+    /// The fraction of one core that the null system used.
     null_system: f64,
 }
 

@@ -71,7 +71,7 @@ pub(super) struct MaelstromArguments {
     #[arg(long, value_name = "SHAPE", default_value = "grid")]
     topology: Topology,
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1
-    #[arg(long, value_name = "FRACTION", value_parser = share)]
+    #[arg(long, value_name = "FRACTION", value_parser = fraction)]
     availability: Option<f64>,
     /// The consistency model of transactions [default: strict-serializable]
     #[arg(long, value_name = "NAME")]
@@ -129,11 +129,11 @@ impl Concurrency {
     }
 }
 
-/// Parses the share of operations that must succeed.
-fn share(text: &str) -> Result<f64, String> {
-    let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
-    let share = share.filter(|share| (0.0..=1.0).contains(share));
-    share.ok_or_else(|| "write `total`, or a number from 0 to 1".into())
+/// Parses the fraction of operations that must succeed.
+fn fraction(text: &str) -> Result<f64, String> {
+    let fraction = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    let fraction = fraction.filter(|fraction| (0.0..=1.0).contains(fraction));
+    fraction.ok_or_else(|| "write `total`, or a number from 0 to 1".into())
 }
 
 pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
@@ -249,12 +249,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_of_clients_and_shares_are_as_maelstrom_writes_them() {
+    fn numbers_of_clients_and_fractions_are_as_maelstrom_writes_them() {
         let clients = |text| Concurrency::parse(text).map(|concurrency| concurrency.clients(5));
         assert_eq!((clients("4n"), clients("7")), (Ok(20), Ok(7)));
         assert!(clients("n4").is_err());
-        assert_eq!((share("total"), share("0.9")), (Ok(1.0), Ok(0.9)));
-        assert!(share("2").is_err() && share("most").is_err());
+        assert_eq!((fraction("total"), fraction("0.9")), (Ok(1.0), Ok(0.9)));
+        assert!(fraction("2").is_err() && fraction("most").is_err());
     }
 
     #[test]

@@ -66,7 +66,7 @@ pub struct Options {
     /// `availability`: how soon after the end of each fault something must succeed, in nanoseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovery_max: Option<u64>,
-    /// `availability`: the share of operations that must succeed, from 0 to 1.
+    /// `availability`: the fraction of operations that must succeed, from 0 to 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub success_share_min: Option<f64>,
     /// `availability`, `progress`, `recovery`, and the last reads of eventually consistent objects:

@@ -1,4 +1,4 @@
-//! What a slow host exempts in the share of successes.
+//! What a slow host exempts in the fraction of successes.
 
 use checker_base::fixtures::{history, noise};
 use checker_base::options::Options;
@@ -44,7 +44,7 @@ fn timeout_just_after_slow_time_is_exempt() {
 }
 
 #[test]
-fn slow_host_exempts_timeouts_in_the_share_of_successes_and_no_refusal() {
+fn slow_host_exempts_timeouts_in_the_fraction_of_successes_and_no_refusal() {
     let verdict = |late: u64, completion: &str| {
         let (end, noise) = noise(0, late, 2);
         let lines = ["0 invoke read", "0 ok read 1", "0 invoke read", completion];
@@ -61,7 +61,7 @@ fn slow_host_exempts_timeouts_in_the_share_of_successes_and_no_refusal() {
 }
 
 #[test]
-fn share_of_successes_that_is_met_exactly_but_for_a_timeout_is_unknown() {
+fn fraction_of_successes_that_is_met_exactly_but_for_a_timeout_is_unknown() {
     let ends = [["0 ok read 1"; 8].as_slice(), &["0 fail read null unsupported", "0 info read"]];
     let (end, noise) = noise(0, 80, 2);
     let lines = ends.concat().into_iter().flat_map(|end| ["0 invoke read", end]);

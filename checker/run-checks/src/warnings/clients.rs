@@ -17,9 +17,9 @@ use super::Run;
 /// more. It is the reference node's default for `progress`.
 const OUTAGE_MAX: u64 = 5_000_000_000;
 
-/// A run tests too little if its clients reach neither this share of the requested rate, nor so
+/// A run tests too little if its clients reach neither this fraction of the requested rate, nor so
 /// many operations per second. Waiting during faults and a busy host explain a smaller deficit.
-const RATE_SHARE_MIN: f64 = 0.1;
+const RATE_FRACTION_MIN: f64 = 0.1;
 const RATE_ENOUGH: f64 = 10.0;
 
 pub(super) fn degraded(run: &Run<'_>) -> Vec<String> {
@@ -83,7 +83,7 @@ pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
     let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
 
     let requested = run.demands.rate;
-    let enough = (RATE_SHARE_MIN * requested).min(RATE_ENOUGH) * length;
+    let enough = (RATE_FRACTION_MIN * requested).min(RATE_ENOUGH) * length;
     let begun = driven(run.history)?.count() as f64;
     if begun >= enough.floor() {
         return None;

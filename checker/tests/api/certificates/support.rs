@@ -89,10 +89,11 @@ pub(super) fn written(history: &History) -> String {
     history.views().enumerate().map(line).collect()
 }
 
-/// Runs a check on random bytes `FAULTLINE_CASES` times, or `CASES` by default, divided by `share`.
-pub(super) fn check_random(share: u32, length: usize, check: impl Fn(&[u8])) {
+/// Runs a check on random bytes `FAULTLINE_CASES` times, or `CASES` by default, divided by
+/// `divisor`.
+pub(super) fn check_random(divisor: u32, length: usize, check: impl Fn(&[u8])) {
     let cases = std::env::var("FAULTLINE_CASES").ok().and_then(|cases| cases.parse().ok());
-    let config = Config::with_cases(cases.unwrap_or(CASES) / share);
+    let config = Config::with_cases(cases.unwrap_or(CASES) / divisor);
     let mut runner = TestRunner::new(Config { failure_persistence: None, ..config });
     let check = |bytes: Vec<u8>| {
         check(&bytes);

@@ -50,7 +50,7 @@ fn limits_fail_where_they_are_exceeded() {
 }
 
 #[test]
-fn share_of_successes_is_limited() {
+fn fraction_of_successes_is_limited() {
     let check = |least| {
         let options = Options { success_share_min: Some(least), ..Options::default() };
         properties::check(&history(&outage()), Model::Availability, &options)
@@ -62,7 +62,7 @@ fn share_of_successes_is_limited() {
 }
 
 #[test]
-fn final_reads_do_not_raise_the_share_of_successes() {
+fn final_reads_do_not_raise_the_fraction_of_successes() {
     let text = outage() + r#"nemesis x phase {"phase":"final-reads"};"# + &read(1, "2").repeat(5);
     let options = Options { success_share_min: Some(0.7), ..Options::default() };
     let report = properties::check(&history(&text), Model::Availability, &options);

@@ -41,7 +41,7 @@ fn delay(case: &mut Case, random: &mut Random) {
     case.ops[place].end += random.within(1..=40) * MS;
 }
 
-/// Limits of the time in which clients go without a success, and of the share of successes.
+/// Limits of the time in which clients go without a success, and of the fraction of successes.
 struct Availability;
 
 impl Subject for Availability {
@@ -57,7 +57,7 @@ impl Subject for Availability {
         let ops = operations(random);
         let f = ops[0].f.as_str();
         let options = match random.below(4) {
-            0 => json!({"success_share_min": success_share(&ops)}),
+            0 => json!({"success_share_min": success_fraction(&ops)}),
             1 => json!({"gap_max_by_operation": {f: longest_gap(&ops, Some(f))}}),
             _ => json!({"gap_max": longest_gap(&ops, None)}),
         };
@@ -67,10 +67,10 @@ impl Subject for Availability {
     fn is_valid(&self, Case { ops, options, .. }: &Case) -> Option<bool> {
         let keeps = |f, limit: &Value| limit.as_u64().is_none_or(|max| longest_gap(ops, f) <= max);
         let by_operation = |f| keeps(Some(f), &options["gap_max_by_operation"][f]);
-        let share = options["success_share_min"].as_f64().unwrap_or(0.0);
+        let fraction = options["success_share_min"].as_f64().unwrap_or(0.0);
         let gaps =
             keeps(None, &options["gap_max"]) && by_operation("read") && by_operation("write");
-        Some(gaps && success_share(ops) >= share)
+        Some(gaps && success_fraction(ops) >= fraction)
     }
 
     /// The attempts that keep a gap open, and others that show how long the history goes on.
@@ -83,7 +83,7 @@ impl Subject for Availability {
     }
 }
 
-fn success_share(ops: &[Op]) -> f64 {
+fn success_fraction(ops: &[Op]) -> f64 {
     ops.iter().filter(|op| op.is_ok()).count() as f64 / ops.len() as f64
 }
 
@@ -126,18 +126,18 @@ impl Subject for Latency {
 
     fn generate(&self, random: &mut Random) -> Case {
         let ops = operations(random);
-let (quantile, share) = random.pick(&QUANTILES);
+let (quantile, fraction) = random.pick(&QUANTILES);
         let f = ops[0].f.as_str();
         let limits = ops.iter().map(|op| op.end - op.start);
-        let limit = limits.filter(|limit| is_kept(&ops, f, share, *limit)).min();
+        let limit = limits.filter(|limit| is_kept(&ops, f, fraction, *limit)).min();
         let options = json!({"latency_max": {f: {quantile: limit}}});
         Case::new(ops, options)
     }
 
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let (f, limits) = case.options["latency_max"].as_object()?.iter().next()?;
-        Some(QUANTILES.iter().all(|(quantile, share)| {
-            limits[quantile].as_u64().is_none_or(|limit| is_kept(&case.ops, f, *share, limit))
+        Some(QUANTILES.iter().all(|(quantile, fraction)| {
+            limits[quantile].as_u64().is_none_or(|limit| is_kept(&case.ops, f, *fraction, limit))
         }))
     }
 

@@ -127,7 +127,7 @@ impl Comparison {
             group: group.clone(),
             during: series.tally,
             before: baseline.tally(measure, group),
-            share: baseline.share,
+            fraction: baseline.fraction,
         });
         Some(series.from)
     }

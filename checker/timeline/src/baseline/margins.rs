@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::tally::{Group, Tally, Window, Windows};
 use super::{MEMORY, RATE_PERIOD, SECOND, SUCCESSES_MIN};
 
-/// The share of errors may be so many times that of the baseline, plus [`ERRORS_EXTRA`].
+/// The fraction of errors may be so many times that of the baseline, plus [`ERRORS_EXTRA`].
 const ERRORS_FACTOR: f64 = 2.0;
 const ERRORS_EXTRA: f64 = 0.05;
 /// The typical latency may be so many times that of the baseline, and always [`LATENCY_HARMLESS`].
@@ -47,8 +47,8 @@ pub(super) struct Baseline {
     /// Rates and latencies are compared with these: the end of `before`, and the windows since in
     /// which the system was back. So it may warm up, or slow down as its data grows.
     recent: Windows,
-    /// The share of the rate that is enough.
-    pub(super) share: f64,
+    /// The fraction of the rate that is enough.
+    pub(super) fraction: f64,
     /// The nodes that were down even then.
     pub(super) down: BTreeSet<String>,
 }
@@ -64,12 +64,12 @@ impl Measure {
 
 impl Baseline {
     /// Returns nothing if too few operations succeeded.
-    pub(super) fn new(before: &Windows, share: f64, down: &BTreeSet<String>) -> Option<Self> {
+    pub(super) fn new(before: &Windows, fraction: f64, down: &BTreeSet<String>) -> Option<Self> {
         if before.tally(&Group::All).served < SUCCESSES_MIN {
             return None;
         }
         let recent = before.last(RATE_PERIOD);
-        Some(Self { before: before.clone(), recent, share, down: down.clone() })
+        Some(Self { before: before.clone(), recent, fraction, down: down.clone() })
     }
 
     /// Adds windows in which the system was back.
@@ -151,7 +151,7 @@ impl Baseline {
     }
 
     fn has_few_successes(&self, now: &Tally, before: &Tally) -> bool {
-        share(now.served, now) < self.share * share(before.served, before)
+        fraction(now.served, now) < self.fraction * fraction(before.served, before)
     }
 
     /// Whether the rate is low both in a window, and over a time that spans the system's bursts.
@@ -179,7 +179,7 @@ impl Baseline {
             }
             _ => expected(group),
         };
-        (now.served as f64) < self.share * expected
+        (now.served as f64) < self.fraction * expected
     }
 }
 
@@ -193,8 +193,8 @@ fn expected_successes(now: &Tally, before: &Tally) -> f64 {
 
 /// Whether so many of the operations of `now` are more errors than the margin allows.
 pub(super) fn has_many_errors(errors: u64, now: &Tally, before: &Tally) -> bool {
-    let allowed = ERRORS_FACTOR * share(before.errors, before) + ERRORS_EXTRA;
-    before.ended() > 0 && share(errors, now) > allowed
+    let allowed = ERRORS_FACTOR * fraction(before.errors, before) + ERRORS_EXTRA;
+    before.ended() > 0 && fraction(errors, now) > allowed
 }
 
 fn has_high_latency(now: &Tally, before: &Tally) -> bool {
@@ -216,9 +216,9 @@ pub(super) fn surprise(one: &Tally, other: &Tally) -> f64 {
 fn log_likelihood(tally: &Tally) -> f64 {
     let outcomes = [tally.served, tally.ended() - tally.served];
     let occurring = outcomes.into_iter().filter(|count| *count > 0);
-    occurring.map(|count| count as f64 * share(count, tally).ln()).sum()
+    occurring.map(|count| count as f64 * fraction(count, tally).ln()).sum()
 }
 
-fn share(count: u64, tally: &Tally) -> f64 {
+fn fraction(count: u64, tally: &Tally) -> f64 {
     count as f64 / tally.ended().max(1) as f64
 }

@@ -20,8 +20,8 @@ pub struct Shortfall {
     pub(super) group: Group,
     pub(super) during: Tally,
     pub(super) before: Tally,
-    /// The share of the rate that would have been enough.
-    pub(super) share: f64,
+    /// The fraction of the rate that would have been enough.
+    pub(super) fraction: f64,
 }
 
 impl Shortfall {
@@ -43,24 +43,24 @@ impl Shortfall {
     /// evidence on any host. A rate, a latency or a timeout is not.
     pub fn is_explained_by(&self, host: &Host) -> bool {
         let Range { start, end } = self.time;
-        let lost_share = host.slow(start, end) as f64 / (end - start).max(1) as f64;
-        if lost_share == 0.0 {
+        let lost_fraction = host.slow(start, end) as f64 / (end - start).max(1) as f64;
+        if lost_fraction == 0.0 {
             return false;
         }
         match self.measure {
             Measure::Rate => {
-                self.during.rate() >= (1.0 - lost_share) * self.share * self.before.rate()
-                    || lost_share > 0.5
+                self.during.rate() >= (1.0 - lost_fraction) * self.fraction * self.before.rate()
+                    || lost_fraction > 0.5
             }
             Measure::Latency => {
                 let excess = self.during.latency().saturating_sub(allowed_latency(&self.before));
-                excess as f64 <= lost_share * SECOND as f64
+                excess as f64 <= lost_fraction * SECOND as f64
             }
             Measure::Successes | Measure::Errors => {
                 let responses = self.during.errors - self.during.timeouts;
                 let is_about_timeouts = self.during.timeouts > self.during.aborted
                     && !has_many_errors(responses, &self.during, &self.before);
-                is_about_timeouts && lost_share > 0.5
+                is_about_timeouts && lost_fraction > 0.5
             }
         }
     }

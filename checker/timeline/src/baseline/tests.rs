@@ -210,7 +210,7 @@ fn system_may_slow_down_as_it_grows_and_respond_in_bursts() {
 }
 
 #[test]
-fn gradual_decline_misses_an_explicit_share() {
+fn gradual_decline_misses_an_explicit_fraction() {
     let declines =
         |it: &Asked| (Ending::Ok, (100.0 * 1.09_f64.powf(it.time.max(HEAL) - HEAL)) as u64);
     let scenario = |recovers_to| Scenario { end: 30.0, recovers_to, ..Scenario::new() };

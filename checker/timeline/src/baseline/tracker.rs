@@ -20,10 +20,10 @@ const WINDOW: u64 = SECOND / 2;
 /// Its methods take the events of a run in their order.
 #[derive(Debug)]
 pub struct Tracker {
-    /// The share of the baseline's rate that is enough.
-    share: f64,
-    /// Whether the baseline stays as it is until the next incident. `recovers_to` promises a share
-    /// of the earlier rate, however slowly the system declines.
+    /// The fraction of the baseline's rate that is enough.
+    fraction: f64,
+    /// Whether the baseline stays as it is until the next incident. `recovers_to` promises a
+    /// fraction of the earlier rate, however slowly the system declines.
     is_fixed: bool,
     situation: Situation,
     clients: Clients,
@@ -40,7 +40,7 @@ pub struct Tracker {
 impl Tracker {
     pub fn new(demands: &Demands) -> Self {
         Self {
-            share: demands.share_of_baseline(),
+            fraction: demands.fraction_of_baseline(),
             is_fixed: demands.recovers_to.is_some(),
             situation: Situation::default(),
             clients: Clients::default(),
@@ -54,7 +54,7 @@ impl Tracker {
 
     /// Takes the demands of a workload that was not known at first, before its first fault.
     pub fn set_demands(&mut self, demands: &Demands) {
-        self.share = demands.share_of_baseline();
+        self.fraction = demands.fraction_of_baseline();
         self.is_fixed = demands.recovers_to.is_some();
     }
 
@@ -133,7 +133,7 @@ impl Tracker {
         if self.situation.has_permanent_fault() && self.good.tally(&Group::All).length < SECOND {
             return;
         }
-        if let Some(baseline) = Baseline::new(&self.good, self.share, down) {
+        if let Some(baseline) = Baseline::new(&self.good, self.fraction, down) {
             self.baseline = Some(baseline);
         }
     }

@@ -12,7 +12,7 @@ const LONGEST_WAIT_MAX: f64 = 0.5;
 const SLOWDOWN_MAX: f64 = 10.0;
 /// Nodes that wait for a smaller fraction of an interval are idle, whatever that ratio is.
 const IDLE_WAIT_MAX: f64 = 0.05;
-/// The least share of its interval that a stall costs. It can depose a leader, and the election
+/// The least fraction of its interval that a stall costs. It can depose a leader, and the election
 /// takes much longer than the stall.
 const STALL_COST: f64 = 0.9;
 /// Nodes that get less of one CPU are starved or idle, and are not the load themselves.
@@ -59,11 +59,11 @@ pub(super) struct Spread {
     pub(super) max_ns: u64,
 }
 
-/// A time of which the run lost a share.
+/// A time of which the run lost a fraction.
 pub(super) struct Loss {
     from: u64,
     to: u64,
-    share: f64,
+    fraction: f64,
 }
 
 /// Returns the losses of a run, without overlaps. `waits_count` says whether the waits for a CPU
@@ -78,12 +78,12 @@ pub(super) fn losses(
     let mut next = u64::MAX;
     for (place, interval) in noise.iter().enumerate().rev() {
         let to_waits = if waits_count(place) { interval.lost_to_other_programs() } else { 0.0 };
-        let share = to_waits.max(interval.lost_to_stalls(bound));
-        if share > 0.0 {
+        let fraction = to_waits.max(interval.lost_to_stalls(bound));
+        if fraction > 0.0 {
             // The kernel reports a wait when it ends, so it may have begun before its interval.
             let wait = interval.cpus.longest.unwrap_or_default() * interval.length();
             let from = interval.from.min(interval.to.saturating_sub(wait as u64));
-            losses.push(Loss { from, to: interval.to.min(next), share });
+            losses.push(Loss { from, to: interval.to.min(next), fraction });
             next = next.min(from);
         }
     }
@@ -93,7 +93,7 @@ pub(super) fn losses(
 /// Returns the time that was lost between two moments, in nanoseconds.
 pub(super) fn lost(losses: &[Loss], from: u64, to: u64) -> u64 {
     let within = |loss: &Loss| to.min(loss.to).saturating_sub(from.max(loss.from)) as f64;
-    losses.iter().map(|loss| loss.share * within(loss)).sum::<f64>().round() as u64
+    losses.iter().map(|loss| loss.fraction * within(loss)).sum::<f64>().round() as u64
 }
 
 impl Loss {
@@ -112,7 +112,7 @@ impl Noise {
         self.cpus.longest.unwrap_or(self.cpus.waited)
     }
 
-    /// Returns the share of the interval that the nodes lost by waiting for a CPU.
+    /// Returns the fraction of the interval that the nodes lost by waiting for a CPU.
     fn lost_to_other_programs(&self) -> f64 {
         let Nodes { ran, waited } = self.cpus.nodes;
         // The second condition shows work that passes through many threads.
@@ -127,7 +127,8 @@ impl Noise {
         if is_overloaded { denied / (ran + denied).max(1.0) } else { 0.0 }
     }
 
-    /// Returns the share that was lost because a thread woke, or a sync ended, later than `bound`.
+    /// Returns the fraction that was lost because a thread woke, or a sync ended, later than
+    /// `bound`.
     fn lost_to_stalls(&self, bound: u64) -> f64 {
         // If the nodes are the main load, a late thread is their doing and not the host's.
         let is_own_load = self.cpus.nodes.ran > self.others().max(BUSY_MIN);

@@ -20,8 +20,8 @@ impl Random {
 
     /// Scales a probability by a factor between 0.5 and 2. The result is rounded to 0.01 % and is
     /// at most 1. It stays above zero if it was.
-    pub fn scaled_share(&mut self, share: f64) -> f64 {
-        let least = if share > 0.0 { 1e-4 } else { 0.0 };
-        ((share * self.factor() * 1e4).round() / 1e4).clamp(least, 1.0)
+    pub fn scaled_fraction(&mut self, fraction: f64) -> f64 {
+        let least = if fraction > 0.0 { 1e-4 } else { 0.0 };
+        ((fraction * self.factor() * 1e4).round() / 1e4).clamp(least, 1.0)
     }
 }

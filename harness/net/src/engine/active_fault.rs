@@ -252,13 +252,13 @@ fn impair(
     // Draw for every effect, even if the item is lost. Otherwise the outcome for the next item
     // would depend on this one.
     let lost = match loss {
-        Some(Loss::Share(share)) => streams.loss.chance(*share),
+        Some(Loss::Independent(probability)) => streams.loss.chance(*probability),
         Some(Loss::Bursts(bursts)) => streams.bursts.loses(bursts),
         None => false,
     };
     let mut late = delay.map_or(Duration::ZERO, |delay| streams.delay.delay(&delay));
     if let Some(reorder) = reorder
-        && streams.reorder.chance(reorder.share)
+        && streams.reorder.chance(reorder.probability)
     {
         late += reorder.by;
     }

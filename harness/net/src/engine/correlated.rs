@@ -42,8 +42,8 @@ impl<V: Copy> CorrelatedRandom<V> {
 }
 
 impl CorrelatedRandom<bool> {
-    pub(super) fn chance(&mut self, share: f64) -> bool {
-        self.draw(|random| random.chance(share))
+    pub(super) fn chance(&mut self, probability: f64) -> bool {
+        self.draw(|random| random.chance(probability))
     }
 }
 

@@ -81,10 +81,10 @@ impl Tally {
         self.delays.add(&other.delays);
     }
 
-    /// Returns a quantile of the delays (`share` of 0.5: the median), overestimated by at most an
-    /// eighth. Zero if nothing was delayed.
-    pub fn delay(&self, share: f64) -> Duration {
-        self.delays.quantile(share)
+    /// Returns a quantile of the delays (`fraction` of 0.5: the median), overestimated by at most
+    /// an eighth. Zero if nothing was delayed.
+    pub fn delay(&self, fraction: f64) -> Duration {
+        self.delays.quantile(fraction)
     }
 }
 
@@ -107,9 +107,9 @@ impl Histogram {
         }
     }
 
-    fn quantile(&self, share: f64) -> Duration {
+    fn quantile(&self, fraction: f64) -> Duration {
         let total: u64 = self.0.values().sum();
-        let rank = ((total as f64 * share).ceil() as u64).max(1);
+        let rank = ((total as f64 * fraction).ceil() as u64).max(1);
         let mut below = 0;
         for (bucket, count) in &self.0 {
             below += count;
@@ -162,9 +162,9 @@ mod tests {
         for milliseconds in 1..=100 {
             tally.delayed(Duration::from_millis(milliseconds));
         }
-        for (share, milliseconds) in [(0.5, 50.0), (0.99, 99.0), (1.0, 100.0)] {
-            let found = tally.delay(share).as_secs_f64() * 1e3;
-            assert!((milliseconds..=milliseconds * 1.125).contains(&found), "{share}: {found}");
+        for (fraction, milliseconds) in [(0.5, 50.0), (0.99, 99.0), (1.0, 100.0)] {
+            let found = tally.delay(fraction).as_secs_f64() * 1e3;
+            assert!((milliseconds..=milliseconds * 1.125).contains(&found), "{fraction}: {found}");
         }
         let mut twice = tally.clone();
         twice.add(&tally);

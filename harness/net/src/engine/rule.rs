@@ -73,12 +73,12 @@ pub struct Impairment {
     pub port: Option<u16>,
     pub loss: Option<Loss>,
     pub delay: Option<Delay>,
-    /// Share of items that are duplicated.
+    /// Fraction of items that are duplicated.
     pub duplicate: f64,
     /// How long after the original the copy follows. Zero sends both at once.
     pub copies_behind: Duration,
     pub reorder: Option<Reorder>,
-    /// Share of items in which one bit is flipped.
+    /// Fraction of items in which one bit is flipped.
     pub corrupt: f64,
     /// Whether the flipped bits are in the data of programs, and checksums are made to fit.
     pub undetected: bool,
@@ -96,7 +96,7 @@ pub struct Impairment {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Loss {
     /// Each item independently, with this probability.
-    Share(f64),
+    Independent(f64),
     /// In bursts, by the Gilbert-Elliott model.
     Bursts(Bursts),
 }
@@ -123,10 +123,10 @@ pub struct Delay {
     pub distribution: Distribution,
 }
 
-/// Reordering: a share of the items is delayed more than the rest.
+/// Reordering: a fraction of the items is delayed more than the rest.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Reorder {
-    pub share: f64,
+    pub probability: f64,
     /// The additional delay.
     pub by: Duration,
 }

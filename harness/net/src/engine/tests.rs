@@ -94,8 +94,8 @@ fn impair(impairment: Impairment) -> Rule {
     Rule::Impair(impairment)
 }
 
-fn loss(share: f64) -> Rule {
-    impair(Impairment { loss: Some(Loss::Share(share)), ..Impairment::default() })
+fn loss(probability: f64) -> Rule {
+    impair(Impairment { loss: Some(Loss::Independent(probability)), ..Impairment::default() })
 }
 
 fn delay(base: u64, jitter: u64, distribution: Distribution) -> Rule {
@@ -215,7 +215,7 @@ fn loss_pattern_of_a_seed_is_independent_of_other_effects() {
     let late = delay(5, 10, Distribution::Normal);
     assert_eq!(alone, losses(7, vec![("f0", late), ("f1", loss(0.2))]));
     let everything = Impairment {
-        loss: Some(Loss::Share(0.2)),
+        loss: Some(Loss::Independent(0.2)),
         delay: Some(Delay {
             base: milliseconds(1),
             ..Delay {
@@ -226,7 +226,7 @@ fn loss_pattern_of_a_seed_is_independent_of_other_effects() {
         }),
         duplicate: 0.3,
         corrupt: 0.3,
-        reorder: Some(Reorder { share: 0.3, by: milliseconds(5) }),
+        reorder: Some(Reorder { probability: 0.3, by: milliseconds(5) }),
         ..Impairment::default()
     };
     assert_eq!(alone, losses(7, vec![("f1", impair(everything))]));
@@ -241,7 +241,7 @@ fn burst_loss_has_the_expected_rate_and_burst_length() {
     let mut lane = Lane::with(3, rule);
     lane.send(50_000);
     let dropped = lane.link.counters("f1").dropped;
-    // In the long run, a share of begin / (begin + end) of the items falls into bursts. A burst
+    // In the long run, a fraction of begin / (begin + end) of the items falls into bursts. A burst
     // lasts 1 / end items on average.
     assert!((3_800..5_300).contains(&dropped), "{dropped}");
     let streaks = lane.numbers().windows(2).filter(|pair| pair[1] - pair[0] > 1).count() as u64;
@@ -251,7 +251,7 @@ fn burst_loss_has_the_expected_rate_and_burst_length() {
 #[test]
 fn correlation_makes_streaks_without_raising_the_loss_rate() {
     let streaks = |correlation| {
-        let loss = Some(Loss::Share(0.2));
+        let loss = Some(Loss::Independent(0.2));
         let mut lane =
             Lane::with(5, impair(Impairment { loss, correlation, ..Impairment::default() }));
         lane.send(20_000);
@@ -259,7 +259,7 @@ fn correlation_makes_streaks_without_raising_the_loss_rate() {
         assert!((3_600..4_400).contains(&dropped), "{dropped}");
         lane.numbers().windows(2).filter(|pair| pair[1] - pair[0] > 1).count() as u64
     };
-    // A streak ends with probability (1 - correlation) (1 - share).
+    // A streak ends with probability (1 - correlation) (1 - probability).
     let alone = streaks(0.0);
     let together = streaks(0.75);
     assert!(alone > 3 * together, "{alone} {together}");
@@ -336,9 +336,9 @@ fn constant_delay_keeps_the_order_and_jitter_reorders() {
 }
 
 #[test]
-fn reordering_duplication_and_corruption_hit_the_requested_share() {
+fn reordering_duplication_and_corruption_hit_the_requested_fraction() {
     let rule = impair(Impairment {
-        reorder: Some(Reorder { share: 0.1, by: milliseconds(5) }),
+        reorder: Some(Reorder { probability: 0.1, by: milliseconds(5) }),
         duplicate: 0.2,
         corrupt: 0.3,
         ..Impairment::default()

@@ -156,13 +156,13 @@ fn rule(messages: &Messages) -> Rule {
     }
     let is_late = !(*delay + *jitter).is_zero();
     let distribution = Distribution::Uniform;
-    let reorder = Reorder { share: *reorder, by: messages.behind() };
+    let reorder = Reorder { probability: *reorder, by: messages.behind() };
     Rule::Impair(Impairment {
-        loss: if *drop > 0.0 { Some(Loss::Share(*drop)) } else { None },
+        loss: if *drop > 0.0 { Some(Loss::Independent(*drop)) } else { None },
         delay: is_late.then_some(Delay { base: *delay, jitter: *jitter, distribution }),
         duplicate: *duplicate,
         copies_behind: messages.behind(),
-        reorder: if reorder.share > 0.0 { Some(reorder) } else { None },
+        reorder: if reorder.probability > 0.0 { Some(reorder) } else { None },
         ..Impairment::default()
     })
 }

@@ -282,7 +282,7 @@ async fn flapping_link_passes_some_datagrams_and_drops_others() {
 #[tokio::test]
 async fn loss_applies_to_each_datagram_of_a_batch_independently() {
     let ends = Ends::open().await;
-    ends.impair(Impairment { loss: Some(Loss::Share(0.3)), ..Impairment::default() });
+    ends.impair(Impairment { loss: Some(Loss::Independent(0.3)), ..Impairment::default() });
     let batch: Vec<_> =
         (0..40).flat_map(|number: u64| format!("{number:04}").into_bytes()).collect();
     ends.a.send_batch(ends.network.entrance("a", "b"), &batch, 4).await;
@@ -319,7 +319,7 @@ async fn delayed_datagrams_arrive_no_earlier_than_the_delay() {
 async fn some_datagrams_are_duplicated_and_some_reordered() {
     let ends = Ends::open().await;
     // The delay is long enough for later datagrams to overtake.
-    let reorder = Some(Reorder { share: 0.3, by: Duration::from_secs(3) });
+    let reorder = Some(Reorder { probability: 0.3, by: Duration::from_secs(3) });
     ends.impair(Impairment { duplicate: 0.3, reorder, ..Impairment::default() });
     ends.send_numbers(0..60).await;
     ends.send("mark").await;
@@ -439,7 +439,7 @@ async fn datagrams_from_an_unknown_source_are_ignored_until_it_is_registered() {
 async fn counters_reveal_a_relay_that_ignores_faults() {
     for rule in [
         cut(CutMode::Drop),
-        Rule::Impair(Impairment { loss: Some(Loss::Share(0.5)), ..Impairment::default() }),
+        Rule::Impair(Impairment { loss: Some(Loss::Independent(0.5)), ..Impairment::default() }),
     ] {
         let mut ends = Ends::open().await;
         ends.network.ignore_faults();

@@ -280,7 +280,7 @@ fn delayed_packets_arrive_late() {
 fn lost_and_duplicated_packets_are_counted() {
     isolated("lost_and_duplicated_packets_are_counted", || {
         let lab = Lab::open();
-        let loss = Some(Loss::Share(0.5));
+        let loss = Some(Loss::Independent(0.5));
         lab.impair(Impairment { loss, duplicate: 0.5, ..Impairment::default() });
         for _ in 0..200 {
             lab.send("x");

@@ -150,15 +150,15 @@ impl Syncs {
 
 /// Summarises durations for the history; zero if there are none.
 fn summary(times: &[Duration]) -> Value {
-    let at = |share| quantile(times, share).as_nanos() as u64;
+    let at = |percent| quantile(times, percent).as_nanos() as u64;
     json!({ "samples": times.len(), "p50_ns": at(50), "p99_ns": at(99), "max_ns": at(100) })
 }
 
 /// Returns a percentile by nearest rank; zero if there are no durations.
-pub fn quantile(times: &[Duration], share: usize) -> Duration {
+pub fn quantile(times: &[Duration], percent: usize) -> Duration {
     let mut times = times.to_vec();
     times.sort_unstable();
-    let rank = (times.len() * share).div_ceil(100).saturating_sub(1);
+    let rank = (times.len() * percent).div_ceil(100).saturating_sub(1);
     times.get(rank).copied().unwrap_or_default()
 }
 

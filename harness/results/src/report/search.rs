@@ -210,7 +210,7 @@ fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
     }
 }
 
-/// Describes what the search covered. `figures` adds the shares of time and the scenario counts.
+/// Describes what the search covered. `figures` adds the fractions of time and the scenario counts.
 fn covered(summary: &Summary, figures: bool) -> Vec<String> {
     let time = humantime::format_duration(Duration::from_secs(summary.seconds as u64));
     let runs = counted(summary.runs, "cluster");
@@ -220,9 +220,10 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
         format!("{runs} in {time}, {starting:.0} % of their time starting; seed {seed}"),
         format!("the system {}", summary.learned),
     ];
-    let shares = time_shares(summary).map(|(name, _, percent)| format!("{percent:.0} % {name}"));
+    let fractions =
+        time_fractions(summary).map(|(name, _, percent)| format!("{percent:.0} % {name}"));
     if figures {
-        lines.push(format!("time: {}", Vec::from_iter(shares).join(", ")));
+        lines.push(format!("time: {}", Vec::from_iter(fractions).join(", ")));
         for Coverage { family, scenarios, played, not_reached, plays, .. } in &summary.coverage {
             let again =
                 if plays > played { format!(", {plays} times in all") } else { String::new() };
@@ -243,7 +244,7 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
 }
 
 /// Returns what the time was spent on, in seconds and in percent, the largest part first.
-pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
+pub(super) fn time_fractions(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
     let all = summary.time.values().sum::<f64>().max(1.0);
     let mut parts = Vec::from_iter(&summary.time);
     parts.shared_sort_by(|(_, a), (_, b)| b.total_cmp(a));

@@ -49,7 +49,7 @@ pub struct ClientProcess {
     unserved_since: Option<Instant>,
     /// The number of the client, which does not change.
     index: usize,
-    /// The share of reads that go to what another client has just changed.
+    /// The fraction of reads that go to what another client has just changed.
     read_after_write: f64,
     recent_writes: Arc<RecentWrites>,
     /// Whether it commits how far it polled.

@@ -379,8 +379,8 @@ impl Cluster {
         }
     }
 
-    /// Begins CPU starvation of a node: it may run during `share` of each cycle. Returns its pid.
-    pub fn starve(&mut self, name: &str, share: f64, cycle: Duration) -> anyhow::Result<u32> {
+    /// Starves a node of CPU: it may run during `fraction` of each cycle. Returns its pid.
+    pub fn starve(&mut self, name: &str, fraction: f64, cycle: Duration) -> anyhow::Result<u32> {
         self.ensure_running(&[name.to_string()])?;
         let node = self.node_mut(name);
         let state = std::mem::replace(&mut node.state, State::Down);
@@ -390,7 +390,7 @@ impl Cluster {
             node.state = State::Running(process);
             return Err(error);
         }
-        let starvation = Starvation::start(process.control(), share, cycle);
+        let starvation = Starvation::start(process.control(), fraction, cycle);
         node.state = State::Starved(process, starvation);
         Ok(pid)
     }

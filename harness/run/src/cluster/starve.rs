@@ -34,10 +34,10 @@ pub(crate) struct Starved {
 }
 
 impl Starvation {
-    /// Begins to starve a process, which may run during `share` of each cycle.
-    pub(super) fn start(control: &Control, share: f64, cycle: Duration) -> Self {
+    /// Begins to starve a process, which may run during `fraction` of each cycle.
+    pub(super) fn start(control: &Control, fraction: f64, cycle: Duration) -> Self {
         let stop = CancellationToken::new();
-        let running = cycle.mul_f64(share);
+        let running = cycle.mul_f64(fraction);
         let stopped_for = cycle.saturating_sub(running);
         let task = tokio::spawn(starve(control.clone(), running, stopped_for, stop.clone()));
         Self { control: control.clone(), stop, task: Some(task) }

@@ -146,11 +146,11 @@ fn impairment(packets: &Packets) -> Impairment {
     });
     let loss = match bursts {
         Some(bursts) => Some(Loss::Bursts(bursts)),
-        None if *loss > 0.0 => Some(Loss::Share(*loss)),
+        None if *loss > 0.0 => Some(Loss::Independent(*loss)),
         None => None,
     };
     let reorder = if packets.reorder > 0.0 {
-        Some(Reorder { share: packets.reorder, by: packets.reorder_by })
+        Some(Reorder { probability: packets.reorder, by: packets.reorder_by })
     } else {
         None
     };
@@ -290,7 +290,7 @@ fn link_evidence(tally: &Tally) -> Value {
     if tally.counters.delayed == 0 {
         return counters;
     }
-    let quantile = |share| tally.delay(share).as_nanos() as u64;
+    let quantile = |fraction| tally.delay(fraction).as_nanos() as u64;
     counters["delay_p50_ns"] = json!(quantile(0.5));
     counters["delay_p99_ns"] = json!(quantile(0.99));
     counters

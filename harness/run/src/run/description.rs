@@ -158,7 +158,7 @@ pub(super) fn check_plan(workload: &Workload, options: &Options) -> CheckPlan {
             recovery_max: workload.expect.recovery_max.map(nanoseconds),
             redelivers_within: workload.expect.redelivers_within.map(nanoseconds),
             slow_host: Some(nanoseconds(slow_host_limit(workload))),
-            success_share_min: workload.expect.availability.map(|share| share.0),
+            success_share_min: workload.expect.availability.map(|fraction| fraction.0),
             gap_max: gap_max.all.map(nanoseconds),
             gap_max_by_operation: gap_max_by_operation.collect(),
             staleness_max: staleness.and_then(|limit| limit.time).map(nanoseconds),
@@ -207,7 +207,7 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         progress,
         reads: reads.map(String::from).collect(),
         routed: is_routed(workload),
-        recovers_to: recovers_to.map(|share| share.0),
+        recovers_to: recovers_to.map(|fraction| fraction.0),
         allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
         at_least_once: workload.workload.may_repeat_sends(),
         compacted: workload.workload.compacted,
@@ -248,14 +248,14 @@ fn names(checks: &[Check]) -> Vec<String> {
     checks.iter().map(|check| check.name().to_string()).collect()
 }
 
-/// Returns the share of mutants of each kind that the run must detect, in percent. Where the seed
-/// draws the objects, they need not detect what only others can show.
+/// Returns the fraction of mutants of each kind that the run must detect, in percent. Where the
+/// seed draws the objects, they need not detect what only others can show.
 fn required_detection_rates(workload: &Workload) -> BTreeMap<String, f64> {
     let mutations = workload.mutations();
     let is_drawn = workload.draws_objects();
     let expected = workload.expect.notices.iter();
     let expected = expected.filter(|(name, _)| !is_drawn || mutations.contains(&name.as_str()));
-    expected.map(|(name, share)| (name.clone(), 100.0 * share.0)).collect()
+    expected.map(|(name, fraction)| (name.clone(), 100.0 * fraction.0)).collect()
 }
 
 /// Returns how often each rule can take effect, and how often it must. The minimum is one unless

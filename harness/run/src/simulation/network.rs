@@ -11,9 +11,9 @@ use faultline_net::{Gone, Item, Mesh, PACKET};
 use node::client::{Request, Response};
 use node::raft::{Body, Message, Payload};
 
-/// The time that a frame travels, and the share of frames that take twice as long.
+/// The time that a frame travels, and the fraction of frames that take twice as long.
 const LATENCY: Duration = Duration::from_millis(1);
-const SLOW_SHARE: f64 = 0.1;
+const SLOW_PROBABILITY: f64 = 0.1;
 /// The pause before a lost frame is sent again. It doubles each time.
 const RESEND_PAUSE: Duration = Duration::from_millis(25);
 /// How often a lost frame is sent again: for 775 ms, about as long as nodes keep a silent
@@ -159,7 +159,7 @@ impl SimulatedNetwork {
 
     /// Schedules an event after the latency of a link, which is random.
     fn schedule(&mut self, ends: Ends, flight: Flight, now: Duration) {
-        let slow = self.random.chance(SLOW_SHARE);
+        let slow = self.random.chance(SLOW_PROBABILITY);
         self.sequence += 1;
         let due = now + if slow { 2 * LATENCY } else { LATENCY };
         self.flights.insert((due, self.sequence), (ends, flight));

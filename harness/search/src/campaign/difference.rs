@@ -60,7 +60,7 @@ pub enum Change {
 }
 
 impl Difference {
-    /// Compares two campaigns. A figure may get worse by the share `tolerance`.
+    /// Compares two campaigns. A figure may get worse by the fraction `tolerance`.
     pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
         let old_runs = by_input(base);
         let new_runs = by_input(new);

@@ -220,9 +220,9 @@ impl Summary {
         self.incomplete.is_empty() && self.runs.missing == 0
     }
 
-    /// Returns how frequent a failure may be and still have been missed, as a share of runs. None
-    /// unless runs passed.
-    fn missed_share_max(&self) -> Option<f64> {
+    /// Returns how frequent a failure may be and still have been missed, as a fraction of runs.
+    /// None unless runs passed.
+    fn missed_fraction_max(&self) -> Option<f64> {
         let runs = self.runs.valid;
         (runs > 0).then(|| 1.0 - (1.0 - CONFIDENCE).powf(1.0 / runs as f64))
     }
@@ -235,7 +235,7 @@ impl Summary {
     /// Says what the campaign found.
     pub fn conclusion_in_words(&self) -> String {
         let violations = self.distinct_violations.max(self.failures.len());
-        let found = match (violations, self.missed_share_max()) {
+        let found = match (violations, self.missed_fraction_max()) {
             (0, _) if self.runs.denied > 0 => {
                 "No new violation, but with --deny-warnings a warning counts as a failure.".into()
             }
@@ -246,10 +246,10 @@ impl Summary {
             (0, Some(_)) if self.runs.unknown > 0 => {
                 "No new violation, but an unknown run may hide one.".into()
             }
-            (0, Some(share)) => format!(
+            (0, Some(fraction)) => format!(
                 "No new violation. One that occurs in more than {:.2} % of such runs would have \
                  been seen with {} % confidence.",
-                (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
+                (10_000.0 * fraction).ceil() / 100.0, // Rounded up, because it is a bound.
                 100.0 * CONFIDENCE
             ),
             (0, None) if self.runs.has_pass => {
@@ -488,9 +488,9 @@ mod tests {
     #[test]
     fn clean_runs_bound_the_frequency_of_missed_failures() {
         let records = (1..=100).map(|seed| record(seed, RunOutcome::Valid, &[]));
-        let share =
-            Summary::of(&results(records), &Known::default(), None).missed_share_max().unwrap();
-        assert!((0.029..0.030).contains(&share), "{share}");
+        let fraction =
+            Summary::of(&results(records), &Known::default(), None).missed_fraction_max().unwrap();
+        assert!((0.029..0.030).contains(&fraction), "{fraction}");
     }
 
     #[test]

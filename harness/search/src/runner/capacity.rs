@@ -9,9 +9,9 @@ use super::cpus;
 
 /// How often the host is measured.
 const INTERVAL: Duration = Duration::from_secs(2);
-/// The share of the CPUs that stays idle, for the bursts of starts and elections.
+/// The fraction of the CPUs that stays idle, for the bursts of starts and elections.
 const SPARE: f64 = 0.15;
-/// The share of the CPUs that the runs may take even if other programs want it.
+/// The fraction of the CPUs that the runs may take even if other programs want it.
 const OWN_MIN: f64 = 0.3;
 /// The host is slow if more threads of a run than this wait for a CPU, on average.
 const WAITING_MAX: f64 = 2.0;
@@ -80,14 +80,14 @@ impl Estimate {
     fn add(&mut self, usage: Usage, seconds: f64, running: usize) {
         // Exponential moving averages, in which each measurement is weighted by its duration.
         self.weight = self.weight * 0.5_f64.powf(seconds / HALF_LIFE) + seconds;
-        let share = seconds / self.weight;
+        let fraction = seconds / self.weight;
         let cpus = self.cpus as f64;
         let busy = (usage.cpu / seconds).min(cpus);
-        self.runs += share * (running.max(1) as f64 - self.runs);
-        self.busy += share * (busy - self.busy);
+        self.runs += fraction * (running.max(1) as f64 - self.runs);
+        self.busy += fraction * (busy - self.busy);
         // With a quota, not every idle CPU is ours.
-        self.idle += share * ((usage.idle / seconds).min(cpus - busy) - self.idle);
-        self.waiting += share * (usage.waited / seconds - self.waiting);
+        self.idle += fraction * ((usage.idle / seconds).min(cpus - busy) - self.idle);
+        self.waiting += fraction * (usage.waited / seconds - self.waiting);
 
         // The cost of a new run shows only after a while, so add at most one run per CPU.
         let by_cpu = self.by_cpu().clamp(self.cpus, running + self.cpus);
@@ -122,8 +122,8 @@ fn scaled(runs: f64, available: f64, used: f64) -> usize {
 mod tests {
     use super::*;
 
-    /// Returns the number of runs on two CPUs after some minutes. Each run takes a share of a CPU
-    /// and some of 100 bytes. Other programs start after the first minute.
+    /// Returns the number of runs on two CPUs after some minutes. Each run takes a fraction of a
+    /// CPU and some of 100 bytes. Other programs start after the first minute.
     fn settled(cpu: f64, bytes: [u64; 2], others: f64) -> usize {
         let mut estimate = Estimate::new(2, [100; 2]);
         for second in 0..180 {

@@ -34,8 +34,8 @@ pub const MESSAGES: &str = "messages.txt";
 const POLL: Duration = Duration::from_millis(50);
 /// How much of the messages of a failed run is read, in bytes.
 const MESSAGES_MAX: u64 = 4096;
-/// The host counts as slow for a run that lost this share of its time.
-const LOST_SHARE_MIN: f64 = 0.1;
+/// The host counts as slow for a run that lost this fraction of its time.
+const LOST_FRACTION_MIN: f64 = 0.1;
 /// Variables that make a run report to CI. The parent process reports for all runs.
 const CI_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
@@ -186,7 +186,7 @@ impl Run {
         let lost = checks
             .find(|it| it.name == host::NAME)
             .and_then(|it| it.figures.get(host::LOST)?.as_u64());
-        let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_SHARE_MIN));
+        let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_FRACTION_MIN));
         self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
     }
 

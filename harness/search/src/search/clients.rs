@@ -41,8 +41,8 @@ impl Client {
         if self.grows() { 60 } else { 300 }
     }
 
-    /// Returns the share of its operations that write. Half do, unless it has a `mix`.
-    pub(super) fn write_share(&self) -> f64 {
+    /// Returns the fraction of its operations that write. Half do, unless it has a `mix`.
+    pub(super) fn write_fraction(&self) -> f64 {
         let mix = || self.work["mix"].as_object().into_iter().flatten();
         let weight = |(_, weight): (_, &Value)| weight.as_f64();
         let writes: f64 =

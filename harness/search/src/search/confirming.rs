@@ -18,11 +18,11 @@ use super::record::Purpose;
 use super::stalls::Stall;
 use super::verdict::is_suspicion;
 
-/// The most that confirming gets, as a share of the whole search.
-const SHARE_MAX: f64 = 0.25;
-/// What it normally gets, as a share of the time so far. One early bug must not stop the exploring.
-const SHARE_USUAL: f64 = 0.125;
-/// In this last share of a search, runs that decide the result may exceed the usual share.
+/// The most that confirming gets, as a fraction of the whole search.
+const FRACTION_MAX: f64 = 0.25;
+/// Its usual fraction of the time so far. One early bug must not stop the exploring.
+const FRACTION_USUAL: f64 = 0.125;
+/// In this last fraction of a search, runs that decide the result may exceed the usual fraction.
 const LAST_PART: f64 = 0.2;
 /// The assumed length of a confirming run before any has ended, in failover times.
 const FIRST_ESTIMATE: f64 = 4.0;
@@ -83,11 +83,12 @@ impl<'a> Budget<'a> {
         }
     }
 
-    /// Whether the next run of a group stays within [`SHARE_MAX`], and ends before the search does.
+    /// Whether the next run of a group stays within [`FRACTION_MAX`], and ends before the search
+    /// does.
     fn has_room_for(&self, group: &Group) -> bool {
         let Jobs { state, time, left, .. } = self.jobs;
         let clusters_at_once = (self.total / state.clock.max(1.0)).max(1.0);
-        let limit = SHARE_MAX * time.as_secs_f64() * clusters_at_once;
+        let limit = FRACTION_MAX * time.as_secs_f64() * clusters_at_once;
         let seconds = self.next_run(group);
         // `seconds` includes the start of a cluster, which has been subtracted from `left`.
         let ends_in_time = seconds <= left + state.timing.start;
@@ -96,7 +97,7 @@ impl<'a> Budget<'a> {
 
     /// Whether the next run of a group comes before exploring.
     fn is_turn_of(&self, group: &Group) -> bool {
-        let usual = SHARE_USUAL * self.total;
+        let usual = FRACTION_USUAL * self.total;
         if !may_become_finding(self.jobs, group) {
             // The run only improves a description, so it waits until half of it fits.
             return self.confirming + self.next_run(group) / 2.0 < usual;

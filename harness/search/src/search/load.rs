@@ -57,17 +57,18 @@ impl Subject {
         let tests_library = self.tests_library(setup, client);
         let client_factor_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
         let client_factor = (writes / timing.sustainable_writes()).clamp(1.0, client_factor_max);
-        let served = writes.min(client_factor * timing.sustainable_writes()) / client.write_share();
+        let served =
+            writes.min(client_factor * timing.sustainable_writes()) / client.write_fraction();
 
         // Followers may refuse writes, so send more operations than are meant to be served.
-        let accepted_share =
+        let accepted_fraction =
             if routing == "leader" { 1.0 } else { timing.accepting.unwrap_or(1.0) };
         let served = served.min(client.rate_max().into());
-        let rate = (served / accepted_share).min(served.max(WITH_REFUSALS_MAX)).ceil();
+        let rate = (served / accepted_fraction).min(served.max(WITH_REFUSALS_MAX)).ceil();
 
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
         let may_be_crowd = !tests_library && routing == "pinned";
-        let has_refusals = accepted_share < 1.0;
+        let has_refusals = accepted_fraction < 1.0;
         let is_crowd = may_be_crowd && (has_refusals || random.chance(0.5));
         let base_count = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD_RATE) as usize).min(CROWD_MAX) } else { 0 };

@@ -23,7 +23,7 @@ pub(super) struct Timing {
     pub(super) rate: f64,
     /// The acknowledged writes among them.
     pub(super) writes: Option<f64>,
-    /// The share of the nodes that acknowledged any. The others refuse what clients send them.
+    /// The fraction of the nodes that acknowledged any. The others refuse what clients send them.
     pub(super) accepting: Option<f64>,
     /// The seconds from a fault on the leader until another node acknowledges a write, by kind of
     /// fault. None if none did.

@@ -17,7 +17,7 @@ const ODDS: f64 = 9.0;
 /// This is Wald's sequential probability ratio test (1945): does the violation reproduce at the
 /// known rate, or at a quarter of it? A hopeless case is clear after few runs.
 pub(super) fn reproduces_as_often(runs: Rate, before: Rate, runs_max: u32) -> Option<bool> {
-    let rate = before.share().clamp(RATE_MIN, RATE_MAX);
+    let rate = before.fraction().clamp(RATE_MIN, RATE_MAX);
     let rarer = rate * MUCH_RARER;
 
     // Each hit speaks for the known rate, and each miss for the rarer one.

@@ -23,8 +23,8 @@ impl Rate {
         self.hits >= HITS || self.runs >= runs_max
     }
 
-    /// Returns the share of runs with the violation.
-    pub fn share(self) -> f64 {
+    /// Returns the fraction of runs with the violation.
+    pub fn fraction(self) -> f64 {
         f64::from(self.hits) / f64::from(self.runs.max(1))
     }
 }

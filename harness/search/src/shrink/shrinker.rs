@@ -17,8 +17,8 @@ use crate::runner::{Progress, Runner, Variant, default_jobs};
 
 /// How long it may take to go back to a workload that shows the violation more often.
 const BACKTRACKING_MAX: Duration = Duration::from_secs(120);
-/// The share of runs in which a result should show the violation, if the original does. In a
-/// smaller share, too much was left out.
+/// The fraction of runs in which a result should show the violation, if the original does. In a
+/// smaller fraction, too much was left out.
 const FREQUENT: f64 = 0.5;
 
 /// Runs workloads to find a small one that reproduces a failure.
@@ -110,7 +110,7 @@ impl<'a> Shrinker<'a> {
             }
             self.journal.print(&format!("running {case}"));
             let found = self.measure(case, &file(&number.to_string()))?;
-            if best.as_ref().is_none_or(|best| found.rate.share() > best.rate.share()) {
+            if best.as_ref().is_none_or(|best| found.rate.fraction() > best.rate.fraction()) {
                 best = Some(found);
             }
         }
@@ -132,7 +132,7 @@ impl<'a> Shrinker<'a> {
 
         // If the original showed the violation rarely, no more can be asked of a smaller case.
         let found = self.measure(last, file)?;
-        let was_rare = original.runs > 0 && original.share() < FREQUENT;
+        let was_rare = original.runs > 0 && original.fraction() < FREQUENT;
         let is_like_original = was_rare && found.rate.hits > 0;
         let is_good_enough = is_frequent(&found) || is_like_original;
         if is_good_enough || before.is_empty() {
@@ -216,7 +216,7 @@ impl<'a> Shrinker<'a> {
 }
 
 fn is_frequent(found: &Found) -> bool {
-    found.rate.share() >= FREQUENT
+    found.rate.fraction() >= FREQUENT
 }
 
 /// Removes the run that was kept.

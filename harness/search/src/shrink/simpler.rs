@@ -10,8 +10,8 @@ use serde_json::{Map, Value, json};
 
 use super::faults::fewer_faults;
 
-/// Keys whose numbers are sizes: smaller is simpler. Of others, such as the share of lost packets,
-/// that is not known.
+/// Keys whose numbers are sizes: smaller is simpler. Of others, such as the fraction of lost
+/// packets, that is not known.
 const SIZES: [&str; 11] = [
     "at", "count", "duration", "every", "for", "keys", "members", "nodes", "rate", "times", "wait",
 ];

@@ -9,7 +9,7 @@ use super::{
 use crate::check::Check;
 
 const AMOUNT_MAX: u64 = 5;
-/// The share of transfers that are so large that their source may have too little.
+/// The fraction of transfers that are so large that their source may have too little.
 const LARGE_TRANSFERS: f64 = 0.1;
 
 pub(super) struct Bank;

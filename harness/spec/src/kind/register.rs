@@ -7,9 +7,10 @@ use super::generator::key_name;
 use super::{Action, FinalStep, Generator, Initial, Kind, Operation, Profile, Work, on, once};
 use crate::check::Check;
 
-/// The share of successful `cas` after which the client sends one that must be refused.
+/// The fraction of successful `cas` after which the client sends one that must be refused.
 const WRONG_CAS: f64 = 0.5;
-/// If a smaller share of the operations read, most changes are replaced before anybody reads them.
+/// If a smaller fraction of the operations read, most changes are replaced before anybody reads
+/// them.
 const READS_MIN: f64 = 0.25;
 const READ: Action = Action::Read { missing: Value::Null };
 

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::check::Check;
 
-/// The share of polls that name further keys.
+/// The fraction of polls that name further keys.
 const WIDE_POLLS: f64 = 0.5;
 /// The maximum number of further keys in one poll.
 const MORE_KEYS_MAX: u64 = 3;
@@ -111,7 +111,7 @@ impl Kind for Stream {
         let message = "this needs `send` in `mix`";
         problems.require(work.in_flight.is_none() || has("send"), &["in_flight"], message);
         let message = "must be below 100%, because a pass needs a transaction that commits";
-        problems.require(work.aborts.is_none_or(|share| share.0 < 1.0), &["aborts"], message);
+        problems.require(work.aborts.is_none_or(|fraction| fraction.0 < 1.0), &["aborts"], message);
 
         let assigns_keys = has("assign") || has("subscribe");
         let is_idle = assigns_keys && !work.has_polling_sessions();
@@ -186,8 +186,8 @@ fn transaction(generator: &mut Generator) -> SessionAction {
     let length_max = generator.work.txn_length.unwrap_or(TXN_LENGTH);
     let length = 1 + generator.random.below(length_max.into());
     let certain_send = generator.random.below(length);
-    let abort_share = generator.work.aborts.map_or(ABORTS, |share| share.0);
-    let aborts = generator.random.chance(abort_share);
+    let abort_probability = generator.work.aborts.map_or(ABORTS, |fraction| fraction.0);
+    let aborts = generator.random.chance(abort_probability);
 
     let step = |place| {
         if place == certain_send || generator.random.chance(0.5) {

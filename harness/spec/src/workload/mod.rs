@@ -48,7 +48,7 @@ pub use self::target::{NODES_MAX, Part, Target, is_node_name};
 pub use self::trigger::{
     Behind, CaughtUp, FileEvent, LogEvent, MessageEvent, RunProgress, Served, Trigger,
 };
-pub use self::units::{duration_words, share_words};
+pub use self::units::{duration_words, percent_words};
 pub use crate::check::Check;
 pub use crate::kind::{MayFail, Names, ObjectKind, Profile, Suite, Work};
 pub use crate::yaml::units;

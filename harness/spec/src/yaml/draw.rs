@@ -198,10 +198,10 @@ impl<'a> Range<'a> {
     /// Draws a number. Each order of magnitude is equally likely, because bugs depend on whether
     /// one time is much longer than another.
     fn draw(&self, random: &mut Random) -> Value {
-        let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
+        let fraction = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
         let least = self.least as f64;
         let most = self.most as f64;
-        let drawn = least * ((most + 1.0) / least).powf(share);
+        let drawn = least * ((most + 1.0) / least).powf(fraction);
         let drawn = (drawn as u64).clamp(self.least, self.most);
         match self.unit {
             "" => drawn.into(),

@@ -1,4 +1,4 @@
-//! Durations, shares, rates and sizes as a workload writes them, for serde in both directions.
+//! Durations, percentages, rates and sizes as a workload writes them, for serde in both directions.
 
 use std::fmt;
 use std::time::Duration;
@@ -45,7 +45,7 @@ pub fn duration_words(duration: Duration) -> String {
 }
 
 /// Parses a percentage: `10%` is 0.1.
-fn parse_share(text: &str) -> Result<f64, String> {
+fn parse_percent(text: &str) -> Result<f64, String> {
     let number = text.trim().strip_suffix('%');
     let percent = number.and_then(decimal).filter(|percent| *percent <= 100.0);
     percent
@@ -53,9 +53,9 @@ fn parse_share(text: &str) -> Result<f64, String> {
         .ok_or_else(|| format!("`{text}` is not a percentage; write 0% to 100%"))
 }
 
-/// Formats a share as a percentage with at most six decimal places: 0.1 is `10%`.
-pub fn share_words(share: f64) -> String {
-    let digits = format!("{:.6}", share * 100.0);
+/// Formats a fraction as a percentage with at most six decimal places: 0.1 is `10%`.
+pub fn percent_words(fraction: f64) -> String {
+    let digits = format!("{:.6}", fraction * 100.0);
     format!("{}%", digits.trim_end_matches('0').trim_end_matches('.'))
 }
 
@@ -161,8 +161,8 @@ unit!(
     /// A percentage.
     ShareText: f64,
     "^[0-9.]+ *%$",
-    parse_share,
-    share_words
+    parse_percent,
+    percent_words
 );
 unit!(
     /// A rate of operations.
@@ -301,16 +301,16 @@ mod tests {
     }
 
     #[test]
-    fn shares_and_rates_parse_only_with_their_unit() {
+    fn fractions_and_rates_parse_only_with_their_unit() {
         for text in ["0%", "0.5%", "7%", "10%", "33.333333%", "100%"] {
-            assert_eq!(share_words(parse_share(text).unwrap()), text);
+            assert_eq!(percent_words(parse_percent(text).unwrap()), text);
         }
         assert!(
             ["10", "%", "-1%", "100.1%", "inf%", "1e1%"]
                 .iter()
-                .all(|text| parse_share(text).is_err())
+                .all(|text| parse_percent(text).is_err())
         );
-        assert_eq!(parse_share("5 %"), Ok(0.05));
+        assert_eq!(parse_percent("5 %"), Ok(0.05));
         for (text, rate) in
             [("500/s", 500.0), ("0.5/s", 0.5), ("500 / sec", 500.0), ("30/min", 0.5)]
         {

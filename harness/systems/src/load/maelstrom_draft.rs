@@ -49,7 +49,7 @@ pub struct MaelstromDraft {
     /// How long a fault lasts, and how long there is none until the next.
     pub nemesis_seconds: Option<f64>,
     pub topology: Topology,
-    /// The share of operations that must succeed.
+    /// The fraction of operations that must succeed.
     pub availability: Option<f64>,
     /// The consistency model of transactions.
     pub consistency: Option<String>,

@@ -194,11 +194,11 @@ pub(super) fn messages(by_class: &BTreeMap<&'static str, u64>) -> u64 {
 impl Latency {
     fn draw(self, random: &mut Random) -> Duration {
         // Uniform in [0, 1), from the 53 bits that a double's significand holds.
-        let share = (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64;
+        let fraction = (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64;
         match self.distribution {
             LatencyDistribution::Constant => self.mean,
-            LatencyDistribution::Uniform => self.mean.mul_f64(2.0 * share),
-            LatencyDistribution::Exponential => self.mean.mul_f64(-(1.0 - share).ln()),
+            LatencyDistribution::Uniform => self.mean.mul_f64(2.0 * fraction),
+            LatencyDistribution::Exponential => self.mean.mul_f64(-(1.0 - fraction).ln()),
         }
     }
 }

@@ -253,7 +253,7 @@ fn response(own: &Operation, other: Value, random: &mut Random) -> Value {
 
 fn drafts(mix: &[&'static str], count: usize, values: usize, random: &mut Random) -> Vec<Draft> {
     let spread = 1 + random.draw(6);
-    let info_share = [0, 0, 2, 5][random.draw(4)];
+    let info_tenths = [0, 0, 2, 5][random.draw(4)];
     let is_queue = mix[0] == "enqueue";
     let elements = 1 + random.draw(4).max(count / 4);
     let is_counter = mix[0] == "increment";
@@ -273,7 +273,7 @@ fn drafts(mix: &[&'static str], count: usize, values: usize, random: &mut Random
         let length = (1 + random.draw(spread * 2)) * 1_000;
         let outcome = match random.draw(20) {
             0 => Outcome::Fail,
-            _ if random.draw(10) < info_share => Outcome::Info,
+            _ if random.draw(10) < info_tenths => Outcome::Info,
             _ => Outcome::Ok,
         };
         let late = if outcome == Outcome::Info { random.draw(3) * 3_000 } else { 0 };

@@ -86,8 +86,8 @@ fn operations(bytes: &[u8], unique: bool) -> Vec<Operation> {
     let simulated = draw(4) > 0;
     let values = if unique { count + 1 } else { values };
     let spread = 1 + draw(6);
-    let info_share = [0, 2, 5][draw(3) as usize];
-    let draft = |process| Draft::new(process, unique, (values, spread, info_share), &mut draw);
+    let info_tenths = [0, 2, 5][draw(3) as usize];
+    let draft = |process| Draft::new(process, unique, (values, spread, info_tenths), &mut draw);
     let mut drafts: Vec<_> = (0..count).map(draft).collect();
     drafts.sort_by_key(|draft| draft.effect);
     let mut value = Value::Null;
@@ -126,7 +126,7 @@ impl Draft {
     fn new(
         process: u8,
         unique: bool,
-        (values, spread, info_share): (u8, u8, u8),
+        (values, spread, info_tenths): (u8, u8, u8),
         draw: &mut impl FnMut(u8) -> u8,
     ) -> Self {
         let kind = draw(4);
@@ -142,7 +142,7 @@ impl Draft {
         let length = u32::from(1 + draw(spread * 2)) * 100;
         let effect = begin + u32::from(draw(spread * 2) % 16) * (length / 16).max(1);
         let end = begin + length;
-        let lost = draw(10) < info_share;
+        let lost = draw(10) < info_tenths;
         let effect = effect.min(end - 1);
         Self { kind, a: json!(a), b: json!(b), begin, end, effect, lost, luck: draw(3) }
     }

@@ -214,12 +214,12 @@ fn operations(model: Model, random: &mut Random) -> Vec<Operation> {
     let count = 2 + random.below(6);
     let values = random.below(4);
     let spread = 1 + random.below(5);
-    let info_share = [0, 2, 5][random.below(3) as usize];
+    let info_tenths = [0, 2, 5][random.below(3) as usize];
     let mut drawn: Vec<_> = (0..count)
         .map(|place| {
             let begin = random.below(spread * 400) * 8 + place;
             let length = (1 + random.below(spread * 200)) * 8;
-            (begin + random.below(length), begin, begin + length, random.below(10) < info_share)
+            (begin + random.below(length), begin, begin + length, random.below(10) < info_tenths)
         })
         .collect();
     drawn.sort_unstable();

@@ -7,10 +7,10 @@ fn tcp_repairs_whatever_happens_to_single_packets() {
     isolated("packets::tcp_repairs_whatever_happens_to_single_packets", || {
         let lab = Lab::open();
         lab.impair(Impairment {
-            loss: Some(Loss::Share(0.002)),
+            loss: Some(Loss::Independent(0.002)),
             duplicate: 0.01,
             corrupt: 0.002,
-            reorder: Some(Reorder { share: 0.01, by: Duration::from_micros(200) }),
+            reorder: Some(Reorder { probability: 0.01, by: Duration::from_micros(200) }),
             ..Impairment::default()
         });
         transfer(&lab, 8_000_000);

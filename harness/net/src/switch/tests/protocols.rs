@@ -95,7 +95,7 @@ fn fault_on_a_port_affects_both_ends_and_all_fragments_and_nothing_else() {
     isolated(test, || {
         let lab = Lab::open();
         let [n1, n2] = ["n1", "n2"].map(|node| member(&lab.switch, node));
-        let loss = Some(Loss::Share(1.0));
+        let loss = Some(Loss::Independent(1.0));
         lab.impair(Impairment { port: Some(PORT), loss, ..Impairment::default() });
         n1.send_to(b"from the port", lab.n2.local_addr().unwrap()).unwrap();
         lab.n1.send_to(&[0; 2_000], (lab.switch.address("n2"), PORT)).unwrap();

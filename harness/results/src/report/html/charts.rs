@@ -53,8 +53,8 @@ pub(super) fn latency(run_data: &RunData, run_verdict: &RunVerdict) -> String {
 /// Returns the vertical position of a latency on the logarithmic scale.
 fn latency_y(milliseconds: f64) -> f64 {
     let (low, high) = DECADES;
-    let share = (milliseconds.max(1e-9).log10() - low) / (high - low);
-    TOP + LATENCY_HEIGHT - share.clamp(0.0, 1.0) * (LATENCY_HEIGHT - INFO_ROW)
+    let fraction = (milliseconds.max(1e-9).log10() - low) / (high - low);
+    TOP + LATENCY_HEIGHT - fraction.clamp(0.0, 1.0) * (LATENCY_HEIGHT - INFO_ROW)
 }
 
 fn latency_axis() -> String {
@@ -113,12 +113,12 @@ fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
         latencies[bucket(operation.invoked, width)].extend(operation.latency());
     }
     let mut svg = String::new();
-    for (class, share) in [("", 0.5), (" dashed", 0.99)] {
+    for (class, fraction) in [("", 0.5), (" dashed", 0.99)] {
         let mut path = String::new();
         let mut is_after_gap = true;
         for (number, bucket) in latencies.iter_mut().enumerate() {
             bucket.sort_unstable();
-            let Some(latency) = quantile(bucket, share) else {
+            let Some(latency) = quantile(bucket, fraction) else {
                 is_after_gap = true; // Nothing succeeded here: no line across the gap.
                 continue;
             };
@@ -133,8 +133,8 @@ fn quantiles(run_data: &RunData, scale: &TimeScale) -> String {
 }
 
 /// Returns a quantile of sorted numbers, if there are any.
-pub(super) fn quantile(sorted: &[u64], share: f64) -> Option<u64> {
-    let place = (sorted.len() as f64 * share) as usize;
+pub(super) fn quantile(sorted: &[u64], fraction: f64) -> Option<u64> {
+    let place = (sorted.len() as f64 * fraction) as usize;
     sorted.get(place).or_else(|| sorted.last()).copied()
 }
 

@@ -102,8 +102,8 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for kind in kinds {
         let sorted = sides.each_ref().map(|side| latencies(&side.run_data, kind));
-        for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
-            let times = sorted.each_ref().map(|sorted| quantile(sorted, share));
+        for (name, fraction) in [("p50", 0.5), ("p99", 0.99)] {
+            let times = sorted.each_ref().map(|sorted| quantile(sorted, fraction));
             rows.push(row(&format!("{kind}, {name}"), times));
         }
     }

@@ -122,9 +122,9 @@ impl Plot<'_> {
 
     fn latency(&self, kind: &str, series: &Series) -> String {
         let milliseconds = |nanoseconds: u64| nanoseconds.max(1_000) as f64 / 1e6;
-        let quantiles = |share: f64| {
+        let quantiles = |fraction: f64| {
             let pieces = series.latencies.iter();
-            Vec::from_iter(pieces.map(|latencies| quantile(latencies, share).map(milliseconds)))
+            Vec::from_iter(pieces.map(|latencies| quantile(latencies, fraction).map(milliseconds)))
         };
         let medians = quantiles(0.5);
         let slowest = quantiles(0.99);

@@ -108,7 +108,7 @@ fn time(summary: &Summary) -> String {
             format!("<meter max=\"100\" value=\"{percent:.0}\" aria-label=\"{name}\"></meter>");
         vec![name.into(), format!("{seconds:.0}"), format!("{bar} {percent:.0} %")]
     };
-    let rows = Vec::from_iter(text::time_shares(summary).map(row));
+    let rows = Vec::from_iter(text::time_fractions(summary).map(row));
     format!("<h2>Where the time went</h2>\n{}", table(&["purpose", "#seconds", "share"], &rows))
 }
 

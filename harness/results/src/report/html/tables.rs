@@ -98,7 +98,7 @@ pub(super) fn operations(run_data: &RunData, run_verdict: &RunVerdict) -> String
     for (name, counts) in &run_verdict.operations {
         let latencies = latencies(run_data, name);
         let quantiles = [0.5, 0.9, 0.99, 0.999, 1.0]
-            .map(|share| quantile(&latencies, share).map_or_else(|| "–".into(), duration));
+            .map(|fraction| quantile(&latencies, fraction).map_or_else(|| "–".into(), duration));
         let counts = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
         rows.push([escape(name)].into_iter().chain(counts).chain(quantiles).collect());
     }

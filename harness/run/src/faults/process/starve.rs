@@ -5,7 +5,7 @@
 
 use async_trait::async_trait;
 use checker::nemesis::NodeLine;
-use faultline_spec::workload::{Starve, share_words};
+use faultline_spec::workload::{Starve, percent_words};
 
 use super::report::Report;
 use crate::cluster::Starved;
@@ -28,7 +28,8 @@ impl Inject for Starve {
             nodes.push((name.clone(), cluster.starve(name, self.cpu, self.cycle)?));
         }
         let lines = nodes.iter().map(|(node, pid)| NodeLine::new(node).pid(*pid)).collect();
-        let action = format!("starve {} to {}", roles.describe_all(&names), share_words(self.cpu));
+        let action =
+            format!("starve {} to {}", roles.describe_all(&names), percent_words(self.cpu));
         Ok(Injection::on_nodes(action, lines, StarvedNodes { nodes }))
     }
 }

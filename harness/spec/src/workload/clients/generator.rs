@@ -34,7 +34,7 @@ impl Workload {
     }
 
     /// Whether clients send operations that a correct system must refuse. They would count against
-    /// a limit on the share of failures, or on the time between successes of one operation.
+    /// a limit on the fraction of failures, or on the time between successes of one operation.
     pub fn provokes_refusals(&self) -> bool {
         let expect = &self.expect;
         !self.has_first_generator()

@@ -63,15 +63,15 @@ impl Messages {
     /// Describes the fault in words: `hold append_entries`.
     pub fn describe(&self) -> String {
         let mut effects = Vec::new();
-        let share = |share: f64, what: &str| match share {
+        let fraction = |fraction: f64, what: &str| match fraction {
             1.0 => what.to_string(),
-            share => format!("{what} {}", units::share_words(share)),
+            fraction => format!("{what} {}", units::percent_words(fraction)),
         };
         for (part, what) in
             [(self.drop, "drop"), (self.duplicate, "duplicate"), (self.reorder, "reorder")]
         {
             if part > 0.0 {
-                effects.push(share(part, what));
+                effects.push(fraction(part, what));
             }
         }
         if self.hold {
@@ -98,8 +98,8 @@ impl FaultSpec for Messages {
     }
 
     fn vary(&mut self, random: &mut Random) {
-        for share in [&mut self.drop, &mut self.duplicate, &mut self.reorder] {
-            *share = random.scaled_share(*share);
+        for fraction in [&mut self.drop, &mut self.duplicate, &mut self.reorder] {
+            *fraction = random.scaled_fraction(*fraction);
         }
         for delay in [&mut self.delay, &mut self.jitter] {
             *delay = random.scaled(*delay);
@@ -107,10 +107,10 @@ impl FaultSpec for Messages {
     }
 
     fn validate(&self, errors: &mut Errors<'_>) {
-        let affects_a_share =
-            [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
+        let affects_a_fraction =
+            [self.drop, self.duplicate, self.reorder].iter().any(|fraction| *fraction > 0.0);
         let is_late = !(self.delay + self.jitter).is_zero();
-        let has_other_effect = affects_a_share || is_late;
+        let has_other_effect = affects_a_fraction || is_late;
         let message = "expected `drop`, `hold`, `delay`, `duplicate` or `reorder`";
         errors.require(self.hold || has_other_effect, &[], message);
         errors.require(self.nth != Some(0), &[], "messages are counted from 1");

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{DELAY_MAX, Errors, FaultSpec, Harm, Requirement, certain, is_zero};
 use crate::capability::Capability;
 use crate::workload::Target;
-use crate::workload::units::{self, bytes_words, duration_words, share_words};
+use crate::workload::units::{self, bytes_words, duration_words, percent_words};
 
 /// Impairments of packets, and the links that they apply to.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -137,19 +137,19 @@ impl Packets {
     /// Describes the fault in words: `10% loss, 40ms to 60ms delay`.
     pub fn describe(&self) -> String {
         let mut words = Vec::new();
-        let mut share = |share: f64, what: &str| {
-            if share > 0.0 {
-                words.push(format!("{} {what}", share_words(share)));
+        let mut fraction = |fraction: f64, what: &str| {
+            if fraction > 0.0 {
+                words.push(format!("{} {what}", percent_words(fraction)));
             }
         };
-        share(self.loss, "loss");
+        fraction(self.loss, "loss");
         if let Some(bursts) = self.loss_bursts {
-            share(bursts.within, "loss in bursts");
+            fraction(bursts.within, "loss in bursts");
         }
-        share(self.duplicate, "twice");
-        share(self.corrupt, if self.undetected { "corrupt, undetected" } else { "corrupt" });
+        fraction(self.duplicate, "twice");
+        fraction(self.corrupt, if self.undetected { "corrupt, undetected" } else { "corrupt" });
         let late = format!("late by {}", duration_words(self.reorder_by));
-        share(self.reorder, &late);
+        fraction(self.reorder, &late);
         words.extend(self.delay_words());
         if let Some(rate) = self.rate {
             words.push(format!("{}/s", bytes_words(rate)));
@@ -207,12 +207,12 @@ impl FaultSpec for Packets {
     /// ECN marks, the MTU and source ports stay the same.
     fn vary(&mut self, random: &mut Random) {
         let Self { loss, reorder, duplicate, corrupt, .. } = self;
-        for share in [loss, reorder, duplicate, corrupt] {
-            *share = random.scaled_share(*share);
+        for fraction in [loss, reorder, duplicate, corrupt] {
+            *fraction = random.scaled_fraction(*fraction);
         }
         if let Some(bursts) = &mut self.loss_bursts {
-            bursts.begin = random.scaled_share(bursts.begin);
-            bursts.end = random.scaled_share(bursts.end);
+            bursts.begin = random.scaled_fraction(bursts.begin);
+            bursts.end = random.scaled_fraction(bursts.end);
         }
         for late in [&mut self.delay, &mut self.jitter, &mut self.reorder_by] {
             *late = random.scaled(*late);
@@ -250,8 +250,8 @@ impl FaultSpec for Packets {
 impl Packets {
     /// Whether chance decides what happens to a packet, bursts left out.
     fn is_random(&self) -> bool {
-        let shares = [self.loss, self.reorder, self.duplicate, self.corrupt];
-        shares.iter().any(|share| *share > 0.0) || !self.jitter.is_zero()
+        let fractions = [self.loss, self.reorder, self.duplicate, self.corrupt];
+        fractions.iter().any(|fraction| *fraction > 0.0) || !self.jitter.is_zero()
     }
 
     fn has_effect(&self) -> bool {

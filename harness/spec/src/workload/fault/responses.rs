@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::{DELAY_MAX, Errors, FaultSpec, Harm, certain, is_certain};
 use crate::capability::Capability;
 use crate::workload::Target;
-use crate::workload::units::{self, duration_words, share_words};
+use crate::workload::units::{self, duration_words, percent_words};
 
 /// Selects requests over TCP, and says what their clients get instead of the responses.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -103,7 +103,7 @@ impl Responses {
             Some(Positions { first, last }) if first == last => format!("response number {first}"),
             Some(Positions { first, last }) => format!("responses {first} to {last}"),
             None if is_certain(&self.share) => "responses".into(),
-            None => format!("{} of responses", share_words(self.share)),
+            None => format!("{} of responses", percent_words(self.share)),
         };
         let late = if self.delay.is_zero() {
             String::new()

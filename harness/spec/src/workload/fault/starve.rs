@@ -52,7 +52,7 @@ impl FaultSpec for Starve {
     }
 
     fn vary(&mut self, random: &mut Random) {
-        self.cpu = random.scaled_share(self.cpu).clamp(*Self::CPU.start(), *Self::CPU.end());
+        self.cpu = random.scaled_fraction(self.cpu).clamp(*Self::CPU.start(), *Self::CPU.end());
         self.cycle = random.scaled(self.cycle).max(Self::CYCLE_MIN);
     }
 

@@ -109,9 +109,9 @@ impl Validation<'_> {
     }
 
     fn recovers_to(&mut self) {
-        let Some(share) = self.workload.expect.recovers_to else { return };
+        let Some(fraction) = self.workload.expect.recovers_to else { return };
         let path = path!["expect", "recovers_to"];
-        self.require(share.0 > 0.0, &path, "a minimum of 0 is always met");
+        self.require(fraction.0 > 0.0, &path, "a minimum of 0 is always met");
         let message = "a `test` is one operation, so it has no rate to compare";
         self.require(!self.workload.is_test(), &path, message);
     }

@@ -147,7 +147,7 @@ impl CheckReport {
     }
 }
 
-/// The figure of a check that saw a violation, but could not attribute it to the system.
+/// The metric of a check that saw a violation, but could not attribute it to the system.
 pub const POSSIBLE_VIOLATION: &str = "possible_violation";
 
 /// A violation of a property, with its evidence.

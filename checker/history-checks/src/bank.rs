@@ -211,13 +211,13 @@ impl<'a> Banks<'a> {
             let error = json!({"count": count, "lowest": lowest, "highest": highest});
             errors.insert(kind.to_string(), error);
         }
-        let figures = BTreeMap::from([
+        let metrics = BTreeMap::from([
             ("reads".to_string(), json!(self.reads)),
             ("accounts".to_string(), json!(self.accounts)),
             ("totals".to_string(), json!(self.totals)),
             ("errors".to_string(), Value::Object(errors)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, figures)
+        self.findings.report(NAME, scope, &self.doubts, metrics)
     }
 }
 

@@ -56,14 +56,14 @@ pub fn check(history: &History) -> Report {
     }
 
     let errors = findings.count(TOO_LOW) + findings.count(TOO_HIGH);
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("adds".to_string(), json!(adds)),
         ("reads".to_string(), json!(reads)),
         ("outside".to_string(), json!(errors)),
         ("widest_bounds".to_string(), json!(widest.to_string())),
     ]);
     let scope = format!("{} and {}", counted(adds, "add"), counted(reads, "read"));
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// The value of a read with its bounds.

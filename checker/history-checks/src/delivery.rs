@@ -197,7 +197,7 @@ impl Totals {
         if self.strays > 0 {
             scope += &format!("; no delivery fits {}", counted(self.strays, "ack"));
         }
-        let figures = [
+        let metrics = [
             ("attempted", self.attempted),
             ("acknowledged", self.acknowledged),
             ("delivered", self.delivered),
@@ -207,7 +207,7 @@ impl Totals {
             ("not_redelivered", self.findings.count("not delivered again")),
             ("unexpected", self.findings.count("unexpected")),
         ];
-        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
-        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(figures))
+        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
+        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(metrics))
     }
 }

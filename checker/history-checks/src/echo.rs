@@ -30,11 +30,11 @@ pub fn check(history: &History) -> Report {
     }
     let doubts = if answered == 0 { vec!["no request got a response".into()] } else { vec![] };
     let wrong = findings.count("wrong response");
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("answered".to_string(), json!(answered)),
         ("wrong".to_string(), json!(wrong)),
     ]);
-    findings.report(NAME, counted(answered, "response"), &doubts, figures)
+    findings.report(NAME, counted(answered, "response"), &doubts, metrics)
 }
 
 /// Whether a response is what was sent. Maelstrom records the whole body, with the response in

@@ -47,13 +47,13 @@ pub fn check_with(history: &History, options: &Options) -> Report {
     if objects.is_empty() {
         doubts.push("no counter was used".into());
     }
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("adds".to_string(), json!(adds)),
         ("uncertain".to_string(), json!(uncertain)),
         ("last_reads".to_string(), json!(reads)),
     ]);
     let scope = format!("{} and {}", counted(adds, "add"), counted(reads, "last read"));
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// One counter.

@@ -25,7 +25,7 @@ pub fn check(history: &History, limits: &Limits) -> Report {
     let mut doubts = Vec::new();
     let measured = measure(history);
     let mut summaries = Vec::new();
-    let mut figures = BTreeMap::new();
+    let mut metrics = BTreeMap::new();
     for (f, quantiles) in &measured {
         if let (Some(median), Some(p99), Some(longest)) =
             (quantiles.named("p50"), quantiles.named("p99"), quantiles.named("max"))
@@ -33,7 +33,7 @@ pub fn check(history: &History, limits: &Limits) -> Report {
             let [median, p99, longest] = [median, p99, longest].map(duration);
             summaries.push(format!("{f}: p50 {median}, p99 {p99}, max {longest}"));
         }
-        figures.insert(format!("{f}_latency_ns"), quantiles.json());
+        metrics.insert(format!("{f}_latency_ns"), quantiles.json());
     }
     if summaries.is_empty() {
         doubts.push("no operation succeeded".into());
@@ -62,7 +62,7 @@ pub fn check(history: &History, limits: &Limits) -> Report {
     if limits.is_empty() {
         scope += if summaries.is_empty() { "no limit was set" } else { "; no limit was set" };
     }
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// Measures the successful operations of each kind.

@@ -43,12 +43,12 @@ pub fn check(history: &History) -> Report {
         doubts.push("no identifier was requested after another had been received".into());
     }
 
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("acknowledged".to_string(), json!(acknowledged)),
         ("not_grown".to_string(), json!(findings.count("identifier that did not grow"))),
     ]);
     let scope = format!("{} generated", counted(acknowledged, "identifier"));
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 fn returned_identifier(operation: &Operation, generate: Option<u8>) -> bool {

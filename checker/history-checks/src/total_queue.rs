@@ -412,7 +412,7 @@ impl Totals {
                 counted(self.duplicates, "time")
             );
         }
-        let figures = [
+        let metrics = [
             ("attempted", self.attempts),
             ("acknowledged", self.acknowledged),
             ("dequeued", self.dequeued),
@@ -421,7 +421,7 @@ impl Totals {
             ("duplicated", self.duplicates),
             ("recovered", self.recovered),
         ];
-        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
-        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(figures))
+        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
+        self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(metrics))
     }
 }

@@ -54,13 +54,13 @@ pub fn check(history: &History) -> Report {
         doubts.push("no identifier was generated".into());
     }
     let again = findings.count("duplicate identifier");
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("attempted".to_string(), json!(attempted)),
         ("acknowledged".to_string(), json!(acknowledged)),
         ("duplicated".to_string(), json!(again)),
     ]);
     let scope = format!("{} generated", counted(acknowledged, "identifier"));
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// Describes two operations that generated the same identifier.

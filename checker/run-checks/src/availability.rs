@@ -55,12 +55,12 @@ pub fn check(history: &History, options: &Options) -> Report {
 
     let after = |recovery: &Recovery| (recovery.fault.id.clone(), json!(recovery.after));
     let recovery_times: Map<_, _> = recoveries.iter().map(after).collect();
-    let mut figures = gaps.figures();
-    figures.insert("recovery_ns".to_string(), recovery_times.into());
-    figures.insert("success_share".to_string(), json!(fraction));
+    let mut metrics = gaps.metrics();
+    metrics.insert("recovery_ns".to_string(), recovery_times.into());
+    metrics.insert("success_share".to_string(), json!(fraction));
     let scope = scope(&gaps, &recoveries, options);
     let exempt_ns = limits.exemption.map(|exemption| exemption.slow);
-    Report { exempt_ns, ..limits.findings.report(NAME, scope, &limits.doubts, figures) }
+    Report { exempt_ns, ..limits.findings.report(NAME, scope, &limits.doubts, metrics) }
 }
 
 /// Describes the longest gaps and the slowest recovery.
@@ -312,7 +312,7 @@ impl<'a> Gaps<'a> {
         text
     }
 
-    fn figures(&self) -> BTreeMap<String, Value> {
+    fn metrics(&self) -> BTreeMap<String, Value> {
         let entry =
             |(name, tracker): &(&str, GapTracker)| (name.to_string(), json!(tracker.length()));
         let map =

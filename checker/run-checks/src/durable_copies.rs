@@ -126,14 +126,14 @@ pub fn check(history: &History, expected: u64) -> Report {
         ));
     }
 
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("copies_expected".to_string(), json!(expected)),
         ("writes".to_string(), json!(writes.len())),
         ("writes_by_copies".to_string(), json!(by_copies)),
         ("writes_not_found".to_string(), json!(hidden)),
     ]);
     let scope = describe_copies(&by_copies, writes.len(), disks.nodes.len());
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// Returns the first number of an acknowledged write that can be recognised.
@@ -315,7 +315,7 @@ mod tests {
         let late = run(&[[Some(-1), Some(-2), Some(3)], [Some(-1), Some(4), None]]);
         let report = check(&late, 0);
         assert_eq!(report.verdict, Verdict::Valid);
-        assert_eq!(report.figures["writes_by_copies"], json!({ "1": 1, "2": 1 }));
+        assert_eq!(report.metrics["writes_by_copies"], json!({ "1": 1, "2": 1 }));
         let checked = check(&late, 2);
         assert_eq!((checked.verdict, checked.violations.len()), (Verdict::Invalid, 1));
         let [.., n1, n2, n3] = &checked.violations[0].explanation[..] else { panic!() };

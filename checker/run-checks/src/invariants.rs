@@ -126,8 +126,8 @@ fn report(
 
     let evaluations: BTreeMap<_, _> =
         totals.iter().map(|(key, it)| (key, it.evaluations)).collect();
-    let figures = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
-    Report { violations, figures, ..Report::new(NAME, verdict, detail) }
+    let metrics = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
+    Report { violations, metrics, ..Report::new(NAME, verdict, detail) }
 }
 
 /// Returns the verdict and its reason. A pass needs at least one evaluation of every invariant.

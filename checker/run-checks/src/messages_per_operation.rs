@@ -50,12 +50,12 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<Report> {
         }
         _ => {}
     }
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("messages_per_operation".to_string(), json!(with_clients + each(servers))),
         ("messages_per_operation_with_clients".to_string(), json!(with_clients)),
         ("messages_per_operation_between_servers".to_string(), json!(each(servers))),
     ]);
-    Some(findings.report(NAME, scope, &doubts, figures))
+    Some(findings.report(NAME, scope, &doubts, metrics))
 }
 
 fn too_many(servers: u64, operations: usize, limit: f64) -> Violation {

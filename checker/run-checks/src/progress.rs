@@ -71,7 +71,7 @@ pub fn check(
     let stalls = stalls(history, &goal, &periods, &stretches, within);
     let longest = stalls.first().map_or(0, Stall::length);
     let healthy = healthy_time(&stretches);
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("healthy_ns".to_string(), json!(healthy)),
         ("longest_gap_ns".to_string(), json!(longest)),
         ("within_ns".to_string(), json!(within)),
@@ -84,7 +84,7 @@ pub fn check(
         duration(within)
     );
     let too_long = stalls.into_iter().take_while(|stall| stall.length() > within).collect();
-    Ok(conclude(history, too_long, within, host, scope, figures))
+    Ok(conclude(history, too_long, within, host, scope, metrics))
 }
 
 /// Builds the report. A stall over the limit is a violation, unless a slow host or the wait for an
@@ -95,7 +95,7 @@ fn conclude(
     within: u64,
     host: &Host,
     scope: String,
-    figures: BTreeMap<String, Value>,
+    metrics: BTreeMap<String, Value>,
 ) -> Report {
     let mut violations = Vec::new();
     let mut doubt = None;
@@ -120,7 +120,7 @@ fn conclude(
         (true, Some(doubt)) => Report::new(NAME, Verdict::Unknown, doubt),
         (true, None) => Report::new(NAME, Verdict::Valid, scope),
     };
-    Report { figures, exempt_ns, ..report }
+    Report { metrics, exempt_ns, ..report }
 }
 
 /// What counts as progress.

@@ -130,13 +130,13 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
         scope += &format!("; not ready: {}", Vec::from_iter(lagging).join(", "));
     }
 
-    let figures = BTreeMap::from([
+    let metrics = BTreeMap::from([
         ("digests".to_string(), json!(digests.len())),
         ("nodes".to_string(), json!(nodes)),
         ("not_compared".to_string(), json!(alone)),
         ("unequal".to_string(), json!(findings.count("unequal"))),
     ]);
-    findings.report(NAME, scope, &doubts, figures)
+    findings.report(NAME, scope, &doubts, metrics)
 }
 
 /// Returns all digests, and why some are missing.

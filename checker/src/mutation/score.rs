@@ -50,12 +50,12 @@ impl Add for Noticed {
 
 /// Returns what was measured in a run.
 pub fn scores(judgement: &Judgement) -> BTreeMap<Mutation, Noticed> {
-    figures(released_figures(judgement))
+    parse_scores(released_metrics(judgement))
 }
 
 /// Like [`scores`], for the reports that can grow.
 pub fn scores_in(checks: &[Report]) -> BTreeMap<Mutation, Noticed> {
-    figures(checks.iter().find(|check| check.name == NAME).map(|check| &check.figures))
+    parse_scores(checks.iter().find(|check| check.name == NAME).map(|check| &check.metrics))
 }
 
 /// Says what was measured: `mutation score: lost write 60 %`.
@@ -70,7 +70,7 @@ pub fn describe(scores: &BTreeMap<Mutation, Noticed>) -> String {
 
 /// Like [`scores`], for the kinds that are an [`Anomaly`].
 pub fn of(judgement: &Judgement) -> BTreeMap<Anomaly, Noticed> {
-    figures(released_figures(judgement))
+    parse_scores(released_metrics(judgement))
 }
 
 /// Like [`describe`], for the kinds that are an [`Anomaly`].
@@ -106,8 +106,8 @@ impl Scores {
         let verdict = if remarks.is_empty() { Verdict::Valid } else { Verdict::Unknown };
         remarks.push(describe(&self.by_kind) + &self.extent());
         let detail = remarks.join("; ");
-        let figures = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
-        Some(Report { figures: figures.collect(), ..Report::new(NAME, verdict, detail) })
+        let metrics = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
+        Some(Report { metrics: metrics.collect(), ..Report::new(NAME, verdict, detail) })
     }
 
     /// Says why a kind does not meet its expectation. A part of its mutants never does: which part
@@ -147,14 +147,16 @@ impl Scores {
     }
 }
 
-fn released_figures(judgement: &Judgement) -> Option<&BTreeMap<String, Value>> {
+fn released_metrics(judgement: &Judgement) -> Option<&BTreeMap<String, Value>> {
     judgement.checks.iter().find(|check| check.name == NAME).map(|check| &check.figures)
 }
 
-/// Parses the scores among the figures of a report. Skips the kinds that `K` does not have.
-fn figures<K: FromStr + Ord>(figures: Option<&BTreeMap<String, Value>>) -> BTreeMap<K, Noticed> {
-    let scores = figures.into_iter().flatten().filter_map(|(name, figure)| {
-        Some((name.parse().ok()?, serde_json::from_value(figure.clone()).ok()?))
+/// Parses the scores among the metrics of a report. Skips the kinds that `K` does not have.
+fn parse_scores<K: FromStr + Ord>(
+    metrics: Option<&BTreeMap<String, Value>>,
+) -> BTreeMap<K, Noticed> {
+    let scores = metrics.into_iter().flatten().filter_map(|(name, metric)| {
+        Some((name.parse().ok()?, serde_json::from_value(metric.clone()).ok()?))
     });
     scores.collect()
 }

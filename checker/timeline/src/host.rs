@@ -167,9 +167,9 @@ impl Host {
             (Verdict::Valid, format!("{words}, which decided no check"))
         };
 
-        let mut figures = self.figures();
-        figures.insert(LOST.into(), json!(slow));
-        let mut report = Report { figures, ..Report::new(NAME, verdict, detail) };
+        let mut metrics = self.metrics();
+        metrics.insert(LOST.into(), json!(slow));
+        let mut report = Report { metrics, ..Report::new(NAME, verdict, detail) };
         report.attachments.affected = Some(exempt);
         Some(report)
     }
@@ -192,7 +192,7 @@ impl Host {
     }
 
     /// The worst measurements of each phase.
-    fn figures(&self) -> BTreeMap<String, Value> {
+    fn metrics(&self) -> BTreeMap<String, Value> {
         let mut phases: BTreeMap<&str, (Spread, Spread)> = BTreeMap::new();
         for noise in &self.noise {
             let (scheduling, fsync) = phases.entry(&noise.phase).or_default();
@@ -241,7 +241,7 @@ impl Exemption {
         match exemption {
             Some(exemption) if relaxed(exemption).verdict != Verdict::Invalid => {
                 let unknown = exemption.report(&report.name, &report.detail);
-                Report { figures: report.figures, groups: report.groups, ..unknown }
+                Report { metrics: report.metrics, groups: report.groups, ..unknown }
             }
             _ => report,
         }

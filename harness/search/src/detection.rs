@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn documentation_has_the_figures_of_the_shipped_audit() {
+    fn documentation_has_the_numbers_of_the_shipped_audit() {
         let audit = Detection::shipped();
         let page = include_str!("../../../docs/detection.md");
         for kind in Kind::ALL {

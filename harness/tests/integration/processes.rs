@@ -71,9 +71,9 @@ fn a_starved_node_is_stopped_over_and_over_and_let_go() {
     let faults = "[{ at: 500ms, for: 2s, all_of: [starve: { node: leader, cpu: 5% }] }]";
     place.run(&workload("", "3s", faults), 0, &[]);
     let node = &place.end_of("f1")["nodes"][0];
-    let figure = |name: &str| node[name].as_u64().unwrap();
-    assert!(figure("stops") >= 2 && figure("stops_seen") > 0, "{node}");
-    assert!(figure("cpu_ns") < figure("wall_ns") / 2, "{node}");
+    let metric = |name: &str| node[name].as_u64().unwrap();
+    assert!(metric("stops") >= 2 && metric("stops_seen") > 0, "{node}");
+    assert!(metric("cpu_ns") < metric("wall_ns") / 2, "{node}");
 }
 
 #[test]

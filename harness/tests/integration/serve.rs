@@ -74,9 +74,9 @@ fn runs_are_listed_shown_and_compared_while_one_goes_on() {
     let reads = "workload=\"w\",operation=\"read\",outcome=\"ok\"} ";
     let has_reads = || server.get("/metrics").1.matches(reads).count() == 3;
     place.wait_until("all runs have figures", has_reads);
-    let (_, figures) = server.get("/metrics");
-    let running = figures.lines().filter(|line| line.ends_with("result=\"running\"} 1")).count();
-    assert_eq!(running, 1, "{figures}");
+    let (_, metrics) = server.get("/metrics");
+    let running = metrics.lines().filter(|line| line.ends_with("result=\"running\"} 1")).count();
+    assert_eq!(running, 1, "{metrics}");
 
     let count = |path: &str| server.get(path).1.matches("href=").count();
     assert_eq!(

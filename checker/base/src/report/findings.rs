@@ -118,7 +118,7 @@ impl Findings {
         name: &str,
         scope: String,
         doubts: &[String],
-        figures: BTreeMap<String, Value>,
+        metrics: BTreeMap<String, Value>,
     ) -> Report {
         self.sort_by_time();
         let (verdict, detail) = if !self.kinds.is_empty() {
@@ -139,7 +139,7 @@ impl Findings {
             (Verdict::Valid, scope)
         };
         let Self { violations, groups, .. } = self;
-        Report { violations, groups, figures, ..Report::new(name, verdict, detail) }
+        Report { violations, groups, metrics, ..Report::new(name, verdict, detail) }
     }
 }
 

@@ -42,7 +42,7 @@ pub struct Report {
     /// The violations by kind, if the check has counted more than it proves.
     pub groups: Vec<ViolationGroup>,
     /// Counts and measurements by name. A name ends with its unit (`docs/checks.md`).
-    pub figures: BTreeMap<String, Value>,
+    pub metrics: BTreeMap<String, Value>,
     /// Whether the check saw a violation that it could not attribute to the system.
     pub has_possible_violation: bool,
     /// The nanoseconds that a slow host took from a deadline, if they explain why it was missed.
@@ -112,7 +112,7 @@ impl Report {
             detail: detail.into(),
             violations: Vec::new(),
             groups: Vec::new(),
-            figures: BTreeMap::new(),
+            metrics: BTreeMap::new(),
             has_possible_violation: false,
             exempt_ns: None,
             has_unknown_case: false,

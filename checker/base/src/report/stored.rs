@@ -12,7 +12,7 @@ use super::{Attachments, Fingerprint, Outage, Report, Violation};
 use crate::text::name;
 use crate::verdict::{self, CheckReport, POSSIBLE_VIOLATION};
 
-/// The figure of a check that a slow host made unknown: the lost time, in nanoseconds.
+/// The metric of a check that a slow host made unknown: the lost time, in nanoseconds.
 pub const EXCUSED: &str = "slow_host_ns";
 const GROUPS: &str = "groups";
 const AFFECTED: &str = "affected";
@@ -36,7 +36,7 @@ impl From<Report> for CheckReport {
             detail,
             violations,
             groups,
-            mut figures,
+            mut metrics,
             has_possible_violation,
             exempt_ns,
             has_unknown_case: _,
@@ -57,7 +57,7 @@ impl From<Report> for CheckReport {
         let outages = Vec::from_iter(violations.iter().map(|it| it.outage.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
         let is_implied = violations.iter().map(implied_fingerprint).eq(stated.iter().cloned());
-        for (figure, is_present, value) in [
+        for (key, is_present, value) in [
             (FINGERPRINTS, !is_implied, json!(stated)),
             (GROUPS, !groups.is_empty(), json!(groups)),
             (POSSIBLE_VIOLATION, has_possible_violation, json!(true)),
@@ -73,21 +73,22 @@ impl From<Report> for CheckReport {
             (OUTAGES, outages.iter().any(Option::is_some), json!(outages)),
         ] {
             if is_present {
-                figures.insert(figure.into(), value);
+                metrics.insert(key.into(), value);
             }
         }
-        Self { name, verdict, detail, violations, figures }
+        Self { name, verdict, detail, violations, figures: metrics }
     }
 }
 
 impl From<CheckReport> for Report {
-    fn from(CheckReport { name, verdict, detail, violations, mut figures }: CheckReport) -> Self {
+    fn from(report: CheckReport) -> Self {
+        let CheckReport { name, verdict, detail, violations, figures: mut metrics } = report;
         let mut violations = Vec::from_iter(violations.into_iter().map(Violation::from));
-        let stated: Vec<Fingerprint> = take(&mut figures, FINGERPRINTS).unwrap_or_default();
+        let stated: Vec<Fingerprint> = take(&mut metrics, FINGERPRINTS).unwrap_or_default();
         for (violation, fingerprint) in violations.iter_mut().zip(stated) {
             violation.fingerprint = fingerprint;
         }
-        let outages: Vec<Option<Outage>> = take(&mut figures, OUTAGES).unwrap_or_default();
+        let outages: Vec<Option<Outage>> = take(&mut metrics, OUTAGES).unwrap_or_default();
         for (violation, outage) in violations.iter_mut().zip(outages) {
             violation.outage = outage;
         }
@@ -96,21 +97,21 @@ impl From<CheckReport> for Report {
             verdict,
             detail,
             violations,
-            groups: take(&mut figures, GROUPS).unwrap_or_default(),
-            has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
-            exempt_ns: take(&mut figures, EXCUSED),
+            groups: take(&mut metrics, GROUPS).unwrap_or_default(),
+            has_possible_violation: metrics.remove(POSSIBLE_VIOLATION).is_some(),
+            exempt_ns: take(&mut metrics, EXCUSED),
             has_unknown_case: false,
-            logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
+            logged_crashes: take(&mut metrics, LOGGED_CRASHES).unwrap_or_default(),
             attachments: Attachments {
-                affected: take(&mut figures, AFFECTED),
-                skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
-                former_fingerprints: take(&mut figures, FORMER_FINGERPRINTS).unwrap_or_default(),
-                allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
-                failed_hook: take(&mut figures, FAILED_HOOK),
-                damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
-                from_injected_status: take(&mut figures, FROM_INJECTED_STATUS).unwrap_or_default(),
+                affected: take(&mut metrics, AFFECTED),
+                skipped: take(&mut metrics, SKIPPED).unwrap_or_default(),
+                former_fingerprints: take(&mut metrics, FORMER_FINGERPRINTS).unwrap_or_default(),
+                allowed_errors: take(&mut metrics, ALLOWED_ERRORS).unwrap_or_default(),
+                failed_hook: take(&mut metrics, FAILED_HOOK),
+                damaged_files: take(&mut metrics, DAMAGED_FILES).unwrap_or_default(),
+                from_injected_status: take(&mut metrics, FROM_INJECTED_STATUS).unwrap_or_default(),
             },
-            figures,
+            metrics,
         }
     }
 }
@@ -140,10 +141,10 @@ fn implied_fingerprint(violation: &verdict::Violation) -> Fingerprint {
     Fingerprint::new(text.strip_prefix("key: ").unwrap_or(&text))
 }
 
-/// Removes a figure if it has the expected type.
-fn take<T: DeserializeOwned>(figures: &mut BTreeMap<String, Value>, figure: &str) -> Option<T> {
-    let value = T::deserialize(figures.get(figure)?).ok()?;
-    figures.remove(figure);
+/// Removes a metric if it has the expected type.
+fn take<T: DeserializeOwned>(metrics: &mut BTreeMap<String, Value>, key: &str) -> Option<T> {
+    let value = T::deserialize(metrics.get(key)?).ok()?;
+    metrics.remove(key);
     Some(value)
 }
 
@@ -151,11 +152,11 @@ fn take<T: DeserializeOwned>(figures: &mut BTreeMap<String, Value>, figure: &str
 mod tests {
     use super::*;
 
-    fn stored(violation: Value, figures: Value) -> Value {
+    fn stored(violation: Value, metrics: Value) -> Value {
         let mut report =
             json!({ "name": "c", "verdict": "invalid", "detail": "", "violations": [violation] });
-        if !figures.is_null() {
-            report["figures"] = figures;
+        if !metrics.is_null() {
+            report["figures"] = metrics;
         }
         report
     }
@@ -188,15 +189,15 @@ mod tests {
 
     #[test]
     fn flags_are_fields_in_a_report_and_figures_in_its_json() {
-        let figures = json!({
+        let metrics = json!({
             "possible_violation": true, "slow_host_ns": 7, "affected": ["recovery"], "count": 1,
             "reports": [{ "name": "bank", "verdict": "valid", "detail": "" }],
         });
-        let old = stored(json!({ "summary": "lost", "explanation": [] }), figures);
+        let old = stored(json!({ "summary": "lost", "explanation": [] }), metrics);
         let report = read(&old);
         assert!(report.has_possible_violation && report.is_exempt());
         assert_eq!(report.attachments.skipped[0].name, "bank");
-        assert_eq!(Vec::from_iter(report.figures.keys()), ["count"]);
+        assert_eq!(Vec::from_iter(report.metrics.keys()), ["count"]);
         assert_eq!(json!(report), old);
     }
 }

@@ -185,13 +185,13 @@ impl Totals {
                 counted(self.missed as usize, "version")
             ),
         };
-        let figures = BTreeMap::from([
+        let metrics = BTreeMap::from([
             ("reads".to_string(), json!(self.reads)),
             ("stale".to_string(), json!(ages.count)),
             ("staleness_ns".to_string(), ages.json()),
             ("versions_behind_max".to_string(), json!(self.missed)),
         ]);
-        self.findings.report(NAME, scope, &doubts, figures)
+        self.findings.report(NAME, scope, &doubts, metrics)
     }
 
     /// Says why no read could have broken the guarantee.

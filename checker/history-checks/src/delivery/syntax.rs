@@ -41,7 +41,7 @@ fn validate_flag(history: &History, name: &str) -> Result<(), String> {
 fn reject_unclear_zeros(history: &History, options: &CheckOptions) -> Result<(), String> {
     let after_ack = || {
         let report = super::check_so_far(history, options.delivery);
-        report.figures.get("after_ack").is_some_and(|count| *count != 0)
+        report.metrics.get("after_ack").is_some_and(|count| *count != 0)
     };
     let is_unclear =
         options.delivery == Guarantee::ExactlyOnce && acks_return_only_zero(history) && after_ack();

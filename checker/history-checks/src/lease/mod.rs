@@ -326,7 +326,7 @@ impl<'a> Totals<'a> {
             self.expired
         );
         let count = |kind| json!(self.findings.count(kind));
-        let figures = BTreeMap::from([
+        let metrics = BTreeMap::from([
             ("acquired".to_string(), json!(self.acquired)),
             ("expired".to_string(), json!(self.expired)),
             ("two_holders".to_string(), count(TWO_HOLDERS)),
@@ -334,7 +334,7 @@ impl<'a> Totals<'a> {
             ("lost_leases_renewed".to_string(), count(REVIVED)),
             ("stale_writes".to_string(), count(STALE_WRITE)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, figures)
+        self.findings.report(NAME, scope, &self.doubts, metrics)
     }
 }
 

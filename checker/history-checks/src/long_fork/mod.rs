@@ -250,7 +250,7 @@ impl<'a> Forks<'a> {
             );
         }
 
-        let figures = [
+        let metrics = [
             ("reads", self.reads),
             ("early_reads", self.early_reads),
             ("partial_reads", partial),
@@ -258,12 +258,12 @@ impl<'a> Forks<'a> {
             ("forks", self.findings.count("forks")),
             ("keys_written_again", again.len()),
         ];
-        let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
+        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count)));
         let scope = format!(
             "{} of several keys, {partial} of them between two writes",
             counted(self.reads, "read")
         );
-        self.findings.report(NAME, scope, &doubts, BTreeMap::from(figures))
+        self.findings.report(NAME, scope, &doubts, BTreeMap::from(metrics))
     }
 }
 

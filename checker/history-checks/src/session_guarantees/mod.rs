@@ -308,15 +308,15 @@ impl Sessions<'_> {
             doubts.push("no process accessed a key twice, so nothing was compared".into());
         }
 
-        let figure = |guarantee: &Guarantee| {
+        let metric = |guarantee: &Guarantee| {
             let checked = count(guarantee);
             let broken = self.findings.count(guarantee.broken());
             let name = guarantee.name().replace(' ', "_");
             (name, json!({"compared": checked, "broken": broken}))
         };
-        let mut figures: BTreeMap<_, _> = self.guarantees.iter().map(figure).collect();
-        figures.insert("without_version".into(), json!(self.unknown));
-        self.findings.report(name, format!("compared: {}", each.join(", ")), &doubts, figures)
+        let mut metrics: BTreeMap<_, _> = self.guarantees.iter().map(metric).collect();
+        metrics.insert("without_version".into(), json!(self.unknown));
+        self.findings.report(name, format!("compared: {}", each.join(", ")), &doubts, metrics)
     }
 }
 

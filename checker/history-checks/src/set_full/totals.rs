@@ -24,7 +24,7 @@ pub(super) struct Totals {
     pub(super) attempts: usize,
     pub(super) reads: usize,
     pub(super) duplicated: usize,
-    /// The number of elements of each fate, by the name of its figure.
+    /// The number of elements of each fate, by the name of its metric.
     counts: BTreeMap<&'static str, usize>,
     /// The stable latencies: the time from when an element was known until every read had it.
     stable: Vec<u64>,
@@ -84,7 +84,7 @@ impl Totals {
             counted(stable, "element"),
             self.describe_latency(&stable_latency)
         );
-        let figures = BTreeMap::from([
+        let metrics = BTreeMap::from([
             ("attempted".to_string(), json!(self.attempts)),
             ("reads".to_string(), json!(self.reads)),
             ("stable".to_string(), json!(stable)),
@@ -98,7 +98,7 @@ impl Totals {
             ("lost_latency_ns".to_string(), Quantiles::of(self.lost_after).json()),
             ("worst_stale_ns".to_string(), worst(&self.worst_stale)),
         ]);
-        self.findings.report(NAME, scope, &self.doubts, figures)
+        self.findings.report(NAME, scope, &self.doubts, metrics)
     }
 
     fn describe_latency(&self, latency: &Quantiles) -> String {

@@ -106,7 +106,7 @@ fn has_revisions(history: &History, is_complete: bool) -> bool {
     has("watch") || may_still_watch
 }
 
-/// The kinds of violations, with the names of their figures.
+/// The kinds of violations, with the names of their metrics.
 const KINDS: [(&str, &str); 13] = [
     ("lost write", "lost"),
     ("duplicate", "duplicate"),
@@ -188,8 +188,8 @@ impl Analysis<'_> {
         ];
         let found = KINDS.map(|(kind, name)| (name, findings.count(kind)));
         let lost = if lost > 0 { Some(("lost_acknowledged", lost)) } else { None };
-        let figures = counts.into_iter().chain(found).chain(lost);
-        let figures = figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
-        findings.report(NAME, scope, &doubts, figures)
+        let metrics = counts.into_iter().chain(found).chain(lost);
+        let metrics = metrics.map(|(name, count)| (name.to_string(), json!(count))).collect();
+        findings.report(NAME, scope, &doubts, metrics)
     }
 }

@@ -54,8 +54,8 @@ const ALLOWED_MAX: usize = 8;
 /// Returns for each assertion that a run should reach whether it did, by its message.
 pub fn reached(checks: &[Report]) -> BTreeMap<String, bool> {
     let report = checks.iter().find(|check| check.name == NAME);
-    let figure = report.and_then(|report| report.figures.get("reached").cloned());
-    figure.and_then(|figure| serde_json::from_value(figure).ok()).unwrap_or_default()
+    let metric = report.and_then(|report| report.metrics.get("reached").cloned());
+    metric.and_then(|metric| serde_json::from_value(metric).ok()).unwrap_or_default()
 }
 
 pub fn check(history: &History) -> Report {
@@ -140,9 +140,9 @@ impl<'a> Suite<'a> {
         let mut reasons = Vec::from_iter(withheld.iter().map(Withheld::reason));
 
         let reached = self.reached();
-        let mut figures = BTreeMap::new();
-        figures.insert("executions".into(), json!(self.executions.len()));
-        figures.insert("reached".into(), json!(reached));
+        let mut metrics = BTreeMap::new();
+        metrics.insert("executions".into(), json!(self.executions.len()));
+        metrics.insert("reached".into(), json!(reached));
         // The system may have caused a withheld failure after all. A final command without a
         // result may hide one too. A search must not pass after either.
         let has_possible_violation =
@@ -150,10 +150,10 @@ impl<'a> Suite<'a> {
         reasons.extend(self.missing_evidence());
         reasons.extend(self.unmet_requirement(&reached));
         if reasons.len() > 1 {
-            figures.insert("reasons".into(), json!(reasons));
+            metrics.insert("reasons".into(), json!(reasons));
         }
 
-        let mut report = findings.report(NAME, self.scope(&reached), &reasons, figures);
+        let mut report = findings.report(NAME, self.scope(&reached), &reasons, metrics);
         report.has_possible_violation = has_possible_violation;
         // An allowed failure can hide a real error, so a pass shows what it has allowed.
         let errors = distinct_errors(self.ended_as(End::Tolerated), NAMED_MAX);

@@ -134,7 +134,7 @@ fn singleton_must_work_until_the_last_fault_has_ended() {
 fn unreached_assertion_counts_only_if_it_is_required() {
     let seen = |message, state| json!(["assertion", { "message": message, "state": state }]);
     let run = json!([seen("a", "declared"), seen("b", "missed"), seen("a", "reached"), "heal", {}]);
-    assert_eq!(report(json!({}), run.clone()).figures["reached"], json!({ "a": true, "b": false }));
+    assert_eq!(report(json!({}), run.clone()).metrics["reached"], json!({ "a": true, "b": false }));
     passes(json!({ "required": ["a"] }), run.clone());
     is_unknown(json!({ "required": ["c"] }), run.clone(), "not reached: `c`");
     is_unknown(json!({ "requires_all": true }), run, "not reached: `b`");

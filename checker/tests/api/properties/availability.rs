@@ -4,7 +4,7 @@ use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
-use super::support::{check_unknown, check_valid, done, figure, history, is_invalid, read};
+use super::support::{check_unknown, check_valid, done, history, is_invalid, metric, read};
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -29,8 +29,8 @@ fn check(gap: Option<u64>, recovery: Option<u64>) -> CheckReport {
 fn the_longest_wait_is_measured_over_all_by_operation_and_by_node() {
     let report = check_valid(Model::Availability, &outage());
     // From the failing read's beginning at 4 ms to the write's success at 10 ms.
-    assert_eq!(figure(&report, "longest_gap_ns"), 6_000_000);
-    assert_eq!(figure(&report, "longest_gap_from_ns"), 4_000_000);
+    assert_eq!(metric(&report, "longest_gap_ns"), 6_000_000);
+    assert_eq!(metric(&report, "longest_gap_from_ns"), 4_000_000);
     assert_eq!(report.figures["longest_gap_by_operation_ns"]["write"], MILLISECOND);
     assert_eq!(report.figures["longest_gap_by_operation_ns"]["read"], 8 * MILLISECOND);
     assert_eq!(report.figures["longest_gap_by_node_ns"]["n2"], 6 * MILLISECOND);
@@ -75,11 +75,11 @@ fn an_operation_that_hangs_keeps_a_client_waiting() {
         + &read(1, "1")
         + "nemesis x problem {}; nemesis x problem {}; 2 info read";
     let report = check_valid(Model::Availability, &text);
-    assert_eq!(figure(&report, "longest_gap_from_ns"), 2_000_000);
-    assert_eq!(figure(&report, "longest_gap_ns"), 3_000_000);
+    assert_eq!(metric(&report, "longest_gap_from_ns"), 2_000_000);
+    assert_eq!(metric(&report, "longest_gap_ns"), 3_000_000);
     // No client waits while no client asks.
     let idle = read(1, "1") + "nemesis x problem {}; nemesis x problem {};" + &read(1, "1");
-    assert_eq!(figure(&check_valid(Model::Availability, &idle), "longest_gap_ns"), 1_000_000);
+    assert_eq!(metric(&check_valid(Model::Availability, &idle), "longest_gap_ns"), 1_000_000);
 }
 
 #[test]
@@ -106,6 +106,6 @@ fn no_client_waits_for_an_operation_after_giving_it_up() {
         "2 invoke read; 1 invoke read; 1 ok read 1; 2 fail read;",
     ] {
         let report = check_valid(Model::Availability, &format!("{before}{idle}{}", read(1, "1")));
-        assert!(figure(&report, "longest_gap_ns") <= 3_000_000, "{report:?}");
+        assert!(metric(&report, "longest_gap_ns") <= 3_000_000, "{report:?}");
     }
 }

@@ -6,7 +6,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 use serde_json::Value;
 
-use super::support::{done, evaluate, figure, history};
+use super::support::{done, evaluate, history, metric};
 
 /// Numbers that look random (xorshift, Marsaglia 2003).
 pub(super) struct Random(pub(super) u64);
@@ -111,7 +111,7 @@ fn sets_are_checked_as_they_are_defined() {
         if report.figures.is_empty() || history.operations().is_empty() {
             continue;
         }
-        let counts = ["lost", "stale", "unexpected"].map(|name| figure(&report, name));
+        let counts = ["lost", "stale", "unexpected"].map(|name| metric(&report, name));
         assert_eq!(counts, set_by_definition(&history), "{text}\n{report:#?}");
         (0..3).for_each(|kind| seen[kind] += counts[kind]);
     }
@@ -146,8 +146,8 @@ fn counters_are_checked_as_they_are_defined() {
             }
             !(lower..=upper).contains(&read.value().as_i64().unwrap())
         });
-        assert_eq!(figure(&report, "outside"), wrong.count() as i64, "{text}\n{report:#?}");
-        outside += figure(&report, "outside");
+        assert_eq!(metric(&report, "outside"), wrong.count() as i64, "{text}\n{report:#?}");
+        outside += metric(&report, "outside");
     }
     assert!(outside > 0, "some reads are wrong");
 }
@@ -199,7 +199,7 @@ fn identifiers_are_checked_as_they_are_defined() {
         };
         let expected = ids.iter().filter(is_wrong).count() as i64;
         let report = properties::check(&history, Model::MonotonicIds, &Options::default());
-        assert_eq!(figure(&report, "not_grown"), expected, "{text}\n{report:#?}");
+        assert_eq!(metric(&report, "not_grown"), expected, "{text}\n{report:#?}");
         wrong += expected;
     }
     assert!(wrong > 0, "some identifiers did not grow");
@@ -267,7 +267,7 @@ fn old_reads_are_checked_as_they_are_defined() {
         }
         let report = properties::check(&history, Model::BoundedStaleness, &Options::default());
         let oldest = report.figures["staleness_ns"]["max"].as_i64().unwrap_or(0);
-        let found = [figure(&report, "stale"), oldest, figure(&report, "versions_behind_max")];
+        let found = [metric(&report, "stale"), oldest, metric(&report, "versions_behind_max")];
         assert_eq!(found, expected, "{text}\n{report:#?}");
         (0..3).for_each(|place| seen[place] = seen[place].max(found[place]));
     }

@@ -8,7 +8,7 @@ use checker::verdict::{CheckReport, Verdict};
 use serde_json::{Value, json};
 
 use super::support::{
-    check_invalid, check_unknown, check_valid, done, figure, history, is_invalid,
+    check_invalid, check_unknown, check_valid, done, history, is_invalid, metric,
 };
 
 const MS: u64 = 1_000_000;
@@ -37,7 +37,7 @@ fn evaluate(guarantee: Guarantee, text: &str) -> CheckReport {
 fn messages_that_come_and_are_acknowledged_are_valid() {
     let text = publish(1, "7") + &publish(1, "8") + &receive(2, "[1,7]") + &ack(2, "1");
     let all = text.clone() + &receive(2, "[2,8]") + &ack(2, "2");
-    assert_eq!(figure(&check_valid(Model::Delivery, &all), "acknowledged"), 2);
+    assert_eq!(metric(&check_valid(Model::Delivery, &all), "acknowledged"), 2);
     // An ack of unknown outcome may have arrived, and a publish of unknown outcome may have not.
     let unknown = text.clone() + &receive(2, "[2,8]") + "2 invoke ack 2; 2 info ack 2;";
     check_valid(Model::Delivery, &unknown);
@@ -80,7 +80,7 @@ fn message_that_no_consumer_acknowledged_must_come_again() {
     is_invalid(&evaluate(Guarantee::AtLeastOnce, &refused), words, &culprits);
     let back = text + &receive(3, "null").repeat(4) + &receive(3, "[2,7]") + &ack(3, "2");
     let report = evaluate(Guarantee::ExactlyOnce, &back);
-    assert_eq!((report.verdict, figure(&report, "redelivered")), (Verdict::Valid, 1));
+    assert_eq!((report.verdict, metric(&report, "redelivered")), (Verdict::Valid, 1));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::by_definition::{Random, cases};
-use super::support::{figure, history};
+use super::support::{history, metric};
 
 /// For how many events a consumer can hold a message. An event takes a millisecond.
 const HOLD: u64 = 9;
@@ -251,7 +251,7 @@ fn check(mistake: Mistake, guarantee: Guarantee) -> i64 {
         };
         let again = run.known.iter().filter(|known| known.came_after_ack).count() as i64;
         let expected = [missing(false), missing(true), again];
-        let found = ["lost", "not_redelivered", "after_ack"].map(|name| figure(&report, name));
+        let found = ["lost", "not_redelivered", "after_ack"].map(|name| metric(&report, name));
         assert_eq!(found, expected, "{mistake:?}, seed {seed}: {}\n{report:#?}", run.text);
         let wrong = expected[0] + expected[1];
         let wrong = if guarantee == Guarantee::ExactlyOnce { wrong + again } else { wrong };

@@ -7,7 +7,7 @@ use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
-use super::support::{check_unknown, done, figure, history, is_invalid};
+use super::support::{check_unknown, done, history, is_invalid, metric};
 
 /// Checks leases of so many milliseconds, which are events, with a drift of one.
 fn evaluate(ttl: u64, text: &str) -> CheckReport {
@@ -24,7 +24,7 @@ fn check_valid(ttl: u64, text: &str) -> CheckReport {
 
 fn check_two_holders(ttl: u64, text: &str, words: &str, culprits: &[&str]) {
     let report = evaluate(ttl, text);
-    assert_eq!(figure(&report, "two_holders"), 1);
+    assert_eq!(metric(&report, "two_holders"), 1);
     is_invalid(&report, words, culprits);
 }
 
@@ -51,7 +51,7 @@ fn wait(milliseconds: usize) -> String {
 fn lease_is_free_when_its_time_to_live_is_over() {
     // Asked for at 0 ms, so no client may rely on it from 9 ms on.
     let text = |pause| acquire(1, "a", "1") + &wait(pause) + &acquire(2, "b", "2");
-    assert_eq!(figure(&check_valid(10, &text(6)), "expired"), 2);
+    assert_eq!(metric(&check_valid(10, &text(6)), "expired"), 2);
     let culprits = ["1 acquire -> 1 ok", "2 acquire -> 2 ok"];
     check_two_holders(10, &text(5), "two clients held the lease at 0.008 s", &culprits);
     check_two_holders(10, &text(5), "may rely on the lease until 0.009 s", &culprits);

@@ -3,7 +3,7 @@
 use checker::models::Model;
 use checker::verdict::Verdict;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, metric};
 
 fn txn(process: u64, steps: &str) -> String {
     done(process, "txn", steps, steps, "")
@@ -25,7 +25,7 @@ fn writes_that_are_seen_in_one_order_are_valid() {
         + &group(3, "1", "null")
         + &group(4, "1", "1");
     let report = check_valid(Model::LongFork, &text);
-    let counts = ["early_reads", "partial_reads", "late_reads"].map(|name| figure(&report, name));
+    let counts = ["early_reads", "partial_reads", "late_reads"].map(|name| metric(&report, name));
     assert_eq!(counts, [1, 2, 1]);
 }
 

@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, metric};
 
 fn generate(process: u64, id: &str) -> String {
     done(process, "generate", "null", id, "")
@@ -66,5 +66,5 @@ fn without_an_order_nothing_is_proved() {
 fn clock_that_jumps_back_is_counted_and_reported_in_part() {
     let text: String = (0..100).map(|id| generate(1, &(1000 - id).to_string())).collect();
     let report = evaluate(Model::MonotonicIds, &text);
-    assert_eq!((figure(&report, "not_grown"), report.violations.len()), (99, 16));
+    assert_eq!((metric(&report, "not_grown"), report.violations.len()), (99, 16));
 }

@@ -6,7 +6,7 @@ use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
-use super::support::figure;
+use super::support::metric;
 use crate::shared_data::shared_data;
 
 #[test]
@@ -17,6 +17,6 @@ fn histories_of_redis_get_their_known_verdicts() {
     {
         let history = History::read(&directory.join(format!("redis-set-{name}.jsonl"))).unwrap();
         let report = properties::check(&history, Model::SetFull, &Options::default());
-        assert_eq!((report.verdict, figure(&report, "lost")), (verdict, lost), "{name}");
+        assert_eq!((report.verdict, metric(&report, "lost")), (verdict, lost), "{name}");
     }
 }

@@ -5,14 +5,14 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::support::{
-    add, check_invalid, check_unknown, check_valid, done, evaluate, figure, history, is_invalid,
+    add, check_invalid, check_unknown, check_valid, done, evaluate, history, is_invalid, metric,
     read,
 };
 
 #[test]
 fn what_was_acknowledged_and_read_is_valid() {
     let report = check_valid(Model::SetFull, &(add(1, 7) + &add(2, 8) + &read(3, "[8,7]")));
-    assert_eq!((figure(&report, "stable"), figure(&report, "attempted")), (2, 2));
+    assert_eq!((metric(&report, "stable"), metric(&report, "attempted")), (2, 2));
     // One final read with nothing unacknowledged in it.
     check_valid(Model::SetFull, &(add(1, 7) + "2 invoke add 8; 2 info add 8;" + &read(3, "[7]")));
     // A read that overlaps the add may lack it, before and after.
@@ -48,7 +48,7 @@ fn element_missing_in_all_later_reads_is_lost() {
 fn an_element_that_reappears_is_stale_and_a_violation_where_reads_are_linearizable() {
     let text = add(1, 7) + &read(2, "[]") + &read(3, "[7]");
     let report = check_valid(Model::SetFull, &text);
-    assert_eq!(figure(&report, "stale"), 1);
+    assert_eq!(metric(&report, "stale"), 1);
     assert_eq!(report.figures["stable_latency_ns"]["max"], 1_000_000);
     let options = Options { linearizable: true, ..Options::default() };
     let report = properties::check(&history(&text), Model::SetFull, &options);
@@ -56,7 +56,7 @@ fn an_element_that_reappears_is_stale_and_a_violation_where_reads_are_linearizab
     is_invalid(&report, "a stale read lacks element 7", &culprits);
     // It was seen by a read that ended after the one that lacks it: it may have reappeared.
     let overlap = "2 invoke read; 3 invoke read; 3 ok read []; 2 ok read [7]";
-    assert_eq!(figure(&check_valid(Model::SetFull, &(add(1, 7) + overlap)), "stale"), 1);
+    assert_eq!(metric(&check_valid(Model::SetFull, &(add(1, 7) + overlap)), "stale"), 1);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn eventually_every_node_has_every_element() {
     }
     let healed = text.clone() + &read(3, "[7,8]");
     let report = check(&healed, eventual());
-    assert_eq!((report.verdict, figure(&report, "stale")), (Verdict::Valid, 1), "{report:#?}");
+    assert_eq!((report.verdict, metric(&report, "stale")), (Verdict::Valid, 1), "{report:#?}");
     let unread = text + &add(1, 9);
     let report = check(&unread, eventual());
     assert_eq!(report.verdict, Verdict::Unknown);
@@ -145,7 +145,7 @@ fn keys_are_checked_apart() {
 fn many_are_counted_and_some_are_reported() {
     let adds: String = (0..100).map(|element| add(1, element)).collect();
     let report = evaluate(Model::SetFull, &(adds + &read(2, "[0]")));
-    assert_eq!((figure(&report, "lost"), report.violations.len()), (99, 16));
+    assert_eq!((metric(&report, "lost"), report.violations.len()), (99, 16));
     assert!(report.detail.contains("lost: 99"), "{}", report.detail);
 }
 

@@ -6,7 +6,7 @@ use checker::properties::{self, Options};
 use checker::verdict::Verdict;
 
 use super::by_definition::{Random, cases};
-use super::support::{figure, history};
+use super::support::{history, metric};
 
 /// Asks for something: the client, the operation and its argument.
 type Ask = fn(&mut Random, usize) -> (&'static str, String);
@@ -152,7 +152,7 @@ fn old_reads_fail_only_replicas_that_lag_too_much() {
         Model::BoundedStaleness,
         &Options::default(),
     );
-    assert_eq!(figure(&report, "stale"), 0);
+    assert_eq!(metric(&report, "stale"), 0);
 }
 
 /// A generator that gives each client so many identifiers at a time.

@@ -9,7 +9,7 @@ use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
 
 use super::support::{
-    check_invalid, check_unknown, check_valid, done, evaluate, figure, history, is_invalid,
+    check_invalid, check_unknown, check_valid, done, evaluate, history, is_invalid, metric,
 };
 
 fn send(process: u64, value: u64, offset: u64) -> String {
@@ -34,7 +34,7 @@ fn sent() -> String {
 fn log_that_is_read_in_order_is_valid_whatever_gaps_it_has() {
     let text = sent() + &poll(3, "0", "[[3,10],[5,11]]") + &poll(3, "6", "[[9,12]]");
     let report = check_valid(Model::Stream, &text);
-    assert_eq!([figure(&report, "polled"), figure(&report, "acknowledged")], [3, 3]);
+    assert_eq!([metric(&report, "polled"), metric(&report, "acknowledged")], [3, 3]);
     // Without an offset a consumer goes on where it was, and several read the same.
     let text = sent() + &poll(3, "null", "[[3,10]]") + &poll(4, "null", "[[3,10],[5,11]]");
     check_valid(Model::Stream, &(text + &poll(3, "null", "[[5,11],[9,12]]")));
@@ -54,7 +54,7 @@ fn acknowledged_entry_is_lost_if_a_consumer_got_past_it() {
     // Its offset was given to another entry.
     let text = send(1, 10, 3) + &send(1, 11, 3) + &poll(3, "0", "[[3,11]]");
     let report = evaluate(Model::Stream, &text);
-    assert_eq!([figure(&report, "lost"), figure(&report, "inconsistent_offsets")], [1, 1]);
+    assert_eq!([metric(&report, "lost"), metric(&report, "inconsistent_offsets")], [1, 1]);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
     let read = tail + &poll(2, "0", "[[3,10],[4,11],[5,12],[6,13]]");
     let truncated = send(1, 14, 4) + &poll(3, "0", "[[3,10],[4,14]]") + &poll(3, "5", "[]");
     let report = evaluate(Model::Stream, &(read + &truncated));
-    assert_eq!([figure(&report, "lost"), figure(&report, "lost_acknowledged")], [0, 3]);
+    assert_eq!([metric(&report, "lost"), metric(&report, "lost_acknowledged")], [0, 3]);
     assert!(
         report.detail.contains("5 acknowledged of 5 sent, 3 of them lost"),
         "{}",
@@ -76,7 +76,7 @@ fn entry_that_no_consumer_looked_for_is_unknown() {
     let both = || send(1, 10, 3) + &send(1, 11, 5);
     let end = both() + &poll(3, "0", "[[3,10]]");
     let report = evaluate(Model::Stream, &end);
-    assert_eq!((report.verdict, figure(&report, "unseen")), (Verdict::Unknown, 1));
+    assert_eq!((report.verdict, metric(&report, "unseen")), (Verdict::Unknown, 1));
     check_unknown(Model::Stream, &end, "1 entry acknowledged and never polled, and no consumer");
     let looked = "went to the end of the log after that";
     check_unknown(Model::Stream, &(end + &poll(3, "4", "[]")), looked);
@@ -95,7 +95,7 @@ fn offset_and_value_belong_together() {
     let culprits = ["1 send [3,10] ok", "4 poll -> [[3,11]] ok"];
     let other = send(5, 11, 8) + &poll(4, "3", "[[3,11]]");
     let report = evaluate(Model::Stream, &(text + &other));
-    assert_eq!(figure(&report, "inconsistent_offsets"), 1);
+    assert_eq!(metric(&report, "inconsistent_offsets"), 1);
     let found = report.violations.iter().find(|found| found.summary.contains("inconsistent"));
     let found = CheckReport { violations: found.into_iter().cloned().collect(), ..report.clone() };
     is_invalid(&found, "inconsistent offset: 10 and 11 at offset 3", &culprits);
@@ -230,7 +230,7 @@ fn histories_of_jepsen_are_read() {
     ];
     let report = of_jepsen(&[&KAFKA[..], &more].concat());
     assert_eq!(report.verdict, Verdict::Valid, "{report:#?}");
-    assert_eq!([figure(&report, "acknowledged"), figure(&report, "polled")], [4, 4]);
+    assert_eq!([metric(&report, "acknowledged"), metric(&report, "polled")], [4, 4]);
 }
 
 #[test]
@@ -255,8 +255,8 @@ fn consumer_may_jump_if_it_lost_its_assignment_and_whenever_it_is_subscribed() {
         let last = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[2 4]]}]]"];
         of_jepsen(&[&KAFKA[..], &first, &got, between, &last].concat())
     };
-    assert_eq!(figure(&polls(&[]), "skipped"), 1);
-    assert_eq!(figure(&polls(&["3 invoke assign [0 5]", "3 ok assign [0 5]"]), "skipped"), 1);
+    assert_eq!(metric(&polls(&[]), "skipped"), 1);
+    assert_eq!(metric(&polls(&["3 invoke assign [0 5]", "3 ok assign [0 5]"]), "skipped"), 1);
     for call in ["assign [5]", "crash nil", "subscribe [0]"] {
         let [begin, end] = ["invoke", "ok"].map(|kind| format!("3 {kind} {call}"));
         assert_eq!(polls(&[&begin, &end]).verdict, Verdict::Valid);
@@ -266,7 +266,7 @@ fn consumer_may_jump_if_it_lost_its_assignment_and_whenever_it_is_subscribed() {
     assert_eq!(polls(&[subscribed, again].concat()).verdict, Verdict::Valid);
     // Within one response nothing is tolerated.
     let within = ["3 invoke poll [[:poll]]", "3 ok poll [[:poll {0 [[0 1] [2 4]]}]]"];
-    assert_eq!(figure(&polls(&[subscribed, within].concat()), "skipped"), 1);
+    assert_eq!(metric(&polls(&[subscribed, within].concat()), "skipped"), 1);
 }
 
 #[test]
@@ -372,7 +372,7 @@ fn polls_of_one_transaction_continue_unless_its_log_was_rebalanced() {
         let polls = format!("3 ok txn [[:poll {{0 [[0 1]]}}] [:poll {{0 [[2 4]]}}]] {fields}");
         let subscribe = ["3 invoke subscribe [0]", "3 ok subscribe [0]"];
         let more = ["3 invoke txn [[:poll] [:poll]]", &polls];
-        figure(&of_jepsen(&[&KAFKA[..], &subscribe, &more].concat()), "skipped")
+        metric(&of_jepsen(&[&KAFKA[..], &subscribe, &more].concat()), "skipped")
     };
     assert_eq!(skipped(""), 1);
     assert_eq!(skipped(":rebalance-log [{:type :revoked, :keys [5]}]"), 1);
@@ -387,11 +387,11 @@ fn watch_gets_all_events_of_a_revision_and_only_overlapping_writes_share_one() {
     };
     let writes = ["0 invoke put 1", "1 invoke delete nil", "0 ok put [5 1]", "1 ok delete [5 nil]"];
     assert_eq!(check(&writes, "watch", "[[5 1] [5 nil]]").verdict, Verdict::Valid);
-    assert_eq!(figure(&check(&writes, "watch", "[[5 1]]"), "lost"), 1);
-    assert_eq!(figure(&check(&writes, "watch", "[[5 1] [5 1] [5 nil]]"), "nonmonotonic_polls"), 1);
-    assert_eq!(figure(&check(&writes, "poll", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
+    assert_eq!(metric(&check(&writes, "watch", "[[5 1]]"), "lost"), 1);
+    assert_eq!(metric(&check(&writes, "watch", "[[5 1] [5 1] [5 nil]]"), "nonmonotonic_polls"), 1);
+    assert_eq!(metric(&check(&writes, "poll", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
     let one_by_one = [writes[0], writes[2], writes[1], writes[3]];
-    assert_eq!(figure(&check(&one_by_one, "watch", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
+    assert_eq!(metric(&check(&one_by_one, "watch", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
 }
 
 #[test]

@@ -101,7 +101,7 @@ fn description(violation: &Violation) -> String {
     format!("{} {}", violation.summary, violation.explanation.join(" "))
 }
 
-pub(super) fn figure(report: &CheckReport, name: &str) -> i64 {
+pub(super) fn metric(report: &CheckReport, name: &str) -> i64 {
     report.figures[name].as_i64().unwrap()
 }
 

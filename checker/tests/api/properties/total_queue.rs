@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, figure};
+use super::support::{check_invalid, check_unknown, check_valid, done, evaluate, metric};
 
 fn enqueue(process: u64, element: &str) -> String {
     done(process, "enqueue", element, element, "")
@@ -23,7 +23,7 @@ fn what_comes_out_once_is_valid() {
     // All came out: no client has to look whether more is there.
     check_valid(Model::TotalQueue, &(enqueue(1, "7") + &dequeue(2, "7")));
     let recovered = "1 invoke enqueue 7; 1 info enqueue 7;".to_string() + &dequeue(2, "7");
-    assert_eq!(figure(&check_valid(Model::TotalQueue, &recovered), "recovered"), 1);
+    assert_eq!(metric(&check_valid(Model::TotalQueue, &recovered), "recovered"), 1);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn unexpected_elements_are_violations_and_duplicates_are_reported() {
     check_invalid(Model::TotalQueue, &future, "enqueued only later", &culprits);
     let twice = enqueue(1, "7") + &dequeue(2, "7") + &dequeue(3, "7");
     let report = check_valid(Model::TotalQueue, &twice);
-    assert_eq!(figure(&report, "duplicated"), 1);
+    assert_eq!(metric(&report, "duplicated"), 1);
     let words = "7 came out of process 2 on n2 and again of process 3 on n3";
     assert!(report.detail.contains(words), "{}", report.detail);
 }
@@ -91,5 +91,5 @@ fn enqueue_whose_element_was_never_named_hides_no_loss() {
     let unnamed = "3 invoke enqueue null; 3 info enqueue null;";
     let text = done(1, "enqueue", "null", "7", "") + unnamed + &dequeue(2, "null");
     let report = evaluate(Model::TotalQueue, &text);
-    assert_eq!(figure(&report, "lost"), 1, "{report:#?}");
+    assert_eq!(metric(&report, "lost"), 1, "{report:#?}");
 }

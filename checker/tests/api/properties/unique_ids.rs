@@ -2,7 +2,7 @@
 
 use checker::models::Model;
 
-use super::support::{check_invalid, check_unknown, check_valid, done, figure};
+use super::support::{check_invalid, check_unknown, check_valid, done, metric};
 
 fn generate(process: u64, id: &str) -> String {
     done(process, "generate", "null", id, "")
@@ -11,7 +11,7 @@ fn generate(process: u64, id: &str) -> String {
 #[test]
 fn an_identifier_that_is_given_twice_is_named() {
     let text = generate(1, "7") + &generate(2, "\"7\"") + &generate(1, "[7]");
-    assert_eq!(figure(&check_valid(Model::UniqueIds, &text), "acknowledged"), 3);
+    assert_eq!(metric(&check_valid(Model::UniqueIds, &text), "acknowledged"), 3);
     let culprits = ["1 generate -> [7] ok", "2 generate -> [7] ok"];
     check_invalid(
         Model::UniqueIds,

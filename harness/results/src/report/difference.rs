@@ -17,7 +17,7 @@ pub fn difference(difference: &Difference, screen: &Screen) -> String {
         }
     }
     let mut rows = table(&["change", "figure", "new/old", "95 % interval", "pairs"], screen);
-    for Effect { figure, pairs, ratio, interval, change } in &difference.effects {
+    for Effect { metric, pairs, ratio, interval, change } in &difference.effects {
         let change = match change {
             Change::Worse => "worse",
             Change::Tolerated => "tolerated",
@@ -29,7 +29,7 @@ pub fn difference(difference: &Difference, screen: &Screen) -> String {
         );
         rows.add_row([
             change,
-            &line(figure),
+            &line(metric),
             &format!("{ratio:.2}"),
             &interval,
             &pairs.to_string(),

@@ -126,12 +126,13 @@ pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
     Some(Section { title: "Warnings".into(), items, listing: None })
 }
 
-/// Returns the sections after the findings. A page with charts needs no `figures`.
-pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
+/// Returns the sections after the findings. A page with charts needs no metrics in them.
+pub(super) fn lists(summary: &Summary, with_metrics: bool) -> Vec<Section<'_>> {
     let list = |title: &str, items| Section { title: title.into(), items, listing: None };
     let mut sections = vec![list("Suspicions, which are no findings", notes(&summary.suspicions))];
     if !summary.coverage.is_empty() {
-        sections.push(list("Covered", covered(summary, figures).into_iter().map(plain).collect()));
+        sections
+            .push(list("Covered", covered(summary, with_metrics).into_iter().map(plain).collect()));
         sections.push(list("Skipped", summary.skipped.iter().cloned().map(plain).collect()));
     }
     let assertions = summary.assertions.lines().into_iter().map(plain);
@@ -210,8 +211,9 @@ fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
     }
 }
 
-/// Describes what the search covered. `figures` adds the fractions of time and the scenario counts.
-fn covered(summary: &Summary, figures: bool) -> Vec<String> {
+/// Describes what the search covered. `with_metrics` adds the fractions of time and the scenario
+/// counts.
+fn covered(summary: &Summary, with_metrics: bool) -> Vec<String> {
     let time = humantime::format_duration(Duration::from_secs(summary.seconds as u64));
     let runs = counted(summary.runs, "cluster");
     let starting = 100.0 * summary.starting;
@@ -222,7 +224,7 @@ fn covered(summary: &Summary, figures: bool) -> Vec<String> {
     ];
     let fractions =
         time_fractions(summary).map(|(name, _, percent)| format!("{percent:.0} % {name}"));
-    if figures {
+    if with_metrics {
         lines.push(format!("time: {}", Vec::from_iter(fractions).join(", ")));
         for Coverage { family, scenarios, played, not_reached, plays, .. } in &summary.coverage {
             let again =

@@ -1,4 +1,4 @@
-//! The figures of runs in Prometheus' text format.
+//! The metrics of runs in Prometheus' text format.
 //!
 //! A run may go on for days. So each response reads only what its history has got since the last
 //! one, and keeps sums.
@@ -19,11 +19,11 @@ use flate2::read::MultiGzDecoder;
 use super::files::refuse_links;
 use crate::old_runs::{OldRun, RESULTS, list};
 
-/// How many runs have figures: the newest ones.
+/// How many runs have metrics: the newest ones.
 const RUNS_MAX: usize = 20;
 /// The most bytes that are read of a history for one response.
 const BYTES_MAX: u64 = 64 << 20;
-/// The most names and outcomes of operations that a run has figures for.
+/// The most names and outcomes of operations that a run has metrics for.
 const OPERATIONS_MAX: usize = 1_000;
 /// The longest name of an operation, in characters.
 const NAME_CHARS_MAX: usize = 100;
@@ -48,7 +48,7 @@ struct Sums {
 }
 
 impl Metrics {
-    /// Returns the figures of the newest runs in a directory.
+    /// Returns the metrics of the newest runs in a directory.
     pub(super) fn text(&self, directory: &Path) -> anyhow::Result<String> {
         let mut runs = list(directory)?;
         runs.truncate(RUNS_MAX);
@@ -128,7 +128,7 @@ impl Sums {
     }
 }
 
-/// Writes one family of figures after the other, as the format wants it.
+/// Writes one family of metrics after the other, as the format wants it.
 fn format(runs: &[(&OldRun, &Sums)]) -> String {
     let mut text = String::new();
     let mut family = |name: &str, kind: &str, help: &str, samples: Vec<(String, String)>| {

@@ -98,7 +98,7 @@ async fn runs(State(server): State<Arc<Server>>, parameters: Parameters) -> Resp
     response(&server, page).await
 }
 
-/// Gives the figures of the newest runs to Prometheus.
+/// Gives the metrics of the newest runs to Prometheus.
 async fn metrics(State(server): State<Arc<Server>>) -> Response {
     let metrics = server.metrics.clone();
     let text = move |directory: &Path| {

@@ -5,7 +5,7 @@ use faultline_base::console::err;
 use faultline_base::sanitize;
 use faultline_net::LinkName;
 
-/// What a fault did, in words and in figures.
+/// What a fault did, in words and in numbers.
 #[derive(Debug)]
 pub(super) struct Effect {
     pub(super) effective: bool,

@@ -21,7 +21,7 @@ pub fn markdown(detection: &Detection) -> String {
     text
 }
 
-/// Returns the figures of all bugs together, a line each.
+/// Returns the metrics of all bugs together, a line each.
 pub fn summary(detection: &Detection) -> String {
     let mut text = String::new();
     for kind in Kind::ALL {

@@ -1,6 +1,6 @@
 //! Compares the campaigns of two versions of a system, run by run.
 //!
-//! Runs of the same workload, seed and settings form a pair. For each figure we look at the ratio
+//! Runs of the same workload, seed and settings form a pair. For each metric we look at the ratio
 //! of new to old in every pair, and at the interval that contains the median ratio with 95 %
 //! confidence. The interval follows from the order of the ratios alone, so it holds whatever their
 //! distribution is.
@@ -18,7 +18,7 @@ use super::results::Results;
 
 /// The chance that the interval misses the median.
 const MISS_CHANCE: f64 = 0.05;
-/// The figure of which more is better.
+/// The metric of which more is better.
 const OPERATIONS: &str = "succeeded_operations";
 
 /// What changed from one version to the next.
@@ -30,15 +30,16 @@ pub struct Difference {
     pub new: BTreeMap<String, usize>,
     /// Violations that only the old version has.
     pub gone: BTreeMap<String, usize>,
-    /// The change of each figure.
+    /// The change of each metric.
     pub effects: Vec<Effect>,
 }
 
-/// The change of one figure.
+/// The change of one metric.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Effect {
-    pub figure: String,
-    /// The number of pairs that have the figure.
+    #[serde(rename = "figure")]
+    pub metric: String,
+    /// The number of pairs that have the metric.
     pub pairs: usize,
     /// The median of new to old. More than 1 is worse.
     pub ratio: f64,
@@ -47,7 +48,7 @@ pub struct Effect {
     pub change: Change,
 }
 
-/// Whether a figure got worse.
+/// Whether a metric got worse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Change {
@@ -60,7 +61,7 @@ pub enum Change {
 }
 
 impl Difference {
-    /// Compares two campaigns. A figure may get worse by the fraction `tolerance`.
+    /// Compares two campaigns. A metric may get worse by the fraction `tolerance`.
     pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
         let old_runs = by_input(base);
         let new_runs = by_input(new);
@@ -123,13 +124,13 @@ fn violations(results: &Results, before: &BTreeMap<String, usize>) -> BTreeMap<S
     counts
 }
 
-/// Computes the change of each figure over all pairs of an old and a new run.
+/// Computes the change of each metric over all pairs of an old and a new run.
 fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
-    let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.figures.keys()).collect();
+    let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.metrics.keys()).collect();
     let effect = |name: &String| {
         let ratio = |(old, new): &(&Record, &Record)| {
-            let old = *old.figures.get(name)?;
-            let new = *new.figures.get(name)?;
+            let old = *old.metrics.get(name)?;
+            let new = *new.metrics.get(name)?;
             let ratio = new.max(1) as f64 / old.max(1) as f64;
             Some(if name == OPERATIONS { 1.0 / ratio } else { ratio })
         };
@@ -144,7 +145,7 @@ fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
             _ => Change::Unclear,
         };
         let median = ratios.get(ratios.len() / 2).copied()?;
-        Some(Effect { figure: name.clone(), pairs: ratios.len(), ratio: median, interval, change })
+        Some(Effect { metric: name.clone(), pairs: ratios.len(), ratio: median, interval, change })
     };
     names.into_iter().filter_map(effect).collect()
 }
@@ -181,7 +182,7 @@ mod tests {
     /// A campaign whose longest gaps are these.
     fn campaign(gaps: &[u64]) -> Results {
         results(gaps.iter().zip(1..).map(|(gap, seed)| Record {
-            figures: BTreeMap::from([("longest_gap_ns".to_string(), *gap)]),
+            metrics: BTreeMap::from([("longest_gap_ns".to_string(), *gap)]),
             ..record(seed, RunOutcome::Valid, &[])
         }))
     }

@@ -33,7 +33,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         logged_crashes: BTreeSet::new(),
         skipped_violations: BTreeSet::new(),
         reason,
-        figures: BTreeMap::new(),
+        metrics: BTreeMap::new(),
         notices: BTreeMap::new(),
         faults: BTreeSet::new(),
         assertions: BTreeMap::new(),

@@ -56,8 +56,8 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Availability, latencies and operations. A name ends with its unit.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub figures: BTreeMap<String, u64>,
+    #[serde(rename = "figures", default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metrics: BTreeMap<String, u64>,
     /// What the run would have noticed ([`checker::mutation`]), by the kind of mutant.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notices: BTreeMap<String, Noticed>,
@@ -112,7 +112,7 @@ impl Record {
             explanations: run_verdict.map(explanations).unwrap_or_default(),
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
-            figures: run.result.as_ref().map(figures).unwrap_or_default(),
+            metrics: run.result.as_ref().map(metrics).unwrap_or_default(),
             notices: run_verdict.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
@@ -140,7 +140,7 @@ impl Record {
     /// Whether it would have passed without its violations. Releases up to 2852b448 stored only
     /// whether any operation succeeded.
     pub(super) fn passes_otherwise(&self) -> bool {
-        !self.otherwise_unknown && self.figures.get(SUCCEEDED) != Some(&0)
+        !self.otherwise_unknown && self.metrics.get(SUCCEEDED) != Some(&0)
     }
 
     /// Returns its fingerprints, with only that of the exit for a crash that has two.
@@ -213,23 +213,23 @@ fn violations(run: &Run) -> Vec<String> {
     first.clone().into_iter().chain(others).collect()
 }
 
-/// Returns the figures by which systems are compared.
-fn figures(result: &RunResult) -> BTreeMap<String, u64> {
+/// Returns the metrics by which systems are compared.
+fn metrics(result: &RunResult) -> BTreeMap<String, u64> {
     let RunResult { directory, run_verdict } = result;
-    let mut figures = BTreeMap::new();
+    let mut metrics = BTreeMap::new();
     let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
-    figures.insert(SUCCEEDED.to_string(), ok);
+    metrics.insert(SUCCEEDED.to_string(), ok);
 
     let named = |name: &str| run_verdict.checks.iter().find(|check| check.name == name);
-    let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
+    let gap = named(availability::NAME).and_then(|check| check.metrics.get("longest_gap_ns"));
     if let Some(gap) = gap.and_then(Value::as_u64) {
-        figures.insert("longest_gap_ns".to_string(), gap);
+        metrics.insert("longest_gap_ns".to_string(), gap);
     }
 
     if let Ok(history) = History::read(&directory.join("history.jsonl")) {
-        figures.extend(latencies(&latency::check(&history, &BTreeMap::new())));
+        metrics.extend(latencies(&latency::check(&history, &BTreeMap::new())));
     }
-    figures
+    metrics
 }
 
 /// Returns the 99th percentiles: `read_latency_p99_ns`.

@@ -60,7 +60,7 @@ impl StartFailures {
 fn start_failure(record: &Record) -> Option<&str> {
     let has_failed = match record.outcome {
         RunOutcome::Failed => true,
-        RunOutcome::Undecided => record.figures.get("succeeded_operations") == Some(&0),
+        RunOutcome::Undecided => record.metrics.get("succeeded_operations") == Some(&0),
         RunOutcome::Valid | RunOutcome::Violation => false,
     };
     if has_failed { record.reason.as_deref() } else { None }

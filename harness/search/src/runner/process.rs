@@ -51,7 +51,7 @@ pub struct Run {
     pub(crate) earlier: Vec<Attempt>,
     /// The directory of this run alone.
     pub(crate) directory: PathBuf,
-    /// The run directory, and the result with its checks, violations and figures. None if the run
+    /// The run directory, and the result with its checks, violations and metrics. None if the run
     /// itself failed.
     pub result: Option<RunResult>,
     /// Why the run itself failed.
@@ -185,7 +185,7 @@ impl Run {
         let mut checks = self.result.iter().flat_map(|result| &result.run_verdict.checks);
         let lost = checks
             .find(|it| it.name == host::NAME)
-            .and_then(|it| it.figures.get(host::LOST)?.as_u64());
+            .and_then(|it| it.metrics.get(host::LOST)?.as_u64());
         let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_FRACTION_MIN));
         self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
     }

@@ -488,7 +488,7 @@ impl Observed<'_> {
 
     /// Returns the fewest durable copies that an acknowledged write had.
     fn copies(&self) -> Option<u64> {
-        let counts = self.check(durable_copies::NAME)?.figures.get("writes_by_copies")?;
+        let counts = self.check(durable_copies::NAME)?.metrics.get("writes_by_copies")?;
         counts.as_object()?.keys().filter_map(|copies| copies.parse().ok()).min()
     }
 }

@@ -48,7 +48,7 @@ pub fn check(traces: &[Trace]) -> Report {
     let checked = if unclear > 0 { 0 } else { checked };
     let mut report = conclude(NAME, checked, &nothing, good, violations);
     if unclear > 0 {
-        report.figures.insert("unclear".to_string(), unclear.into());
+        report.metrics.insert("unclear".to_string(), unclear.into());
     }
     report.has_unknown_case = unclear > 0;
     report

@@ -112,10 +112,10 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
 
 /// Compares the longest outage and the slowest recovery.
 fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
-    let figure = |side: &Side, name: &str| -> Option<u64> {
+    let metric = |side: &Side, name: &str| -> Option<u64> {
         let mut checks = side.run_verdict.checks.iter();
-        let figures = &checks.find(|check| check.name == availability::NAME)?.figures;
-        match figures.get(name)? {
+        let metrics = &checks.find(|check| check.name == availability::NAME)?.metrics;
+        match metrics.get(name)? {
             Value::Object(times) => times.values().filter_map(Value::as_u64).max(),
             time => time.as_u64(),
         }
@@ -124,7 +124,7 @@ fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
         ("longest time without a success", "longest_gap_ns"),
         ("slowest recovery after a fault", "recovery_ns"),
     ];
-    named.map(|(name, key)| row(name, sides.each_ref().map(|side| figure(side, key)))).into()
+    named.map(|(name, key)| row(name, sides.each_ref().map(|side| metric(side, key)))).into()
 }
 
 /// Compares two lengths of time, in nanoseconds.

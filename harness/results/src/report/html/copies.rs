@@ -14,7 +14,7 @@ const ROW_HEIGHT: f64 = 20.0;
 /// Returns on how many disks a write had to be.
 pub(super) fn expected(run_verdict: &RunVerdict) -> u64 {
     let check = run_verdict.checks.iter().find(|check| check.name == durable_copies::NAME);
-    check.and_then(|check| check.figures.get("copies_expected")?.as_u64()).unwrap_or(0)
+    check.and_then(|check| check.metrics.get("copies_expected")?.as_u64()).unwrap_or(0)
 }
 
 /// Whether a write was on too few disks: 0 no, 1 perhaps, because some disks never show it, 2 yes.

@@ -54,7 +54,7 @@ pub(super) fn section(run_data: &RunData, run_verdict: &RunVerdict) -> String {
     if history.phase("drive").is_none() || run_data.operations.len() < 2 {
         return String::new();
     }
-    let bound = run_verdict.check(host::NAME).and_then(|it| it.figures.get(host::BOUND)?.as_u64());
+    let bound = run_verdict.check(host::NAME).and_then(|it| it.metrics.get(host::BOUND)?.as_u64());
     let plot = Plot {
         run_data,
         run_verdict,

@@ -7,12 +7,12 @@
 pub mod bounded_file;
 pub mod calls;
 pub mod console;
+pub mod harness_mutant;
 pub mod lock;
 pub mod output_file;
 pub mod random;
 pub mod recorder;
 pub mod run_directory;
-pub mod sabotage;
 pub mod sanitize;
 pub mod script_files;
 

@@ -32,16 +32,16 @@ pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::WriteCount;
 use crate::calls::Calls;
+use crate::harness_mutant::HarnessMutant;
 use crate::output_file::LineFile;
-use crate::sabotage::Sabotage;
 use crate::sanitize::secrets;
 
 /// The problem of a run that gave up on its cluster.
 pub const STALLED: &str = "the healed cluster did not serve within `stall_limit`";
 
-/// A sabotaged recorder loses every tenth completion, if that is a success.
+/// A mutant of the recorder loses every tenth completion, if that is a success.
 const LOST_EVERY: u64 = 10;
-/// A sabotaged clock goes back after this many events.
+/// A mutant of the clock goes back after this many events.
 const BACKWARDS_AFTER: u64 = 100;
 /// How far it goes back: further than any pause between two events.
 const BACKWARDS_BY: Duration = Duration::from_secs(10);
@@ -89,7 +89,7 @@ struct State {
     /// The online checker, if there is one.
     feed: Option<Feed>,
     /// The planted bug of the recorder, if any.
-    sabotage: Option<Sabotage>,
+    mutant: Option<HarnessMutant>,
     /// Cancelled when nothing can be recorded any more.
     stop: Option<CancellationToken>,
 }
@@ -182,7 +182,7 @@ impl Recorder {
             unsupported: BTreeSet::new(),
             failed: None,
             feed: None,
-            sabotage: None,
+            mutant: None,
             stop: None,
         };
         let epoch = monotonic();
@@ -198,8 +198,8 @@ impl Recorder {
     }
 
     /// Plants a bug in the recorder.
-    pub fn sabotage(&mut self, sabotage: Sabotage) {
-        self.state.get_mut().expect("no thread panics while it records").sabotage = Some(sabotage);
+    pub fn enable_mutant(&mut self, mutant: HarnessMutant) {
+        self.state.get_mut().expect("no thread panics while it records").mutant = Some(mutant);
     }
 
     /// The start of the run on the monotonic clock, in nanoseconds.
@@ -329,21 +329,21 @@ impl Recorder {
 }
 
 impl State {
-    /// Returns the time to record, which a sabotaged clock changes.
+    /// Returns the time to record, which a mutant of the clock changes.
     fn recorded_time(&self, now: Duration) -> Duration {
-        match self.sabotage {
-            Some(Sabotage::ClockRunsBackwards) if self.next_index > BACKWARDS_AFTER => {
+        match self.mutant {
+            Some(HarnessMutant::ClockRunsBackwards) if self.next_index > BACKWARDS_AFTER => {
                 now.saturating_sub(BACKWARDS_BY)
             }
             _ => now,
         }
     }
 
-    /// Whether a sabotaged recorder loses this completion.
+    /// Whether a mutant of the recorder loses this completion.
     fn loses(&self, completions: u64) -> bool {
-        match self.sabotage {
-            Some(Sabotage::RecorderDropsAck) => completions % LOST_EVERY == LOST_EVERY - 1,
-            Some(Sabotage::RecorderDropsFinalAcks) => self.phase == "final-reads",
+        match self.mutant {
+            Some(HarnessMutant::RecorderDropsAck) => completions % LOST_EVERY == LOST_EVERY - 1,
+            Some(HarnessMutant::RecorderDropsFinalAcks) => self.phase == "final-reads",
             _ => false,
         }
     }

@@ -318,7 +318,7 @@ impl CampaignArguments {
     fn variant(&self, settings: &[Setting], program: Option<PathBuf>) -> Variant {
         Variant {
             plant: self.plant.map(|bug| bug.to_string()),
-            sabotage: None,
+            mutant: None,
             simulated: self.simulate,
             program,
             settings: settings.iter().map(|setting| setting.flag().1.to_string()).collect(),

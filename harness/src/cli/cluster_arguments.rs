@@ -94,7 +94,7 @@ impl ClusterArguments {
             programs: BinaryArguments::default().programs([&workload]).map_err(usage)?,
             workloads: vec![(NAME.into(), workload)],
             plant: None,
-            sabotage: None,
+            mutant: None,
             limits: LimitArguments::default().limits(),
             trust: self.trust,
             campaign_hash: None,

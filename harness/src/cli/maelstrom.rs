@@ -151,7 +151,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
         workloads: vec![(file, workload)],
         programs: Programs::none(),
         plant: None,
-        sabotage: None,
+        mutant: None,
         limits: Limits::default(),
         trust: false,
         campaign_hash: None,

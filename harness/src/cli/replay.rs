@@ -167,7 +167,7 @@ fn options(arguments: &ReplayArguments, stored_run: &StoredRun, programs: &Progr
         schedule,
         prepared: None,
         rules_must_take_effect: stored_run.info.checks_rules(),
-        sabotage: None,
+        mutant: None,
     }
 }
 

@@ -11,7 +11,7 @@ use checker::analysis::Limits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::err;
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
 use faultline_net::enter_network_namespace;
 use faultline_os::processes::namespace::own_user_namespace;
@@ -58,7 +58,7 @@ pub(super) struct RunArguments {
     plant: Option<PlantedBug>,
     /// Enable this harness mutant, for the harness's own tests
     #[arg(long, value_name = "MUTANT", hide = true)]
-    sabotage: Option<Sabotage>,
+    sabotage: Option<HarnessMutant>,
     #[command(flatten)]
     binaries: super::binaries::BinaryArguments,
     #[command(flatten)]
@@ -135,7 +135,7 @@ pub(super) struct Request<'a> {
     pub(super) workloads: Vec<(PathBuf, Workload)>,
     pub(super) programs: Programs,
     pub(super) plant: Option<PlantedBug>,
-    pub(super) sabotage: Option<Sabotage>,
+    pub(super) mutant: Option<HarnessMutant>,
     /// The limits of the check.
     pub(super) limits: Limits,
     /// Whether clusters that Faultline did not start may be broken without a question.
@@ -168,7 +168,7 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
         workloads,
         programs,
         plant: arguments.plant,
-        sabotage: arguments.sabotage,
+        mutant: arguments.sabotage,
         limits: arguments.limits.limits(),
         // A campaign has asked before its first run.
         trust: arguments.trust || is_in_campaign,
@@ -514,7 +514,7 @@ impl RunOptions {
             out: self.out.clone(),
             programs: request.programs.clone(),
             plant: request.plant.map(|bug| bug.to_string()),
-            sabotage: request.sabotage,
+            mutant: request.mutant,
             directory: directory_of(file),
             command,
             commit: super::COMMIT,

@@ -171,7 +171,7 @@ impl SimulateArguments {
             out: self.out.clone(),
             programs: Programs::none(),
             plant: self.plant.map(|bug| bug.to_string()),
-            sabotage: None,
+            mutant: None,
             directory: PathBuf::new(),
             command: self.command(file, seed),
             commit: super::COMMIT,

@@ -363,17 +363,12 @@ fn a_recorder_that_loses_completions_or_time_is_found_out() {
     let place = Place::new();
     // One key is read back by one operation, after which its process does nothing.
     place.file("w.yaml", &workload("2s", "none").replace("keys: 3", "keys: 1"));
-    for (sabotage, run_code, check_code, words) in [
+    for (mutant, run_code, check_code, words) in [
         ("recorder-drops-ack", 4, 2, "begins an operation while another is open"),
         ("recorder-drops-final-acks", 3, 3, "without completion"),
         ("clock-runs-backwards", 4, 2, "time runs backwards"),
     ] {
-        check(
-            &place,
-            &["run", "w.yaml", "--seed", "1", "--sabotage", sabotage],
-            run_code,
-            &[words],
-        );
+        check(&place, &["run", "w.yaml", "--seed", "1", "--sabotage", mutant], run_code, &[words]);
         check(&place, &["check", "runs/latest"], check_code, &[]);
     }
     place.assert_no_processes();

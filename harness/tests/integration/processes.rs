@@ -192,11 +192,11 @@ fn a_kill_that_kills_nothing_and_a_pause_that_pauses_nothing_are_found_out() {
         ("kill-kills-nothing", "wipe: { node: n1 }", "killed (alive)"),
         ("pause-pauses-nothing", "pause: { node: leader }", "does not show process"),
     ];
-    concurrently(cases, |(sabotage, fault, words)| {
+    concurrently(cases, |(mutant, fault, words)| {
         let place = Place::new();
         let faults = format!("[{{ at: 300ms, for: 300ms, all_of: [{fault}] }}]");
         place.file("w.yaml", &workload("", "8s", &faults));
-        check(&place, &["run", "w.yaml", "--seed", "1", "--sabotage", sabotage], 3, &[words]);
+        check(&place, &["run", "w.yaml", "--seed", "1", "--sabotage", mutant], 3, &[words]);
     });
 }
 

@@ -32,8 +32,8 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use checker::nemesis::ProcessEnd;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::run_directory::RunDirectory;
-use faultline_base::sabotage::Sabotage;
 use faultline_net::Links;
 use faultline_os::disk::{FileCalls, LossyDisks};
 use faultline_os::processes::{Family, Memory};
@@ -168,7 +168,7 @@ pub struct Cluster {
     bootstrap: Option<String>,
     is_over: bool,
     /// The planted bug of the harness itself, if any.
-    sabotage: Option<Sabotage>,
+    mutant: Option<HarnessMutant>,
 }
 
 impl Cluster {
@@ -206,13 +206,13 @@ impl Cluster {
             hosts: Hosts::default(),
             bootstrap: None,
             is_over: false,
-            sabotage: None,
+            mutant: None,
         }
     }
 
     /// Sets the deliberate defect of the harness, if any.
-    pub(crate) fn with_sabotage(mut self, sabotage: Option<Sabotage>) -> Self {
-        self.sabotage = sabotage;
+    pub(crate) fn with_mutant(mut self, mutant: Option<HarnessMutant>) -> Self {
+        self.mutant = mutant;
         self
     }
 
@@ -341,7 +341,7 @@ impl Cluster {
     pub async fn pause(&mut self, name: &str) -> anyhow::Result<(u32, char)> {
         self.ensure_running(&[name.to_string()])?;
         // A planted bug of the harness sends nothing, to test that such a fault is detected.
-        let sends_signal = self.sabotage != Some(Sabotage::PausePausesNothing);
+        let sends_signal = self.mutant != Some(HarnessMutant::PausePausesNothing);
         let node = self.node_mut(name);
         let state = std::mem::replace(&mut node.state, State::Down);
         let process = state.into_process().context("it runs")?;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use rustix::process::Signal;
 
 use super::{Cluster, Ended, Exit, KILL_LIMIT, Platform, StartError, State};
@@ -20,7 +20,7 @@ impl Cluster {
         let pid = process.pid();
 
         // A mutant of the harness sends nothing, to test that the checks detect such a fault.
-        let sends_signal = self.sabotage != Some(Sabotage::KillKillsNothing);
+        let sends_signal = self.mutant != Some(HarnessMutant::KillKillsNothing);
         if sends_signal {
             process.end_by(Signal::KILL);
         }

@@ -96,8 +96,8 @@ impl OpenHistory {
 fn create_recorder(run: &Run<'_>) -> anyhow::Result<Arc<Recorder>> {
     let buffer = if run.options.simulated { SIMULATED_BUFFER } else { 0 };
     let mut recorder = Recorder::buffered(&run.directory.file("history.jsonl"), buffer)?;
-    if let Some(sabotage) = run.options.sabotage {
-        recorder.sabotage(sabotage);
+    if let Some(mutant) = run.options.mutant {
+        recorder.enable_mutant(mutant);
     }
     Ok(Arc::new(recorder))
 }

@@ -5,7 +5,7 @@ use std::sync::mpsc;
 
 use checker::analysis::{Limits, RunVerdict};
 use checker::verdict::Verdict;
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_os::processes::Programs;
 use faultline_spec::plan::Schedule;
 
@@ -21,7 +21,7 @@ pub struct Options {
     /// The planted bug, if any.
     pub plant: Option<String>,
     /// The deliberate defect of the harness itself, if any.
-    pub sabotage: Option<Sabotage>,
+    pub mutant: Option<HarnessMutant>,
     /// The directory in which relative paths of the workload begin.
     pub directory: PathBuf,
     /// The command that repeats the run.

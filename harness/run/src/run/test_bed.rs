@@ -9,10 +9,10 @@ use anyhow::Context;
 use checker::nemesis::Effect;
 use checker::verdict::OutcomeCounts;
 use faultline_base::console::err;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::output_file;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
-use faultline_base::sabotage::Sabotage;
 use faultline_net::{
     DirectLinks, Journal, LinkName, Links, MessageLinks, PacketRelays, Reading, StreamRelays,
     Switch,
@@ -104,7 +104,7 @@ impl TestBed {
             platform,
             exit_sender,
         )
-        .with_sabotage(options.sabotage)
+        .with_mutant(options.mutant)
         .with_disks(disks(workload, schedule, recorder));
         cluster.intercept(workload, recorder, optional_disks);
 
@@ -276,13 +276,13 @@ impl Surroundings {
             Some((_, links)) => Box::new(links.clone()),
             None => links(workload, seed, directory, recorder)?,
         };
-        if options.sabotage == Some(Sabotage::RelayIgnoresFaults) {
+        if options.mutant == Some(HarnessMutant::RelayIgnoresFaults) {
             links.ignore_faults();
         }
         let links: Arc<dyn Links> = links.into();
 
         // What clients start must see the machine as the user does.
-        let is_isolated = options.sabotage != Some(Sabotage::NoPidNamespace)
+        let is_isolated = options.mutant != Some(HarnessMutant::NoPidNamespace)
             && !workload.system.is_existing_cluster();
         let spawner = spawner(directory, &*links, is_isolated)?;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_os::processes::{OURSELVES, fingerprint, sha256};
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Node, Segment, suggest};
 use faultline_systems::raft::PlantedBug;
@@ -34,7 +34,7 @@ pub struct AuditList {
     pub bugs: BTreeMap<String, ListedBug>,
     /// Harness mutants, each with a workload that must not pass while the mutant is active.
     #[serde(default)]
-    pub harness: BTreeMap<Sabotage, PathBuf>,
+    pub harness: BTreeMap<HarnessMutant, PathBuf>,
 }
 
 /// A bug to find.
@@ -111,7 +111,7 @@ impl AuditList {
             plans: plans(
                 std::slice::from_ref(file),
                 seeds,
-                &Variant { sabotage: Some(*mutant), ..unmodified.clone() },
+                &Variant { mutant: Some(*mutant), ..unmodified.clone() },
             ),
         });
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::verdict::{ExitCode, Verdict};
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ pub(super) enum Subject {
     /// A program with this bug.
     Bug(String),
     /// The correct program under a harness that is broken in this way.
-    Mutant(Sabotage),
+    Mutant(HarnessMutant),
 }
 
 /// The runs of one subject under one kind of workloads, in their order.
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_broken_harness_is_found_out_unless_the_run_passes() {
-        let tally = tally(Subject::Mutant(Sabotage::KillKillsNothing));
+        let tally = tally(Subject::Mutant(HarnessMutant::KillKillsNothing));
         assert_eq!((tally.runs, tally.found, tally.unknown), (4, 3, 0));
     }
 }

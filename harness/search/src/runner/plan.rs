@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use faultline_base::sabotage::Sabotage;
+use faultline_base::harness_mutant::HarnessMutant;
 use faultline_base::sanitize;
 use faultline_os::processes::sha256;
 use serde::{Deserialize, Serialize};
@@ -28,8 +28,8 @@ pub struct Variant {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plant: Option<String>,
     /// The mutant of the harness (`--sabotage`).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sabotage: Option<Sabotage>,
+    #[serde(rename = "sabotage", default, skip_serializing_if = "Option::is_none")]
+    pub mutant: Option<HarnessMutant>,
     /// Whether the run is simulated (`faultline simulate`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
@@ -83,10 +83,10 @@ impl RunPlan {
 
     /// Returns the name of the workload with its changes, as in `swarm (double-vote, simulated)`.
     pub fn title(&self) -> String {
-        let Variant { plant, sabotage, simulated, program, settings, .. } = &self.variant;
+        let Variant { plant, mutant, simulated, program, settings, .. } = &self.variant;
         let mut changes: Vec<String> = Vec::new();
         changes.extend(plant.iter().cloned());
-        changes.extend(sabotage.map(|mutant| mutant.name()));
+        changes.extend(mutant.map(|mutant| mutant.name()));
         changes.extend(program.iter().map(|path| path.display().to_string()));
         changes.extend_from_slice(settings);
         if *simulated {
@@ -105,9 +105,9 @@ impl RunPlan {
         let command = if self.variant.simulated { "simulate" } else { "run" };
         let mut arguments = vec![command.into(), self.workload.display().to_string()];
         arguments.extend([format!("--seed={}", self.seed), "--repeat=1".into()]);
-        let Variant { plant, sabotage, program, settings, .. } = &self.variant;
+        let Variant { plant, mutant, program, settings, .. } = &self.variant;
         arguments.extend(plant.iter().map(|bug| format!("--plant={bug}")));
-        arguments.extend(sabotage.map(|mutant| format!("--sabotage={}", mutant.name())));
+        arguments.extend(mutant.map(|mutant| format!("--sabotage={}", mutant.name())));
         arguments.extend(program.iter().map(|path| format!("--node-bin={}", path.display())));
         arguments.extend(settings.iter().map(|setting| format!("--set={setting}")));
         arguments

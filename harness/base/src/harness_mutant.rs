@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
     JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-pub enum Sabotage {
+pub enum HarnessMutant {
     /// The relay passes everything, whatever fault is active.
     RelayIgnoresFaults,
     /// A node that is to be killed gets no signal.
@@ -38,7 +38,7 @@ pub enum Sabotage {
     NoPidNamespace,
 }
 
-impl Sabotage {
+impl HarnessMutant {
     /// The name on the command line and in lists.
     pub fn name(self) -> String {
         let value = self.to_possible_value().expect("every mutant can be chosen");

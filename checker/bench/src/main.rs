@@ -12,7 +12,7 @@ mod cases;
 mod command;
 mod measure;
 mod measured;
-mod notices;
+mod mutation_score;
 mod peer;
 mod plot;
 mod random;
@@ -122,7 +122,7 @@ fn main() -> Result<()> {
         }
         Command::Scale { output } => scale(&output),
         Command::Notices { correct, bugs, output } => {
-            std::fs::write(output, notices::svg(&correct, &bugs)?)?;
+            std::fs::write(output, mutation_score::svg(&correct, &bugs)?)?;
             Ok(())
         }
         Command::Stream => stream(),

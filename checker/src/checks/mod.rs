@@ -8,7 +8,7 @@ mod class;
 mod compose;
 mod input;
 mod models;
-mod notices;
+mod mutation_score;
 pub(crate) mod plan;
 mod runs;
 mod select;

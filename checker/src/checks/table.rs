@@ -15,7 +15,7 @@ use checker_timeline::host;
 use super::Check;
 use super::class::Class;
 use super::models::{Custom, Linearizable, Property, Transactions};
-use super::notices::Notices;
+use super::mutation_score::MutationScore;
 use super::runs::{self, Always, OfRun, Progress, Recovery};
 use super::tag::Tag;
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
@@ -113,7 +113,7 @@ pub(super) static CHECKS: &[Row] = &[
     row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
         Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
         .cause(4).tags(&[Tag::QuotesErrors]),
-    row(When::Always(mutation::NAME), &Notices, Class::Evidence, RUN_LONGER),
+    row(When::Always(mutation::NAME), &MutationScore, Class::Evidence, RUN_LONGER),
     operations_row(When::Alone(operations::NAME)),
     row(When::Run(&[split_votes::NAME]), &OfRun(runs::split_votes), Class::Evidence, RUN_LONGER),
     row(When::Run(&[durable_copies::NAME]), &OfRun(runs::durable_copies),

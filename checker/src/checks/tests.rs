@@ -134,15 +134,15 @@ fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
         growing: None,
         is_simulated: false,
     };
-    let notices = |time| {
+    let score_within = |time| {
         let mut settings = Settings::default();
         settings.limits.time = time;
         let tasks = of_run(&run, Model::Register, Consistency::default());
         let results = compose(&tasks, &Input::new(&history, &history, &settings).in_run(&run));
         results.unwrap().reports.into_iter().find(|report| report.name == mutation::NAME).unwrap()
     };
-    assert_eq!(notices(Duration::from_secs(60)).verdict, Verdict::Valid);
-    let late = notices(Duration::ZERO);
+    assert_eq!(score_within(Duration::from_secs(60)).verdict, Verdict::Valid);
+    let late = score_within(Duration::ZERO);
     assert_eq!(late.verdict, Verdict::Unknown);
     assert!(late.detail.starts_with("lost_write reached the time limit"), "{}", late.detail);
 }

@@ -119,7 +119,7 @@ impl Anomaly {
         }
     }
 
-    /// Says how a workload notices more of these anomalies.
+    /// Says how a workload detects more of these anomalies.
     pub fn advice(self) -> &'static str {
         match self {
             Self::LostWrite | Self::AppliedTwice | Self::FailedWrite | Self::Reordered => {

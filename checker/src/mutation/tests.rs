@@ -202,14 +202,14 @@ fn part_of_a_valid_history_is_valid() {
 }
 
 #[test]
-fn anomalies_are_noticed_and_a_checker_that_accepts_everything_notices_none() {
+fn anomalies_are_detected_and_a_checker_that_accepts_everything_detects_none() {
     for model in MODELS {
         let history = recorded(model, 60, 2);
         let found = measured(&history, model);
         let lost = found[&Anomaly::LostWrite];
         assert!(lost.told > 5 && lost.noticed > 1, "{model}: {found:?}");
         let blind = scores_of(&blind(&history, model, Consistency::default()));
-        assert!(!blind.is_empty() && blind.values().all(|noticed| noticed.noticed == 0));
+        assert!(!blind.is_empty() && blind.values().all(|score| score.noticed == 0));
         assert!(blind.keys().eq(found.keys()));
     }
 }
@@ -232,11 +232,11 @@ fn anomaly_is_checked_from_a_checkpoint_as_from_the_beginning() {
                     Mutant::Equivalent | Mutant::Unobserved => None,
                     Mutant::Observed(part) => Some(part),
                 };
-                let is_noticed =
+                let is_detected =
                     part(&short).is_some_and(|part| detects(&part, model, consistency));
                 let is_wrong = |whole: Box<_>| verdict(&whole, model) == Verdict::Invalid;
                 let is_wrong = part(&whole).is_some_and(is_wrong);
-                assert_eq!(is_noticed, is_wrong, "{model}: {anomaly} at {place}");
+                assert_eq!(is_detected, is_wrong, "{model}: {anomaly} at {place}");
             }
         }
     }
@@ -249,7 +249,7 @@ fn object_that_is_always_busy_is_tried_as_often_as_others() {
 }
 
 #[test]
-fn only_what_a_client_reads_afterwards_is_noticed() {
+fn only_what_a_client_reads_afterwards_is_detected() {
     let lost = |last: &str| {
         let events = ["0 invoke write 1", "0 ok write 1", last, &last.replace("invoke", "ok")];
         let events: Vec<_> = (0..).zip(events).collect();
@@ -276,8 +276,8 @@ fn lock_needs_a_client_that_asks_while_it_is_held() {
     assert_eq!(found, BTreeMap::from([(Anomaly::TwoHolders, Noticed { noticed: 1, told: 2 })]));
 }
 
-/// What these checks notice, and that they find nothing wrong where nothing is.
-fn noticed_without_an_order(
+/// What these checks detect, and that they find nothing wrong where nothing is.
+fn detected_without_an_order(
     history: &History,
     model: Model,
     consistency: Consistency,
@@ -285,21 +285,21 @@ fn noticed_without_an_order(
     let (truth, _) = replay_serially(history, object_of(model)).unwrap();
     assert!(!detects(&truth, model, consistency), "{model} {consistency}");
     let blind = scores_of(&blind(history, model, consistency));
-    assert!(blind.values().all(|noticed| noticed.noticed == 0 && noticed.told > 0));
+    assert!(blind.values().all(|score| score.noticed == 0 && score.told > 0));
     let found = measured_by(history, model, consistency);
     assert!(found.keys().eq(blind.keys()), "{model} {consistency}");
     found
 }
 
 #[test]
-fn money_that_appears_and_identifiers_that_are_given_twice_are_noticed() {
+fn money_that_appears_and_identifiers_that_are_given_twice_are_detected() {
     let measured =
-        |model| noticed_without_an_order(&recorded(model, 120, 5), model, Consistency::default());
+        |model| detected_without_an_order(&recorded(model, 120, 5), model, Consistency::default());
     let bank = measured(Model::Bank);
     assert!(bank.keys().eq([&Anomaly::TornSnapshot, &Anomaly::HalfTransfer]), "{bank:?}");
-    assert!(bank.values().all(|noticed| noticed.percent() > 80.0), "{bank:?}");
+    assert!(bank.values().all(|score| score.percent() > 80.0), "{bank:?}");
     let all = Noticed { noticed: 100, told: 100 };
-    let ids = noticed_without_an_order(
+    let ids = detected_without_an_order(
         &recorded(Model::UniqueIds, 400, 5),
         Model::UniqueIds,
         Consistency::default(),
@@ -311,15 +311,15 @@ fn money_that_appears_and_identifiers_that_are_given_twice_are_noticed() {
 }
 
 #[test]
-fn each_consistency_notices_what_it_forbids() {
+fn each_consistency_detects_what_it_forbids() {
     let lists = recorded(Model::ListAppend, 40, 6);
     let registers = recorded(Model::RwRegister, 40, 6);
     let check = |consistency, torn, lost_update, old| {
-        let found = noticed_without_an_order(&registers, Model::RwRegister, consistency);
+        let found = detected_without_an_order(&registers, Model::RwRegister, consistency);
         let kinds = [Anomaly::TornSnapshot, Anomaly::LostUpdate, Anomaly::OldRead(100)];
-        let noticed = kinds.map(|anomaly| found[&anomaly].noticed > 0);
-        assert_eq!(noticed, [torn, lost_update, old], "{consistency}: {found:?}");
-        let found = noticed_without_an_order(&lists, Model::ListAppend, consistency);
+        let detected = kinds.map(|anomaly| found[&anomaly].noticed > 0);
+        assert_eq!(detected, [torn, lost_update, old], "{consistency}: {found:?}");
+        let found = detected_without_an_order(&lists, Model::ListAppend, consistency);
         assert!(found[&Anomaly::LostAfterRead].noticed > 0, "{consistency}: {found:?}");
     };
     check(Consistency::ReadCommitted, false, false, false);
@@ -333,8 +333,8 @@ fn each_consistency_notices_what_it_forbids() {
 fn old_read_is_no_anomaly_where_it_is_permitted() {
     let history = recorded(Model::RwRegister, 300, 7);
     let consistency = Consistency::ReadCommitted;
-    let found = noticed_without_an_order(&history, Model::RwRegister, consistency);
-    assert!(found.values().all(|noticed| noticed.noticed == 0), "{found:?}");
+    let found = detected_without_an_order(&history, Model::RwRegister, consistency);
+    assert!(found.values().all(|score| score.noticed == 0), "{found:?}");
 }
 
 #[test]
@@ -354,12 +354,12 @@ fn history_that_no_serial_order_explains_is_measured() {
     let history = history(&events);
     let model = Model::RwRegister;
     assert_eq!(verdict(&history, model), Verdict::Invalid);
-    let found = noticed_without_an_order(&history, model, Consistency::SnapshotIsolation);
+    let found = detected_without_an_order(&history, model, Consistency::SnapshotIsolation);
     assert!(found[&Anomaly::LostUpdate].noticed > 0, "{found:?}");
 }
 
 #[test]
-fn anomalies_in_traces_are_noticed_by_the_rules_of_raft() {
+fn anomalies_in_traces_are_detected_by_the_rules_of_raft() {
     let text = "n1.1 1 candidate\nn1.1 1 vote n1\nn2.1 1 vote n1\nn1.1 1 leader\n\
                 n1.1 1 append 1@1 a\nn2.1 1 append 1@1 a\nn1.1 1 commit 1@1 a\n\
                 n2.1 1 commit 1@1 a\nn1.1 1 apply 1@1 a\nn2.1 1 apply 1@1 a";

@@ -9,7 +9,7 @@ mod certificates;
 mod explanations;
 mod formats;
 mod mutation;
-mod notices;
+mod mutation_score;
 mod random;
 mod schedule;
 mod subject;
@@ -56,8 +56,8 @@ macro_rules! enrol {
             }
 
             #[test]
-            fn mutants_of_notices_get_the_verdict_of_the_oracle() {
-                each(crate::notices::check);
+            fn mutants_of_the_mutation_score_get_the_verdict_of_the_oracle() {
+                each(crate::mutation_score::check);
             }
         })*
     };

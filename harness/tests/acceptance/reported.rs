@@ -87,7 +87,7 @@ fn draft_serves_every_command_that_reads_a_history() {
 }
 
 #[test]
-fn unused_fields_and_options_are_named_and_notices_can_be_skipped() {
+fn unused_fields_and_options_are_named_and_mutation_testing_can_be_skipped() {
     let place = Place::new();
     place.file("h.csv", "op,value,start,end,shard\nwrite,1,0,1,a\nwrite,2,2,3,a\nread,2,4,5,b\n");
     let arguments = ["check", "h.csv", "--model", "register", "--options", r#"{"ttl":5}"#];

@@ -56,11 +56,15 @@ fn a_run_ends_in_a_verdict_that_can_be_had_again_from_its_files() {
     assert_eq!(again.status.code(), Some(0), "{}", text(&again));
     let again: serde_json::Value = serde_json::from_slice(&again.stdout).unwrap();
     // How many mutants `notices` tries depends on the speed of the host.
-    let without_notices = |mut verdict: serde_json::Value| {
+    let without_mutation_score = |mut verdict: serde_json::Value| {
         verdict["checks"].as_array_mut().unwrap().retain(|check| check["name"] != "notices");
         verdict
     };
-    assert_eq!(without_notices(again), without_notices(verdict), "the files alone give the same");
+    assert_eq!(
+        without_mutation_score(again),
+        without_mutation_score(verdict),
+        "the files alone give the same"
+    );
     check(&place, &["check", "runs/latest/history.jsonl"], 0, &["cas-register (guessed"]);
     // The same without its last line: a run that was cut short does not pass.
     let whole = place.history();

@@ -34,7 +34,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         skipped_violations: BTreeSet::new(),
         reason,
         metrics: BTreeMap::new(),
-        notices: BTreeMap::new(),
+        mutation_scores: BTreeMap::new(),
         faults: BTreeSet::new(),
         assertions: BTreeMap::new(),
         reached: BTreeSet::new(),

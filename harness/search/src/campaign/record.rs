@@ -58,9 +58,9 @@ pub struct Record {
     /// Availability, latencies and operations. A name ends with its unit.
     #[serde(rename = "figures", default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metrics: BTreeMap<String, u64>,
-    /// What the run would have noticed ([`checker::mutation`]), by the kind of mutant.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub notices: BTreeMap<String, Noticed>,
+    /// The mutation score of the run ([`checker::mutation`]), by the kind of mutant.
+    #[serde(rename = "notices", default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub mutation_scores: BTreeMap<String, Noticed>,
     /// The kinds of faults that had an effect.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub faults: BTreeSet<String>,
@@ -113,7 +113,7 @@ impl Record {
             skipped_violations: run_verdict.map(skipped_violations).unwrap_or_default(),
             reason: reason.or_else(|| run.error.clone()),
             metrics: run.result.as_ref().map(metrics).unwrap_or_default(),
-            notices: run_verdict.map(notices).unwrap_or_default(),
+            mutation_scores: run_verdict.map(mutation_scores).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
             assertions: run_verdict.map(|it| commands::reached(&it.checks)).unwrap_or_default(),
@@ -196,9 +196,9 @@ fn skipped_violations(run_verdict: &RunVerdict) -> BTreeSet<String> {
     violated.map(|check| check.name.clone()).collect()
 }
 
-fn notices(run_verdict: &RunVerdict) -> BTreeMap<String, Noticed> {
+fn mutation_scores(run_verdict: &RunVerdict) -> BTreeMap<String, Noticed> {
     let found = mutation::scores_in(&run_verdict.checks).into_iter();
-    found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
+    found.map(|(kind, score)| (kind.name().to_string(), score)).collect()
 }
 
 /// Returns all fingerprints, that of the report's first violation first. For a crash that has two,

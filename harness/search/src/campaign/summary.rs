@@ -65,8 +65,9 @@ pub struct Summary {
     pub never: Vec<Gap>,
     #[serde(skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
-    /// What the runs without a violation would have noticed together, by the kind of mutant.
-    pub notices: BTreeMap<String, Noticed>,
+    /// The combined mutation score of the runs without a violation, by the kind of mutant.
+    #[serde(rename = "notices")]
+    pub mutation_scores: BTreeMap<String, Noticed>,
     /// In how many runs each check was violated that their workload leaves out.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     skipped_violations: BTreeMap<String, u64>,
@@ -175,7 +176,9 @@ impl Summary {
             denies_warnings: false,
             warned: with(RunOutcome::Valid).filter(|it| !it.warnings.is_empty()).count() as u64,
             never: Gap::all(&runs),
-            notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
+            mutation_scores: mutation_scores(
+                with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied(),
+            ),
             skipped_violations: skipped_violations(&runs),
             miss_probability: miss_probability(&runs),
         };
@@ -271,17 +274,17 @@ impl Summary {
         format!("{incomplete}{skipped}{found}")
     }
 
-    /// Says what its clean runs would have noticed. Each sentence begins with a space.
+    /// Says what its clean runs would have detected. Each sentence begins with a space.
     pub fn worth(&self) -> String {
         let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
         let score = if self.runs.valid > 0 { self.mutation_score() } else { String::new() };
         missed.unwrap_or_default() + &score
     }
 
-    /// Says what the runs that passed would have noticed together.
+    /// Describes the combined mutation score of the runs that passed.
     fn mutation_score(&self) -> String {
-        let known = self.notices.iter();
-        let known = known.filter_map(|(name, noticed)| Some((name.parse().ok()?, *noticed)));
+        let known = self.mutation_scores.iter();
+        let known = known.filter_map(|(name, score)| Some((name.parse().ok()?, *score)));
         let found: BTreeMap<Mutation, _> = known.collect();
         if found.is_empty() {
             String::new()
@@ -416,12 +419,12 @@ fn miss_probability(runs: &[&Record]) -> Option<String> {
     })
 }
 
-/// Adds up what runs would have noticed.
-fn notices<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, Noticed> {
+/// Adds up the mutation scores of runs.
+fn mutation_scores<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, Noticed> {
     let mut sums: BTreeMap<String, Noticed> = BTreeMap::new();
-    for (name, noticed) in records.flat_map(|record| &record.notices) {
+    for (name, score) in records.flat_map(|record| &record.mutation_scores) {
         let sum = sums.entry(name.clone()).or_default();
-        *sum = *sum + *noticed;
+        *sum = *sum + *score;
     }
     sums
 }

@@ -12,7 +12,7 @@ use super::scenario::Family;
 use super::setup::merge;
 use super::subject::Subject;
 
-/// The kinds that notice the most anomalies, best first. They get most of the time.
+/// The kinds that detect the most anomalies, best first. They get most of the time.
 const SENSITIVE: [&str; 5] = ["register", "list-append", "set-full", "stream", "broker"];
 /// The kinds whose reads grow with every write, or that are drained at the end.
 const GROWING: [&str; 4] = ["set-full", "stream", "broker", "queue"];

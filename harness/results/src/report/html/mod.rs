@@ -118,7 +118,7 @@ pub(super) fn page(
     page += &commands::assertions(run_verdict);
     page += &tables::faults(run_verdict);
     page += &tables::checks(info, run_verdict);
-    page += &tables::notices(run_verdict);
+    page += &tables::mutation_scores(run_verdict);
     if let Some(info) = info {
         page += &workload(path);
         page += &tables::about(info);

@@ -49,14 +49,14 @@ pub(super) fn checks(info: Option<&RunInfo>, run_verdict: &RunVerdict) -> String
 }
 
 /// Lists the kinds of mutants, and how many of each the checks detected.
-pub(super) fn notices(run_verdict: &RunVerdict) -> String {
+pub(super) fn mutation_scores(run_verdict: &RunVerdict) -> String {
     let found = mutation::scores_in(&run_verdict.checks);
     if found.is_empty() {
         return String::new();
     }
-    let row = |(kind, noticed): (&Mutation, &Noticed)| {
-        let of = format!("{} of {}", noticed.noticed, noticed.told);
-        vec![kind.to_string(), of, format!("{} %", noticed.whole_percent())]
+    let row = |(kind, score): (&Mutation, &Noticed)| {
+        let of = format!("{} of {}", score.noticed, score.told);
+        vec![kind.to_string(), of, format!("{} %", score.whole_percent())]
     };
     let rows: Vec<_> = found.iter().map(row).collect();
     let legend = "Each mutant adds one anomaly to the valid history. The table shows how many the \

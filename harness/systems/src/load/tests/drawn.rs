@@ -45,7 +45,7 @@ fn setting_reaches_every_mapping_that_can_be_drawn() {
 }
 
 #[test]
-fn some_drawn_object_must_show_what_a_run_must_notice() {
+fn some_drawn_object_must_show_what_a_run_must_detect() {
     let text = |mutant: &str| {
         format!(
             "system: {{ kind: raft, nodes: 3 }}\nclients: {{ count: 3, rate: 10/s }}\nworkload:\n  \

@@ -13,7 +13,7 @@ impl Validation<'_> {
         self.time_limits();
         self.staleness();
         self.stable_latency();
-        self.notices();
+        self.mutation_scores();
         self.successes();
         self.fault_floors();
         self.copies();
@@ -152,7 +152,7 @@ impl Validation<'_> {
 
     /// Only unknown names are wrong. A mutant that these objects cannot show is worth a warning
     /// (`Workload::weakness`): the seed may have drawn them.
-    fn notices(&mut self) {
+    fn mutation_scores(&mut self) {
         let known: Vec<_> = Mutation::all().map(Mutation::name).collect();
         for name in self.workload.expect.notices.keys().filter(|name| !known.contains(&&***name)) {
             let place = self.map.at(&path!["expect", "notices"]).key(name);

@@ -14,9 +14,9 @@ use super::{Check, Error, Output, Reads, Task};
 use crate::mutation::{self, Budget, Scores, Subject};
 
 /// Measures how many mutants the checks of the model and the rules of Raft detect.
-pub(super) struct Notices;
+pub(super) struct MutationScore;
 
-impl Check for Notices {
+impl Check for MutationScore {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let none = BTreeMap::new();
         let expected = input.run.map_or(&none, |run| &run.plan.expect.notices);

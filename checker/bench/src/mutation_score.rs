@@ -40,7 +40,7 @@ struct Noticed {
 const MISTAKES: [&str; 5] =
     ["lost_write", "lost_after_read", "read_100ms_old", "read_10ms_old", "missed_write"];
 
-/// Draws a point for each group: the mean fraction of mutants that `correct` would have noticed,
+/// Draws a point for each group: the mean fraction of mutants that `correct` would have detected,
 /// and the fraction of the runs in `bugs` whose clients saw a violation. All are directories of
 /// campaigns.
 pub fn svg(correct: &Path, bugs: &[PathBuf]) -> Result<String> {
@@ -85,7 +85,7 @@ fn groups(directory: &Path) -> Result<BTreeMap<Vec<String>, Vec<Run>>> {
     Ok(groups)
 }
 
-/// Returns the mean fraction of the mutants that the runs would have noticed, in percent.
+/// Returns the mean fraction of the mutants that the runs would have detected, in percent.
 fn power(runs: &[Run]) -> f64 {
     let fraction = |mistake: &&str| {
         let all = runs.iter().filter_map(|run| run.notices.get(*mistake));

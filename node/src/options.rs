@@ -35,7 +35,7 @@ pub struct Options {
     pub seed: u64,
     /// The start of the run on the machine's monotonic clock, in nanoseconds.
     pub epoch: u64,
-    /// The shortest election timeout. Each one is drawn between this and twice as much, except the
+    /// The shortest election timeout. Each one is chosen between this and twice as much, except the
     /// first one of a new node, which is shorter.
     pub election_timeout: Duration,
     /// The end of the first election timeout, in nanoseconds on the run's clock.

@@ -32,7 +32,7 @@ pub trait System {
 
     /// Learns the time and the client of the next call of `invoke`, `apply` or `complete`.
     fn at(&mut self, _time: u64, _client: usize) {}
-    /// Draws the next operation.
+    /// Generates the next operation.
     fn invoke(&mut self, random: &mut Random) -> Self::Operation;
     /// Applies an operation and sets its result. Returns false if it fails.
     fn apply(&mut self, operation: &mut Self::Operation) -> bool;
@@ -142,7 +142,7 @@ impl<O: Clone> Simulation<O> {
         }
     }
 
-    /// Draws when an operation takes effect and when it completes.
+    /// Chooses when an operation takes effect and when it completes.
     fn plan<S: System<Operation = O>>(
         &mut self,
         system: &S,

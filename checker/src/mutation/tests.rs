@@ -18,10 +18,10 @@ use super::*;
 use crate::checks::{self, Input};
 use crate::settings::Settings;
 
-/// Draws numbers below a limit.
-struct Draw(u64);
+/// Generates numbers below a limit.
+struct Random(u64);
 
-impl Draw {
+impl Random {
     fn below(&mut self, limit: u64) -> u64 {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -29,20 +29,20 @@ impl Draw {
     }
 }
 
-/// Draws the next operation on an object.
-fn operation(model: Model, number: u64, draw: &mut Draw) -> (&'static str, Value) {
-    let key = ["x", "y", "z"][draw.below(3) as usize];
+/// Generates the next operation on an object.
+fn operation(model: Model, number: u64, random: &mut Random) -> (&'static str, Value) {
+    let key = ["x", "y", "z"][random.below(3) as usize];
     let read = |f| (f, Value::Null);
-    match (model, draw.below(4)) {
-        (Model::CasRegister, 0) => ("cas", json!([draw.below(number + 1), number + 1])),
+    match (model, random.below(4)) {
+        (Model::CasRegister, 0) => ("cas", json!([random.below(number + 1), number + 1])),
         (Model::Register | Model::CasRegister, 1) => ("write", json!(number + 1)),
         (Model::Kv, 0) => ("append", json!(format!("{number};"))),
         (Model::Kv, 1) => ("put", json!(format!("{number};"))),
         (Model::Kv, _) => read("get"),
-        (Model::Counter | Model::CounterBounds, 0) => ("add", json!(1 + draw.below(2))),
+        (Model::Counter | Model::CounterBounds, 0) => ("add", json!(1 + random.below(2))),
         (Model::Set | Model::SetFull, 0) => ("add", json!(number)),
-        (Model::Set, 1) => ("remove", json!(draw.below(number + 1))),
-        (Model::Set, 2) => ("contains", json!(draw.below(number + 1))),
+        (Model::Set, 1) => ("remove", json!(random.below(number + 1))),
+        (Model::Set, 2) => ("contains", json!(random.below(number + 1))),
         (Model::Queue | Model::TotalQueue, 0 | 1) => ("enqueue", json!(number)),
         (Model::Queue | Model::TotalQueue, _) => read("dequeue"),
         (Model::Stack, 0 | 1) => ("push", json!(number)),
@@ -56,8 +56,8 @@ fn operation(model: Model, number: u64, draw: &mut Draw) -> (&'static str, Value
             ("txn", json!([["r", "x", null], ["r", "y", null]]))
         }
         (Model::Bank, 0 | 1) => {
-            let to = ["x", "y", "z"][draw.below(3) as usize];
-            ("transfer", json!({"from": key, "to": to, "amount": 1 + draw.below(9)}))
+            let to = ["x", "y", "z"][random.below(3) as usize];
+            ("transfer", json!({"from": key, "to": to, "amount": 1 + random.below(9)}))
         }
         (Model::UniqueIds, _) => ("generate", json!(number)),
         _ => read("read"),
@@ -75,13 +75,14 @@ struct Planned {
 
 /// Records a system that serves four clients.
 fn recorded(model: Model, operations: u64, seed: u64) -> History {
-    let mut draw = Draw(seed);
+    let mut random = Random(seed);
     let mut free = [0; 4];
     let mut planned: Vec<_> = (0..operations)
         .map(|number| {
-            let process = draw.below(4);
-            let (f, argument) = operation(model, number, &mut draw);
-            let [begin, effect, end] = [1 + draw.below(30), 1 + draw.below(20), 1 + draw.below(20)];
+            let process = random.below(4);
+            let (f, argument) = operation(model, number, &mut random);
+            let [begin, effect, end] =
+                [1 + random.below(30), 1 + random.below(20), 1 + random.below(20)];
             let begin = free[process as usize] + 4 * begin;
             let times = [begin, begin + 4 * effect + 1, begin + 4 * (effect + end) + 2];
             free[process as usize] = times[2];

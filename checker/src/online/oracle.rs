@@ -113,7 +113,7 @@ struct Shape {
 }
 
 impl Shape {
-    fn draw(random: &mut Random) -> Self {
+    fn generate(random: &mut Random) -> Self {
         let mut pick = |from: &[u64]| from[random.below(from.len() as u64) as usize];
         Self {
             operations: pick(&[3, 5, 7, 9, 14]),
@@ -301,7 +301,7 @@ fn violation_is_reported_at_the_first_prefix_without_a_linearization() {
     let cases = cases(3_000);
     for seed in 0..cases {
         let mut random = Random(seed << 20);
-        let shape = Shape::draw(&mut random);
+        let shape = Shape::generate(&mut random);
         let events = history(&mut random, &shape);
         // The checker forgets as early as possible, a little later, or never.
         check(&events, [0, 1, 1_000][seed as usize % 3], &mut tally);

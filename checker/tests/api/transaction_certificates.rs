@@ -95,7 +95,7 @@ impl Plan {
     }
 }
 
-/// Draws transactions on two keys that write unique values. Their results are not set yet.
+/// Generates transactions on two keys that write unique values. Their results are not set yet.
 fn plans(random: &mut Random) -> Vec<Plan> {
     let mut written = [0, 0];
     (1..=1 + random.below(5)).map(|at| plan(random, &mut written, 100 * at)).collect()
@@ -133,7 +133,7 @@ fn see_anything(model: Model, plans: &mut [Plan], random: &mut Random) {
     }
 }
 
-/// Draws the initial value or a written one, and sometimes another.
+/// Generates the initial value or a written one, and sometimes another.
 fn any_value(written: u64, random: &mut Random) -> Value {
     let unwritten = u64::from(random.below(20) == 0);
     match random.below(written + 1 + unwritten) {
@@ -142,7 +142,7 @@ fn any_value(written: u64, random: &mut Random) -> Value {
     }
 }
 
-/// Draws a prefix of one list, and sometimes another order or a duplicate.
+/// Generates a prefix of one list, and sometimes another order or a duplicate.
 fn any_list(written: u64, random: &mut Random) -> Value {
     let mut list: Vec<_> = (1..=written).collect();
     if random.below(4) == 0 {
@@ -265,7 +265,7 @@ fn sequential_transactions_cannot_be_refuted() {
     }
 }
 
-/// Draws every anomaly of all transactions, random cycles of two, and random cores.
+/// Generates every anomaly of all transactions, random cycles of two, and random cores.
 fn guesses(count: u64, random: &mut Random) -> Vec<Proof> {
     let transactions: Vec<_> = (0..count as u32).collect();
     let anomaly =

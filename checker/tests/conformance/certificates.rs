@@ -92,7 +92,7 @@ impl Certified {
         certificate.verify_within(&self.history, file, object, limits).map(drop)
     }
 
-    /// Draws proofs of the verdict that the oracle does not have.
+    /// Generates proofs of the verdict that the oracle does not have.
     fn false_proofs(&self, random: &mut Random) -> Vec<ObjectDocument> {
         let mut objects = self.certificate.objects.clone();
         objects.dedup_by(|a, b| a.key == b.key);

@@ -24,8 +24,8 @@ pub(crate) struct Slot {
     pub(crate) is_executed: bool,
 }
 
-/// Draws overlapping, slow, failed and indeterminate requests, in the order in which they reach the
-/// server. No two moments are equal.
+/// Generates overlapping, slow, failed and indeterminate requests, in the order in which they reach
+/// the server. No two moments are equal.
 pub(crate) fn schedule(random: &mut Random, clients: u64, count: u64) -> Vec<Slot> {
     let mut next: Vec<_> = (0..clients).map(|client| (client, 0)).collect();
     let mut slots = Vec::new();

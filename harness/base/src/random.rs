@@ -25,12 +25,12 @@ pub fn stream(seed: u64, component: &str) -> Random {
 }
 
 impl Random {
-    /// Draws any 64-bit number.
+    /// Generates any 64-bit number.
     pub fn next_u64(&mut self) -> u64 {
         self.0.next_u64()
     }
 
-    /// Draws a number in `0..bound`; `bound` must not be 0. The bias is below bound/2⁶⁴.
+    /// Generates a number in `0..bound`; `bound` must not be 0. The bias is below bound/2⁶⁴.
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "there is no number below 0");
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64
@@ -42,7 +42,7 @@ impl Random {
         ((self.next_u64() >> 11) as f64) < probability * (1_u64 << 53) as f64
     }
 
-    /// Draws one of the items. Returns `None` if there are none.
+    /// Chooses one of the items. Returns `None` if there are none.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() { None } else { items.get(self.below(items.len() as u64) as usize) }
     }
@@ -62,8 +62,8 @@ mod tests {
     #[test]
     fn random_numbers_of_a_seed_never_change() {
         let mut random = stream(7, "faults");
-        let drawn: Vec<_> = (0..6).map(|_| random.below(100)).collect();
-        assert_eq!(drawn, GOLDEN);
+        let generated: Vec<_> = (0..6).map(|_| random.below(100)).collect();
+        assert_eq!(generated, GOLDEN);
         assert_ne!((0..6).map(|_| stream(7, "client 0").below(100)).collect::<Vec<_>>(), GOLDEN);
     }
 

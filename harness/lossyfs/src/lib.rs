@@ -51,7 +51,7 @@ pub use self::journal::DirectoryEntries;
 pub use self::loss::{Damage, DamagedFile, Loss, Torn};
 pub use self::memory::MemoryDisk;
 pub use self::sink::serve_sink;
-pub use self::torn::{Draw, TornWrite};
+pub use self::torn::{Choose, TornWrite};
 pub use self::unsupported::Unsupported;
 
 /// How often an unmount is tried while killed processes still end, and the pause in between.
@@ -220,7 +220,7 @@ impl LossyDisk {
     /// Takes back everything that was not durable when the power was cut, and makes the disk an
     /// ordinary directory again. Of each file, one write may survive in part. To be called after
     /// [`unmount`].
-    pub fn lose(mut self, torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
+    pub fn lose(mut self, torn: Option<(TornWrite, Choose<'_>)>) -> io::Result<Loss> {
         drop(self.power_off());
         let loss = lock(&self.disk).lose(torn)?;
         self.store()?;

@@ -11,7 +11,7 @@ use crate::contents::Contents;
 use crate::disk::Disk;
 use crate::journal::Inode;
 use crate::objects::ObjectStore;
-use crate::torn::{Draw, Sizes, TornWrite, tear};
+use crate::torn::{Choose, Sizes, TornWrite, tear};
 
 /// The most files that a loss names.
 const FILES_MAX: usize = 20;
@@ -72,7 +72,7 @@ pub struct Torn {
 
 impl<S: ObjectStore> Disk<S> {
     /// Takes back everything that is not durable. Of each file, one write may survive in part.
-    pub(crate) fn lose(&mut self, mut torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
+    pub(crate) fn lose(&mut self, mut torn: Option<(TornWrite, Choose<'_>)>) -> io::Result<Loss> {
         if torn.is_some() {
             self.journal.before_tearing();
         }
@@ -107,7 +107,7 @@ impl<S: ObjectStore> Disk<S> {
                     || old.old(sector) != Some(&now)
             };
             let torn_write = match torn.as_mut() {
-                Some((which, draw)) => tear(*which, &old.writes, sizes, differs, draw),
+                Some((which, choose)) => tear(*which, &old.writes, sizes, differs, choose),
                 None => None,
             };
             let (write, parts) = torn_write.unwrap_or_default();

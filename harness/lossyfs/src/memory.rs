@@ -12,7 +12,7 @@ use crate::followed::{Followed, Follower};
 use crate::journal::{DirectoryEntries, Inode, ROOT};
 use crate::loss::Loss;
 use crate::objects::MemoryObjects;
-use crate::torn::{Draw, TornWrite};
+use crate::torn::{Choose, TornWrite};
 
 const DIRECTORY: Kind = Kind { kind: FileType::Directory, permissions: 0o700, ..FILE };
 const FILE: Kind =
@@ -140,7 +140,7 @@ impl MemoryDisk {
     }
 
     /// Takes back everything that is not durable. Of each file, one write may survive in part.
-    pub fn lose_power(&mut self, torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
+    pub fn lose_power(&mut self, torn: Option<(TornWrite, Choose<'_>)>) -> io::Result<Loss> {
         let loss = self.disk.lose(torn)?;
         // Rebuild the disk from what survived, as a real one is loaded again when the power
         // returns.

@@ -20,8 +20,8 @@ pub enum TornWrite {
     Pages,
 }
 
-/// Draws a random number below a bound.
-pub type Draw<'a> = &'a mut (dyn FnMut(u64) -> u64 + Send);
+/// Chooses a random number below a bound.
+pub type Choose<'a> = &'a mut (dyn FnMut(u64) -> u64 + Send);
 
 /// The size of a file on the device, and as programs see it.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +37,7 @@ pub(crate) fn tear(
     writes: &VecDeque<Range<u64>>,
     sizes: Sizes,
     differs: impl FnMut(&Range<u64>) -> bool,
-    draw: Draw<'_>,
+    choose: Choose<'_>,
 ) -> Option<(Range<u64>, Vec<Range<u64>>)> {
     if writes.is_empty() {
         return None;
@@ -48,9 +48,9 @@ pub(crate) fn tear(
             // The kernel splits writes at pages, so a boundary may be at the end of one.
             let has_boundary = |it: &&Range<u64>| it.start / PAGE < it.end.min(sizes.now) / PAGE;
             let count = writes.iter().filter(has_boundary).count().max(1);
-            writes.iter().filter(has_boundary).nth(draw(count as u64) as usize)
+            writes.iter().filter(has_boundary).nth(choose(count as u64) as usize)
         }
-        TornWrite::Random => writes.get(draw(writes.len() as u64) as usize),
+        TornWrite::Random => writes.get(choose(writes.len() as u64) as usize),
     }?;
 
     // What was truncated since cannot reach the disk any more.
@@ -60,21 +60,21 @@ pub(crate) fn tear(
     }
 
     let parts = match which {
-        TornWrite::Pages => first_pages(&write, sizes.durable, draw).into_iter().collect(),
-        _ => surviving(&write, sizes.durable.min(sizes.now), differs, draw),
+        TornWrite::Pages => first_pages(&write, sizes.durable, choose).into_iter().collect(),
+        _ => surviving(&write, sizes.durable.min(sizes.now), differs, choose),
     };
     Some((write, parts))
 }
 
 /// Returns the pages up to a boundary within a write, if it has one. A file with `size` bytes on
 /// the disk grows without a gap.
-fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u64>> {
+fn first_pages(write: &Range<u64>, size: u64, choose: Choose<'_>) -> Option<Range<u64>> {
     let first = write.start / PAGE;
     let last = write.end / PAGE;
     if first >= last {
         return None;
     }
-    let boundary = first + 1 + draw(last - first);
+    let boundary = first + 1 + choose(last - first);
     Some(size.min(first * PAGE)..boundary * PAGE)
 }
 
@@ -84,14 +84,14 @@ fn surviving(
     write: &Range<u64>,
     size: u64,
     mut differs: impl FnMut(&Range<u64>) -> bool,
-    draw: Draw<'_>,
+    choose: Choose<'_>,
 ) -> Vec<Range<u64>> {
     let end = write.end.max(size);
     let sectors = write.start / SECTOR..write.end.div_ceil(SECTOR);
     let mut sectors: Vec<_> =
         sectors.map(|sector| sector * SECTOR..((sector + 1) * SECTOR).min(end)).collect();
     if let [only] = sectors.as_slice() {
-        return surviving_sector(only.clone(), write, size, draw).into_iter().collect();
+        return surviving_sector(only.clone(), write, size, choose).into_iter().collect();
     }
 
     // A memory map writes whole pages, and losing a sector that has not changed tears nothing.
@@ -101,14 +101,14 @@ fn surviving(
     }
 
     // One sector is lost, another one is kept, and each of the rest has an even chance.
-    let lost = draw(sectors.len() as u64) as usize;
+    let lost = choose(sectors.len() as u64) as usize;
     sectors.remove(lost);
-    let kept = draw(sectors.len() as u64) as usize;
+    let kept = choose(sectors.len() as u64) as usize;
     let mut place = 0;
     sectors.retain(|_| {
         let must_survive = place == kept;
         place += 1;
-        must_survive || draw(2) == 0
+        must_survive || choose(2) == 0
     });
     sectors
 }
@@ -120,14 +120,14 @@ fn surviving_sector(
     sector: Range<u64>,
     write: &Range<u64>,
     size: u64,
-    draw: Draw<'_>,
+    choose: Choose<'_>,
 ) -> Option<Range<u64>> {
     if write.end <= size {
-        let survives = draw(2) == 1;
+        let survives = choose(2) == 1;
         return survives.then_some(sector);
     }
     let appended = write.start.max(size);
-    let end = appended + draw(write.end - appended);
+    let end = appended + choose(write.end - appended);
     if end > write.start { Some(sector.start..end) } else { None }
 }
 
@@ -146,8 +146,8 @@ mod tests {
             numbers in proptest::collection::vec(any::<u64>(), 32),
         ) {
             let (write, mut numbers) = (start..start + length, numbers.into_iter().cycle());
-            let mut draw = |bound| numbers.next().unwrap() % bound;
-            let parts = surviving(&write, size, |_| true, &mut draw);
+            let mut choose = |bound| numbers.next().unwrap() % bound;
+            let parts = surviving(&write, size, |_| true, &mut choose);
             let survives = |byte: u64| parts.iter().any(|part| part.contains(&byte));
             prop_assert!((0..size).all(|byte| survives(byte) == survives(byte - byte % SECTOR)));
             let is_atomic = write.end <= size && start / SECTOR == (write.end - 1) / SECTOR;

@@ -119,7 +119,7 @@ pub(super) fn node_address(text: &str) -> Result<(NodeId, SocketAddr), String> {
 
 const EXIT_CODES: &str = "Exit codes: 0 stopped on request, 2 bad usage, 4 fatal error";
 
-/// Draws a seed from the time and the process id.
+/// Generates a seed from the time and the process id.
 fn any_seed() -> u64 {
     since_1970().as_nanos() as u64 ^ u64::from(std::process::id()).rotate_left(32)
 }

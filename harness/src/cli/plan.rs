@@ -6,7 +6,7 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, counted, out};
 use faultline_results::report::{planned_rows, planned_table};
-use faultline_spec::plan::drawn;
+use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{Workload, duration_words};
 use faultline_spec::yaml::{Drawn, Setting, words};
 use faultline_systems::load::for_seed;
@@ -40,7 +40,7 @@ pub(super) fn plan(arguments: &PlanArguments) -> Exit {
         }
         let seed = arguments.seed.or(workload.seed).unwrap_or(1);
         let workload = &for_seed(workload, seed).map_err(diagnosed)?;
-        let (schedule, left_out) = drawn(workload, seed);
+        let (schedule, left_out) = derive_schedule(workload, seed);
         let rows = planned_rows(&schedule);
         if arguments.json {
             rows.iter().for_each(|row| out!("{}", row.json()));

@@ -39,7 +39,7 @@ fn fresh_seed() -> u64 {
 }
 
 /// The splitmix64 generator.
-fn draw(state: &mut u64) -> u64 {
+fn next_random(state: &mut u64) -> u64 {
     *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let mut z = *state;
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -58,9 +58,9 @@ fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_does_not_pass() 
     let seed = setting("FAULTLINE_SWEEP_SEED", fresh_seed());
     let mut state = seed;
     for kill in 0..setting("FAULTLINE_SWEEP", 10) {
-        let after = Duration::from_millis(draw(&mut state) % LATEST_MS);
+        let after = Duration::from_millis(next_random(&mut state) % LATEST_MS);
         let case = format!("kill {kill} of seed {seed}, after {after:?}");
-        let run = draw(&mut state).to_string();
+        let run = next_random(&mut state).to_string();
         let latest = || std::fs::read_link(place.path().join("runs/latest")).ok();
         let earlier = latest();
         let mut child = place.start(&["run", "storm.yaml", "--seed", &run]);
@@ -115,8 +115,8 @@ fn a_harness_that_is_killed_leaves_nothing_of_the_network_of_a_system_file() {
     let mut state = seed;
     let before = host();
     for kill in 0..setting("FAULTLINE_SWEEP", 5) {
-        let after = Duration::from_millis(draw(&mut state) % LATEST_MS);
-        let run = draw(&mut state).to_string();
+        let after = Duration::from_millis(next_random(&mut state) % LATEST_MS);
+        let run = next_random(&mut state).to_string();
         let mut child = place.start(&["run", "storm.yaml", "--seed", &run]);
         std::thread::sleep(after);
         assert!(child.try_wait().unwrap().is_none(), "it ended by itself");

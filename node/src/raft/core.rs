@@ -28,7 +28,7 @@ pub struct Config {
     pub founders: BTreeSet<NodeId>,
     /// The heartbeat interval in ticks.
     pub heartbeat_ticks: u32,
-    /// The interval from which election timeouts are drawn, in ticks. Its start is also the
+    /// The interval from which election timeouts are chosen, in ticks. Its start is also the
     /// duration of leader stickiness. Its end is how long a leader goes on without contact to a
     /// majority (CheckQuorum).
     pub election_timeout_ticks: Range<u32>,
@@ -193,7 +193,7 @@ impl Raft {
     /// for ever.
     pub(super) fn reset_election_timeout(&mut self) {
         self.elapsed_ticks = 0;
-        self.election_timeout_ticks = self.draw_election_timeout();
+        self.election_timeout_ticks = self.choose_election_timeout();
     }
 
     pub(super) fn set_hard_state(&mut self, hard_state: HardState) {

@@ -24,7 +24,7 @@
 //! next term, votes for itself and requests votes from all others. A node grants one vote a term,
 //! to the first candidate whose log is at least as up to date as its own: it has a later last term,
 //! or the same last term and at least the same length (5.4.1). A majority of votes makes a leader.
-//! As two majorities share a node, a term has at most one. Each timeout is drawn at random from an
+//! As two majorities share a node, a term has at most one. Each timeout is chosen at random from an
 //! interval, so that split votes do not repeat. Missing votes are requested again at every
 //! heartbeat interval, because a request may have been lost (5.1).
 //!

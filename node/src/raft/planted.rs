@@ -373,8 +373,8 @@ impl Raft {
         }
     }
 
-    /// Draws the length of an election timeout.
-    pub(super) fn draw_election_timeout(&mut self) -> u32 {
+    /// Chooses the length of an election timeout.
+    pub(super) fn choose_election_timeout(&mut self) -> u32 {
         let Range { start, end } = self.config.election_timeout_ticks;
         match self.config.bug {
             Some(Bug::FixedElectionTimeout) => start,

@@ -10,27 +10,27 @@ use checker::linearizability::check_with_proofs;
 use checker::models::{Family, Model};
 use serde_json::{Value, json};
 
-use super::support::{Draw, check_random, consistency, core, history, whole, written};
+use super::support::{Random, check_random, consistency, core, history, whole, written};
 
-/// Draws an operation of a model, with one of a few results.
-fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
-    let x = 1 + draw.below(2);
-    let y = 1 + draw.below(2);
-    let seen = draw.of(&[json!(null), json!(1), json!(2)]);
-    let list = draw.of(&[json!([]), json!([x]), json!([x, 3 - x]), json!([1, 2])]);
-    let reported = draw.of(&[json!(x), json!([x, true]), json!([x, false])]);
-    match (model, draw.below(3)) {
+/// Generates an operation of a model, with one of a few results.
+fn any_operation(model: Model, random: &mut Random<'_>) -> (&'static str, Value) {
+    let x = 1 + random.below(2);
+    let y = 1 + random.below(2);
+    let seen = random.of(&[json!(null), json!(1), json!(2)]);
+    let list = random.of(&[json!([]), json!([x]), json!([x, 3 - x]), json!([1, 2])]);
+    let reported = random.of(&[json!(x), json!([x, true]), json!([x, false])]);
+    match (model, random.below(3)) {
         (Model::Register | Model::CasRegister, 0) => ("read", seen),
         (Model::CasRegister, 1) => ("cas", json!([seen, x])),
         (Model::Register | Model::CasRegister, _) => ("write", json!(x)),
         (Model::Kv, 0) => ("put", json!(["a", "b"][usize::from(x - 1)])),
         (Model::Kv, 1) => ("append", json!(["a", "b"][usize::from(x - 1)])),
-        (Model::Kv, _) => ("get", json!(draw.of(&["", "a", "ab", "b"]))),
+        (Model::Kv, _) => ("get", json!(random.of(&["", "a", "ab", "b"]))),
         (Model::Counter, 0) => ("read", json!(x)),
-        (Model::Counter, _) => ("add", json!(draw.below(3))),
+        (Model::Counter, _) => ("add", json!(random.below(3))),
         (Model::Set, 0) => ("add", reported),
         (Model::Set, 1) => ("remove", reported),
-        (Model::Set, _) if draw.below(2) == 0 => ("contains", json!([x, y == 1])),
+        (Model::Set, _) if random.below(2) == 0 => ("contains", json!([x, y == 1])),
         (Model::Set | Model::List, 2) => ("read", list),
         (Model::List, _) => ("append", json!(x)),
         (Model::Queue, 0) => ("enqueue", json!(x)),
@@ -40,7 +40,7 @@ fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
         (Model::Stack, 1) => ("pop", seen),
         (Model::Stack, _) => (["pop", "peek"][usize::from(y - 1)], seen),
         (Model::Lock | Model::Mutex, 0) => ("release", json!(null)),
-        (Model::Lock, _) => ("acquire", json!(draw.below(4))),
+        (Model::Lock, _) => ("acquire", json!(random.below(4))),
         (Model::Mutex, _) => ("acquire", json!(null)),
         (Model::MultiRegister, 0) => ("txn", json!([["r", x, seen], ["r", 3 - x, y]])),
         (Model::MultiRegister, 1) => ("txn", json!([["r", x, seen], ["w", y, x]])),
@@ -49,17 +49,17 @@ fn any_operation(model: Model, draw: &mut Draw<'_>) -> (&'static str, Value) {
     }
 }
 
-/// Draws a few operations of a model, concurrent or not, with any results.
+/// Generates a few operations of a model, concurrent or not, with any results.
 fn any_history(model: Model, bytes: &[u8]) -> History {
-    let draw = &mut Draw::new(bytes);
-    let count = 2 + draw.below(4);
-    let overlap = draw.below(4);
+    let random = &mut Random::new(bytes);
+    let count = 2 + random.below(4);
+    let overlap = random.below(4);
     let mut open: Vec<(u64, &str, Value)> = Vec::new();
     let mut text = String::new();
     let mut begun = 0;
     while begun < count || !open.is_empty() {
-        if begun < count && (open.is_empty() || draw.below(4) < overlap) {
-            let (f, value) = any_operation(model, draw);
+        if begun < count && (open.is_empty() || random.below(4) < overlap) {
+            let (f, value) = any_operation(model, random);
             let looks = ["read", "get", "contains", "peek", "dequeue", "pop"].contains(&f);
             let argument = if looks { &Value::Null } else { &value };
             text += &format!("{begun} invoke {f} {argument}\n");
@@ -67,8 +67,8 @@ fn any_history(model: Model, bytes: &[u8]) -> History {
             begun += 1;
             continue;
         }
-        let (process, f, value) = open.remove(usize::from(draw.below(open.len() as u8)));
-        let outcome = match draw.below(8) {
+        let (process, f, value) = open.remove(usize::from(random.below(open.len() as u8)));
+        let outcome = match random.below(8) {
             0 | 1 => "info",
             2 => "fail",
             _ => "ok",

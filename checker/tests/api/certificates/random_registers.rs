@@ -11,7 +11,7 @@ use checker::models::Model;
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
-use super::support::{Draw, check_random, written};
+use super::support::{Random, check_random, written};
 
 /// The parameters of a history.
 struct Choices {
@@ -33,13 +33,13 @@ struct Asked {
 }
 
 impl Asked {
-    fn draw(process: u64, choices: &Choices, draw: &mut Draw<'_>) -> Self {
-        let f = draw.of(&["read", "write", "cas"]);
-        let key = draw.below(choices.keys);
+    fn generate(process: u64, choices: &Choices, random: &mut Random<'_>) -> Self {
+        let f = random.of(&["read", "write", "cas"]);
+        let key = random.below(choices.keys);
         let value = match f {
             "read" => Value::Null,
-            "write" => draw.below(choices.values).into(),
-            _ => json!([draw.below(choices.values), draw.below(choices.values)]),
+            "write" => random.below(choices.values).into(),
+            _ => json!([random.below(choices.values), random.below(choices.values)]),
         };
         Self { process, f, key, value }
     }
@@ -50,21 +50,21 @@ impl Asked {
         &mut self,
         register: &mut Value,
         choices: &Choices,
-        draw: &mut Draw<'_>,
+        random: &mut Random<'_>,
     ) -> &'static str {
         let fits = self.f != "cas" || *register == self.value[0];
-        let lost = draw.below(8) == 0;
-        if fits && !(lost && draw.below(2) == 0) {
+        let lost = random.below(8) == 0;
+        if fits && !(lost && random.below(2) == 0) {
             match self.f {
                 "read" => self.value = register.clone(),
                 "write" => *register = self.value.clone(),
                 _ => *register = self.value[1].clone(),
             }
         }
-        if self.f == "read" && draw.below(12) < choices.wrong {
-            self.value = draw.below(choices.values).into();
+        if self.f == "read" && random.below(12) < choices.wrong {
+            self.value = random.below(choices.values).into();
         }
-        match (lost, fits || draw.below(16) < choices.wrong) {
+        match (lost, fits || random.below(16) < choices.wrong) {
             (true, _) => "info",
             (_, true) => "ok",
             _ => "fail",
@@ -82,25 +82,25 @@ impl Asked {
 
 /// Builds a history of registers from random bytes. Most are runs of real registers with some
 /// changed results.
-fn random(bytes: &[u8]) -> Vec<Event> {
-    let draw = &mut Draw::new(bytes);
-    let keys = 1 + draw.below(2);
-    let values = 2 + draw.below(4);
-    let clients = 1 + draw.below(4);
-    let choices = Choices { keys, values, refutes: draw.below(2) == 0, wrong: draw.below(4) };
+fn random_events(bytes: &[u8]) -> Vec<Event> {
+    let random = &mut Random::new(bytes);
+    let keys = 1 + random.below(2);
+    let values = 2 + random.below(4);
+    let clients = 1 + random.below(4);
+    let choices = Choices { keys, values, refutes: random.below(2) == 0, wrong: random.below(4) };
     let mut registers = vec![Value::Null; keys.into()];
     let mut open: Vec<Option<Asked>> = vec![None; clients.into()];
     let mut processes: Vec<u64> = (0..u64::from(clients)).collect();
     let mut events = Vec::new();
-    for _ in 0..12 + draw.below(16) {
-        let client = usize::from(draw.below(clients));
+    for _ in 0..12 + random.below(16) {
+        let client = usize::from(random.below(clients));
         let Some(mut asked) = open[client].take() else {
-            let asked = Asked::draw(processes[client], &choices, draw);
+            let asked = Asked::generate(processes[client], &choices, random);
             events.push(asked.event(events.len(), "invoke", None));
             open[client] = Some(asked);
             continue;
         };
-        let outcome = asked.end(&mut registers[usize::from(asked.key)], &choices, draw);
+        let outcome = asked.end(&mut registers[usize::from(asked.key)], &choices, random);
         let error = (outcome == "fail" && choices.refutes).then_some("mismatch");
         events.push(asked.event(events.len(), outcome, error));
         if outcome == "info" {
@@ -187,7 +187,7 @@ fn claim(verdict: Verdict) -> Claim<'static> {
 fn certificates_of_registers_are_accepted_and_their_mutations_refused() {
     let counts = RefCell::new([0; 3]);
     check_random(1, 200, |bytes| {
-        let history = History::pair(random(bytes)).unwrap();
+        let history = History::pair(random_events(bytes)).unwrap();
         let (report, proofs) = check_with_proofs(&history, Model::CasRegister, &Limits::default());
         counts.borrow_mut()[report.verdict as usize] += 1;
         if report.verdict != Verdict::Unknown {

@@ -102,10 +102,10 @@ pub(super) fn check_random(divisor: u32, length: usize, check: impl Fn(&[u8])) {
     runner.run(&prop::collection::vec(any::<u8>(), length), check).unwrap();
 }
 
-/// Random bytes from which a history is drawn. After the last byte, all are zero.
-pub(super) struct Draw<'a>(std::slice::Iter<'a, u8>);
+/// Random bytes from which a history is generated. After the last byte, all are zero.
+pub(super) struct Random<'a>(std::slice::Iter<'a, u8>);
 
-impl<'a> Draw<'a> {
+impl<'a> Random<'a> {
     pub(super) fn new(bytes: &'a [u8]) -> Self {
         Self(bytes.iter())
     }
@@ -114,7 +114,7 @@ impl<'a> Draw<'a> {
         self.0.next().copied().unwrap_or(0) % limit
     }
 
-    /// Draws one of these choices.
+    /// Chooses one of these values.
     pub(super) fn of<T: Clone>(&mut self, choices: &[T]) -> T {
         choices[usize::from(self.below(choices.len() as u8))].clone()
     }

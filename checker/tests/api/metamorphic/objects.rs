@@ -9,7 +9,7 @@ use super::random::Random;
 
 /// A correct object, with its operations and results.
 pub(super) struct Simulated {
-    /// Draws the next operation with its argument. The number makes values unique.
+    /// Generates the next operation with its argument. The number makes values unique.
     pub(super) invoke: fn(&mut Random, &mut u64) -> (&'static str, Value),
     /// Applies an operation. Returns its result, or nothing if it fails.
     pub(super) apply: fn(&mut State, &str, &Value) -> Option<Value>,

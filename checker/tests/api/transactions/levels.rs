@@ -17,8 +17,8 @@ const CASES: u64 = 3_000;
 /// The versions of all keys.
 type State = [Vec<u64>; KEYS];
 
-/// Draws transactions whose reads show versions that others left behind, most of them recent. They
-/// follow each other, or some or all overlap. If so, each has a process of its own.
+/// Generates transactions whose reads show versions that others left behind, most of them recent.
+/// They follow each other, or some or all overlap. If so, each has a process of its own.
 pub(super) fn random_transactions(model: Model, random: &mut Random) -> Vec<Transaction> {
     let overlap = [0, 2, 10][random.below(3) as usize];
     let count = 2 + random.below(4);

@@ -99,7 +99,7 @@ fn string_outside_the_range_may_have_another_collation() {
     assert!(analyzed(&history, "{}").unwrap_err().contains("collation"));
 }
 
-/// Draws transactions of which each writes one key, and reads what any of them wrote.
+/// Generates transactions of which each writes one key, and reads what any of them wrote.
 fn random_transactions(random: &mut Random) -> Vec<Value> {
     let writes: Vec<_> = (0..4).map(|value| (random.below(3), value)).collect();
     let transaction = |own: &(u64, u64)| {

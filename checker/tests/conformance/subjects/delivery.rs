@@ -42,7 +42,7 @@ impl Subject for Broker {
 
     fn generate(&self, random: &mut Random) -> Case {
         let guarantee = self.0.unwrap_or_else(|| random.pick(&GUARANTEES));
-        let mut case = server::run(Style::draw(random, guarantee, self.1), random);
+        let mut case = server::run(Style::generate(random, guarantee, self.1), random);
         // A few short histories cannot show what their lists mean. They do as the error says.
         let is_rejected = |file: &File| {
             file.check(self, &case).is_err_and(|error| error.contains("add the field `batch`"))

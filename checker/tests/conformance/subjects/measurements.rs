@@ -15,7 +15,7 @@ pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
     vec![Box::new(Availability), Box::new(Latency), Box::new(StateDigests)]
 }
 
-/// Draws reads and writes. Their clients record when they give up.
+/// Generates reads and writes. Their clients record when they give up.
 fn operations(random: &mut Random) -> Vec<Op> {
     let slots = schedule(random, 3, 8);
     let op = |mut slot: Slot| {

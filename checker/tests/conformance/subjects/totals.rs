@@ -78,7 +78,7 @@ let other = random.pick(&case.ops);
     }
 }
 
-/// Draws the requests of a few clients.
+/// Generates the requests of a few clients.
 fn requests(random: &mut Random) -> Vec<Slot> {
     let clients = random.within(1..=3);
 let count = random.within(4..=10);

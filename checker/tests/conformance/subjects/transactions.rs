@@ -178,7 +178,8 @@ let value = random.pick(&[json!(0), json!(false)]);
 }
 
 impl Database {
-    /// Draws a step. A key gets a value again only seldom, because that leaves the verdict unknown.
+    /// Generates a step. A key gets a value again only seldom, because that leaves the verdict
+    /// unknown.
     fn step(&self, written: &mut [usize; KEYS], random: &mut Random) -> Value {
         let key = random.below(if self.has_scans { KEYS } else { 2 });
         if self.has_scans && random.one_in(3) {

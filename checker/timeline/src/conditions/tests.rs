@@ -137,7 +137,7 @@ fn found_one_by_one(periods: &[Period], premise: Premise, end: u64) -> Vec<(u64,
 proptest::proptest! {
     #[test]
     fn stretches_are_those_found_one_by_one(
-        drawn in proptest::collection::vec((0_u8..12, 0_u8..12, 0_u64..3, 0_u8..20), 0..20)
+        generated in proptest::collection::vec((0_u8..12, 0_u8..12, 0_u64..3, 0_u8..20), 0..20)
     ) {
         let mut from = 0;
         let period = |(down, link, length, voters): (u8, u8, u64, u8)| {
@@ -156,7 +156,7 @@ proptest::proptest! {
             from += 1 + length * TRANSITION_MAX;
             Period { from, conditions }
         };
-        let periods: Vec<_> = drawn.into_iter().map(period).collect();
+        let periods: Vec<_> = generated.into_iter().map(period).collect();
         for premise in [Premise::Majority, Premise::OneVoter] {
             let end = u64::MAX / 2;
             let found = healthy_stretches(&periods, premise, end);

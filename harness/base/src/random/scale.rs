@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Random;
 
 impl Random {
-    /// Draws a factor between 0.5 and 2, uniformly on a logarithmic scale.
+    /// Samples a factor between 0.5 and 2, uniformly on a logarithmic scale.
     pub fn factor(&mut self) -> f64 {
         let exponent = self.below(2_001) as f64 / 1_000.0 - 1.0;
         exponent.exp2()

@@ -249,7 +249,7 @@ fn impair(
     now: Duration,
 ) -> Decision {
     let Impairment { loss, delay, duplicate, reorder, corrupt, rate, mtu, .. } = impairment;
-    // Draw for every effect, even if the item is lost. Otherwise the outcome for the next item
+    // Sample for every effect, even if the item is lost. Otherwise the outcome for the next item
     // would depend on this one.
     let lost = match loss {
         Some(Loss::Independent(probability)) => streams.loss.chance(*probability),
@@ -262,8 +262,8 @@ fn impair(
     {
         late += reorder.by;
     }
-    let draws_copy = *duplicate > 0.0 && streams.duplicate.chance(*duplicate);
-    let copy = if draws_copy && !item.single { Some(impairment.copies_behind) } else { None };
+    let is_duplicated = *duplicate > 0.0 && streams.duplicate.chance(*duplicate);
+    let copy = if is_duplicated && !item.single { Some(impairment.copies_behind) } else { None };
     let flipped = *corrupt > 0.0 && streams.corrupt.chance(*corrupt);
     let corruptible_bytes = if impairment.undetected { item.data } else { item.bytes };
     let bits = corruptible_bytes as u64 * 8;

@@ -1,4 +1,4 @@
-//! Seeded random draws with correlation and bursts.
+//! Seeded random samples with correlation and bursts.
 //!
 //! The arithmetic gives the same result on every machine. A loss pattern must not depend on the
 //! platform's math library.
@@ -13,8 +13,8 @@ use super::rule::{Bursts, Delay};
 /// Pareto tails are truncated at this multiple of the jitter.
 const TAIL_MAX: f64 = 100.0;
 
-/// Random draws that repeat the previous value with probability `correlation`. The distribution of
-/// the values stays the same.
+/// Random samples that repeat the previous value with probability `correlation`. The distribution
+/// of the values stays the same.
 #[derive(Clone, Debug)]
 pub(super) struct CorrelatedRandom<V> {
     random: Random,
@@ -27,9 +27,9 @@ impl<V: Copy> CorrelatedRandom<V> {
         Self { random: stream(seed, component), correlation, last: None }
     }
 
-    /// Returns the previous value or a fresh one. The fresh value is always drawn, so that the
+    /// Returns the previous value or a fresh one. The fresh value is always sampled, so that the
     /// stream advances equally either way.
-    fn draw(&mut self, fresh: impl FnOnce(&mut Random) -> V) -> V {
+    fn sample(&mut self, fresh: impl FnOnce(&mut Random) -> V) -> V {
         let again = self.random.chance(self.correlation);
         let fresh = fresh(&mut self.random);
         let value = match self.last {
@@ -43,13 +43,13 @@ impl<V: Copy> CorrelatedRandom<V> {
 
 impl CorrelatedRandom<bool> {
     pub(super) fn chance(&mut self, probability: f64) -> bool {
-        self.draw(|random| random.chance(probability))
+        self.sample(|random| random.chance(probability))
     }
 }
 
 impl CorrelatedRandom<Duration> {
     pub(super) fn delay(&mut self, delay: &Delay) -> Duration {
-        self.draw(|random| spread(delay, random))
+        self.sample(|random| spread(delay, random))
     }
 }
 
@@ -58,7 +58,7 @@ fn spread(delay: &Delay, random: &mut Random) -> Duration {
     match distribution {
         Distribution::Uniform => base + jitter.mul_f64(unit(random)),
         Distribution::Normal => {
-            // The sum of twelve uniform draws, minus its mean, has a standard deviation of 1
+            // The sum of twelve uniform samples, minus its mean, has a standard deviation of 1
             // (Irwin-Hall distribution).
             let deviation: f64 = (0..12).map(|_| unit(random)).sum::<f64>() - 6.0;
             let nanoseconds = base.as_nanos() as f64 + deviation * jitter.as_nanos() as f64;
@@ -72,7 +72,7 @@ fn spread(delay: &Delay, random: &mut Random) -> Duration {
     }
 }
 
-/// Draws a number in [0, 1) with the 53 bits of precision that a double holds.
+/// Samples a number in [0, 1) with the 53 bits of precision that a double holds.
 fn unit(random: &mut Random) -> f64 {
     (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
 }

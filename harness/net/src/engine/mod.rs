@@ -216,7 +216,7 @@ impl<T> Link<T> {
         self.arrivals += 1;
         let arrival = self.arrivals;
 
-        // Every fault decides, even if another drops the item, so that its random draws do not
+        // Every fault decides, even if another drops the item, so that its random samples do not
         // depend on the others.
         let is_full = self.late.len() + self.held.len() >= WAITING_MAX;
         let decide = |fault: &mut Fault| {

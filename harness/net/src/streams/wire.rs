@@ -45,8 +45,8 @@ impl Fault {
         if down.is_zero() { None } else { Some(down) }
     }
 
-    /// Draws the delay of a piece of data, and adds it to the tally.
-    fn draw_delay(&mut self) -> Duration {
+    /// Samples the delay of a piece of data, and adds it to the tally.
+    fn sample_delay(&mut self) -> Duration {
         let Rule::Impair(Impairment { delay: Some(delay), .. }) = &self.rule else {
             return Duration::ZERO;
         };
@@ -130,7 +130,7 @@ impl Wire {
         for fault in self.lock().iter_mut() {
             fault.tally.counters.seen += 1;
             fault.tally.counters.bytes += bytes as u64;
-            late += fault.draw_delay();
+            late += fault.sample_delay();
         }
         late
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use faultline_base::recorder::Recorder;
 use lossyfs::{
-    DirectoryEntries, DiskControl, Draw, Loss, LossyDisk, PowerOff, TornWrite, Unsupported,
+    Choose, DirectoryEntries, DiskControl, Loss, LossyDisk, PowerOff, TornWrite, Unsupported,
 };
 
 use super::marks::DurableWrites;
@@ -171,7 +171,7 @@ impl LossyDisks {
         &mut self,
         spawner: &Spawner,
         node: &str,
-        torn: Option<(TornWrite, Draw<'_>)>,
+        torn: Option<(TornWrite, Choose<'_>)>,
     ) -> anyhow::Result<Loss> {
         let disk = self.unmount(spawner, node)?.context("it has a disk")?;
         disk.lose(torn).with_context(|| format!("cannot restore the disk of node {node}"))

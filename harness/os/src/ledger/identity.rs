@@ -152,7 +152,7 @@ pub(super) fn place() -> io::Result<String> {
     Ok(format!("{} {}", boot.trim(), namespace.display()))
 }
 
-/// Draws a random id of 122 bits.
+/// Generates a random id of 122 bits.
 pub(super) fn random_id() -> io::Result<String> {
     Ok(fs::read_to_string("/proc/sys/kernel/random/uuid")?.trim().to_string())
 }

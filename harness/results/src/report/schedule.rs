@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::terminal::table;
 
-/// How many rounds of a triggered rule are shown. The others differ only in what is drawn.
+/// How many rounds of a triggered rule are shown. The others differ only in what is chosen.
 const ROUNDS_MAX: usize = 3;
 
 /// A planned fault, and when it begins and ends.

@@ -61,7 +61,7 @@ pub struct ClientProcess {
     /// The object to which the next operation was sent, because another client has changed it.
     follows: Option<String>,
     random: Random,
-    /// Process number in the history. A new one is drawn after every *info*.
+    /// Process number in the history. A new one is taken after every *info*.
     process: u64,
     /// The process numbers for operations that share a request.
     side_processes: Vec<u64>,
@@ -295,7 +295,7 @@ impl ClientProcess {
         self.process
     }
 
-    /// Draws a new process number.
+    /// Takes a new process number.
     fn new_process(&self) -> u64 {
         self.next_process.fetch_add(1, Ordering::Relaxed)
     }

@@ -20,7 +20,7 @@ pub(super) enum ChangedClocks {
 }
 
 impl Cluster {
-    /// Changes the clocks of a node. The amounts must be drawn already.
+    /// Changes the clocks of a node. The amounts must be sampled already.
     pub(crate) async fn change_clocks(
         &mut self,
         name: &str,

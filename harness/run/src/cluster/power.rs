@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use lossyfs::{DiskControl, Draw, Loss, TornWrite};
+use lossyfs::{Choose, DiskControl, Loss, TornWrite};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -35,7 +35,7 @@ impl Cluster {
         &mut self,
         names: &[String],
         torn: Option<TornWrite>,
-        draw: Draw<'_>,
+        choose: Choose<'_>,
     ) -> anyhow::Result<Vec<PowerLost>> {
         self.ensure_up(names)?;
         if torn.is_some() {
@@ -81,7 +81,7 @@ impl Cluster {
                 let name = name.clone();
                 forgetting.spawn_blocking(move || links.forget_connections(&name));
             }
-            let torn = torn.map(|torn| (torn, &mut *draw as Draw<'_>));
+            let torn = torn.map(|torn| (torn, &mut *choose as Choose<'_>));
             let loss = match &self.platform {
                 Platform::Machine(spawner) => self.disks.lose(spawner, name, torn)?,
                 Platform::Simulation(simulation) => simulation.lose_power(name, torn)?,

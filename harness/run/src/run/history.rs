@@ -9,7 +9,7 @@ use checker::online::Checker;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::host_noise::HostNoise;
 use faultline_spec::objects::ObjectFile;
-use faultline_spec::plan::{LeftOut, Schedule, drawn};
+use faultline_spec::plan::{LeftOut, Schedule, derive_schedule};
 use faultline_spec::workload::Workload;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -115,7 +115,7 @@ fn measure_host(run: &Run<'_>, recorder: &Arc<Recorder>) -> anyhow::Result<Optio
 /// Derives the fault schedule from workload and seed, and records which faults a swarm run leaves
 /// out.
 fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
-    let (schedule, left_out) = drawn(workload, seed);
+    let (schedule, left_out) = derive_schedule(workload, seed);
     if workload.swarm {
         let rules = Vec::from_iter(left_out.iter().filter_map(LeftOut::whole_rule));
         let words = Vec::from_iter(left_out.iter().map(LeftOut::to_string));

@@ -463,7 +463,7 @@ impl TestBed {
         kinds
     }
 
-    /// Returns the needed kinds that clients draw from the mix. Others follow from a response.
+    /// Returns the needed kinds that clients generate from the mix. Others follow from a response.
     fn generated_kinds(&self, workload: &Workload) -> BTreeSet<String> {
         let mut kinds = self.needed_kinds(workload);
         let mix = workload.workload.weights();

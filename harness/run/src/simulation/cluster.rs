@@ -20,7 +20,7 @@ use faultline_spec::workload::{ClockChange, Workload};
 use faultline_systems::raft::arguments::{damages_files, limits, node_seed, reads};
 use faultline_systems::raft::{Connections, PlantedBug, RaftClient, RaftMonitor, RaftOperator};
 use faultline_systems::{Client, Launch, Monitor, NodeStart, Operator, System};
-use lossyfs::{DirectoryEntries, Draw, Loss, TornWrite};
+use lossyfs::{Choose, DirectoryEntries, Loss, TornWrite};
 use node::limits::LowerLimits;
 use node::raft::NodeId;
 use node::reads::Reads;
@@ -167,7 +167,7 @@ impl Simulation {
     pub(crate) fn lose_power(
         &self,
         node: &str,
-        torn: Option<(TornWrite, Draw<'_>)>,
+        torn: Option<(TornWrite, Choose<'_>)>,
     ) -> anyhow::Result<Loss> {
         self.disk(node).lose_power(torn).context("cannot restore a simulated disk")
     }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use faultline_os::disk::{DurableWrites, FileCalls, errno};
 use faultline_spec::workload::{Disturbance, FileOperation};
-use lossyfs::{DirectoryEntries, Draw, Loss, MemoryDisk, TornWrite};
+use lossyfs::{Choose, DirectoryEntries, Loss, MemoryDisk, TornWrite};
 use node::storage::{DataFile, Directory, FileSystem};
 
 /// The directory with the data of the node.
@@ -79,7 +79,7 @@ impl HostDisk {
         self.lock().files.clear();
     }
 
-    pub(super) fn lose_power(&self, torn: Option<(TornWrite, Draw<'_>)>) -> io::Result<Loss> {
+    pub(super) fn lose_power(&self, torn: Option<(TornWrite, Choose<'_>)>) -> io::Result<Loss> {
         self.lock().files.lose_power(torn)
     }
 

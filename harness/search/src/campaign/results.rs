@@ -208,12 +208,12 @@ pub(super) mod tests {
         fn part() -> impl Strategy<Value = Results> {
             let outcomes =
                 [RunOutcome::Valid, RunOutcome::Undecided, RunOutcome::Violation].to_vec();
-            let drawn = (1..6_u64, proptest::sample::select(outcomes), 0..3_u64);
-            let drawn = drawn.prop_map(|(seed, outcome, took_ms)| Record {
+            let generated = (1..6_u64, proptest::sample::select(outcomes), 0..3_u64);
+            let generated = generated.prop_map(|(seed, outcome, took_ms)| Record {
                 took_ms,
                 ..record(seed, outcome, &[])
             });
-            (proptest::collection::vec(drawn, 0..8), 1..4_u64).prop_map(|(records, last)| {
+            (proptest::collection::vec(generated, 0..8), 1..4_u64).prop_map(|(records, last)| {
                 let mut results = results(records);
                 results.add(Line::Plan(plan(Some(last)).into()));
                 results

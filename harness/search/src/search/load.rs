@@ -11,8 +11,8 @@ use super::setup::{IDLE, ROUTING, Setup};
 use super::subject::Subject;
 use super::timing::Timing;
 
-/// The acknowledged writes per second from which a cluster draws. Most are low, because the CPU
-/// that a cluster saves buys another cluster.
+/// The acknowledged writes per second from which one rate is chosen for a cluster. Most are low,
+/// because the CPU that a cluster saves buys another cluster.
 const WRITES: [f64; 6] = [20.0, 20.0, 20.0, 20.0, 40.0, 100.0];
 const IDLE_WRITES: f64 = 5.0;
 /// A crash point can lose only the writes of a moment.
@@ -95,12 +95,12 @@ impl Subject {
     /// the leader waste no requests.
     fn routing<'a>(&'a self, setup: &'a Setup, random: &mut Random) -> &'a str {
         let moving = if self.has_leader() { "leader" } else { "any" };
-        let drawn = match random.below(6) {
+        let chosen = match random.below(6) {
             _ if setup.0.contains_key(IDLE) => moving,
             0..3 if !self.client(setup).holds_locks() => "pinned",
             3 => "any",
             _ => moving,
         };
-        self.required_routing().or_else(|| setup.0.get(ROUTING)?.as_str()).unwrap_or(drawn)
+        self.required_routing().or_else(|| setup.0.get(ROUTING)?.as_str()).unwrap_or(chosen)
     }
 }

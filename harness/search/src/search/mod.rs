@@ -5,7 +5,7 @@
 //!
 //! 1. `learning` measures the `timing` of the [`Subject`], and finds its file operations.
 //! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
-//!    by their `novelty` or draws `random` ones, and `setup` makes a workload of them.
+//!    by their `novelty` or generates `random` ones, and `setup` makes a workload of them.
 //! 3. It repeats and shrinks each violation (`findings`), in the time that `confirming` allows, and
 //!    groups them by their `causes`.
 //!

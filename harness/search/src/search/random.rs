@@ -12,8 +12,8 @@ use super::scenario::Scenario;
 /// The fewest and the most moves of a new combination.
 const MOVES_MIN: u64 = 2;
 const MOVES_MAX: u64 = 5;
-/// How many combinations are drawn for one cluster at most.
-const DRAWS_MAX: usize = 100;
+/// How many combinations are tried for one cluster at most.
+const ATTEMPTS_MAX: usize = 100;
 /// The chance to vary a combination that reached a new situation.
 const VARIED: f64 = 0.4;
 /// Only the latest so many of those are varied.
@@ -21,7 +21,7 @@ const LATEST: usize = 20;
 /// The chance of a combination that may only trigger a known failure again.
 const KNOWN: f64 = 0.2;
 
-/// Draws up to `count` combinations that are available, and can share a cluster.
+/// Chooses up to `count` combinations that are available, and can share a cluster.
 pub(super) fn scenarios(
     jobs: &Jobs<'_>,
     pool: &Pool,
@@ -30,7 +30,7 @@ pub(super) fn scenarios(
 ) -> Vec<Scenario> {
     let mut random = stream(jobs.seed, "combinations");
     let mut chosen = Vec::new();
-    for _ in 0..DRAWS_MAX {
+    for _ in 0..ATTEMPTS_MAX {
         let seeds = seeds(&jobs.state.fruitful, &mut random);
         let Some(next) = combination::scenario(jobs, pool, &seeds) else { continue };
         let is_known =

@@ -103,7 +103,7 @@ impl Subject {
     /// Returns the names of the swarm workloads that the system supports.
     pub(super) fn swarms(&self) -> Vec<&'static str> {
         let mut names = Vec::from(if self.file.is_some() { SWARMS } else { OWN_SWARMS });
-        // Seeds draw different faults, so one seed does not show that all are allowed.
+        // Seeds choose different faults, so one seed does not show that all are allowed.
         let is_supported = |name: &str, seed| {
             let workload = self.swarm(name, &self.default_setup(), &Timing::default(), seed);
             Needs::of(&workload).kinds().all(|kind| self.allows(kind))

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use checker::sort::SharedSort;
 use faultline_spec::objects;
-use faultline_spec::plan::drawn;
+use faultline_spec::plan::derive_schedule;
 use faultline_spec::workload::{MaelstromProgram, Workload, duration_words};
 use faultline_spec::yaml::{self, Diagnostics, in_line};
 use faultline_systems::load::check_text;
@@ -94,7 +94,7 @@ impl Case {
     }
 
     pub(super) fn fault_count(&self) -> usize {
-        drawn(&self.workload, 1).0.faults().count()
+        derive_schedule(&self.workload, 1).0.faults().count()
     }
 
     /// Returns the text of the workload file.

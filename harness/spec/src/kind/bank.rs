@@ -66,7 +66,7 @@ impl Kind for Bank {
     }
 }
 
-/// Draws a transfer between two different accounts.
+/// Generates a transfer between two different accounts.
 fn transfer(Generator { work, random, extras, .. }: &mut Generator) -> Action {
     let accounts = u64::from(accounts(work));
     let from = random.below(accounts);

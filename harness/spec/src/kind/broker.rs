@@ -49,7 +49,7 @@ impl Kind for Broker {
     }
 }
 
-/// Draws what a client does with the message that it gets. A client that crashes starts again,
+/// Chooses what a client does with the message that it gets. A client that crashes starts again,
 /// which takes CPU time, so few do.
 fn consumer(generator: &mut Generator) -> Consumer {
     match generator.random.below(100) {

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{Action, FinalStep, Generator, Initial, Kind, Operation, Profile, Work};
 use crate::check::Check;
-use crate::objects::Drawing;
+use crate::objects::ArgumentSource;
 
 /// How often an operation is repeated that takes something from the object. It may never return
 /// nothing.
@@ -29,9 +29,9 @@ impl Kind for Custom {
             *next_value += *clients;
             *next_value - *clients
         };
-        let mut drawing = Drawing::new(random, &mut unique, *client);
+        let mut source = ArgumentSource::new(random, &mut unique, *client);
         let object = work.custom.as_ref();
-        let argument = object.map_or(Value::Null, |object| object.draw(f, &mut drawing));
+        let argument = object.map_or(Value::Null, |object| object.generate(f, &mut source));
         Operation::on(key, Action::Call { f, argument })
     }
 

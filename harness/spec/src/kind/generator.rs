@@ -19,8 +19,8 @@ pub(crate) struct Generator {
     /// is read identifies its write, which makes checking fast and every stale read visible.
     /// Clients put in the value 0 themselves, where a write is likely to succeed.
     pub(crate) next_value: i64,
-    /// The number of operations drawn so far, and the number expected in a run without delays.
-    pub(crate) drawn: u64,
+    /// The number of operations generated so far, and the number expected in a run without delays.
+    pub(crate) generated: u64,
     pub(crate) expected: u64,
     /// The keys that the client has acquired and not released.
     pub(crate) held: BTreeSet<String>,
@@ -44,7 +44,7 @@ impl Generator {
         value
     }
 
-    /// Draws a key, each with the same probability.
+    /// Chooses a key, each with the same probability.
     pub(super) fn key(&mut self) -> String {
         key_name(self.random.below(self.planned_keys()))
     }
@@ -55,14 +55,14 @@ impl Generator {
         self.work.writes_per_key.map_or(self.work.keys, |_| self.work.active_keys()).into()
     }
 
-    /// Draws an operation name from the mix, in proportion to its weight.
+    /// Chooses an operation name from the mix, in proportion to its weight.
     pub(super) fn f(&mut self) -> &'static str {
         let sum = self.weights.iter().map(|(_, weight)| u64::from(*weight)).sum();
-        let mut drawn = self.random.below(sum);
+        let mut chosen = self.random.below(sum);
         for (name, weight) in &self.weights {
-            match drawn.checked_sub(u64::from(*weight)) {
+            match chosen.checked_sub(u64::from(*weight)) {
                 None => return name,
-                Some(rest) => drawn = rest,
+                Some(rest) => chosen = rest,
             }
         }
         unreachable!("what was drawn is below the sum of all weights")

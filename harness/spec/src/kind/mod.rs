@@ -119,7 +119,7 @@ pub(crate) trait Kind {
     fn profile(&self) -> Profile;
 
     /// Generates the next operation of a client. Stored runs replay only while the same random
-    /// numbers are drawn in the same order.
+    /// numbers are generated in the same order.
     fn generate(&self, generator: &mut Generator) -> Operation;
 
     /// Returns the operations that inspect an object after the heal.
@@ -166,7 +166,7 @@ pub(crate) trait Kind {
 /// The constant properties of a kind.
 pub struct Profile {
     model: Model,
-    /// The operations that `mix` can weigh, in the order in which they are drawn.
+    /// The operations that `mix` can weigh, in the order in which they are chosen.
     mix: &'static [&'static str],
     /// The operations that run only if `mix` names them, because not every client has them.
     optional: &'static [&'static str],

@@ -39,7 +39,7 @@ impl Kind for PnCounter {
     }
 }
 
-/// Draws what is added to a counter, or subtracted from it.
+/// Chooses what is added to a counter, or subtracted from it.
 fn amount(generator: &mut Generator) -> i64 {
     let Generator { work, random, extras, .. } = generator;
     let amount = 1 + random.below(AMOUNT_MAX) as i64;

@@ -56,8 +56,8 @@ mod tests {
     fn only_a_mix_that_names_scans_has_them() {
         for (keys, expected) in [("keys: 9", false), ("keys: 9, mix: { scan: 1, w: 1 }", true)] {
             let workload = of_kind("rw-register", keys);
-            let mut drawn = OperationStream::new(&workload, 7, 0).take(50);
-            assert_eq!(drawn.any(|operation| operation.value()[0][0] == "scan"), expected);
+            let mut generated = OperationStream::new(&workload, 7, 0).take(50);
+            assert_eq!(generated.any(|operation| operation.value()[0][0] == "scan"), expected);
         }
     }
 }

@@ -181,7 +181,7 @@ impl Generator {
     }
 }
 
-/// Draws a transaction with at least one send, so that its success shows that writes work.
+/// Generates a transaction with at least one send, so that its success shows that writes work.
 fn transaction(generator: &mut Generator) -> SessionAction {
     let length_max = generator.work.txn_length.unwrap_or(TXN_LENGTH);
     let length = 1 + generator.random.below(length_max.into());

@@ -78,13 +78,13 @@ fn transaction(steps: Vec<Micro>) -> Operation {
     Operation { key: None, action: Action::Transaction(steps) }
 }
 
-/// Draws one of the active keys. All clients move over the keys at the same pace, so that every key
-/// meets contention and no list grows without bound.
+/// Chooses one of the active keys. All clients move over the keys at the same pace, so that every
+/// key meets contention and no list grows without bound.
 fn active_key(generator: &mut Generator) -> String {
     let keys = generator.planned_keys();
     let active = u64::from(generator.work.active_keys());
     // The window of active keys slides from the first keys to the last as the run progresses.
-    let drawn = generator.drawn.min(generator.expected);
-    let first = (keys - active) * drawn / generator.expected;
+    let generated = generator.generated.min(generator.expected);
+    let first = (keys - active) * generated / generator.expected;
     key_name(first + generator.random.below(active))
 }

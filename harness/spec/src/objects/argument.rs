@@ -1,4 +1,4 @@
-//! The arguments that clients draw.
+//! The arguments that clients generate.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ const FORMS: &str = "an argument is a range (1..100), a list to choose from, `un
      `client`, the last value that the client saw (`seen`, `seen.revision`), or a mapping of \
      these";
 
-/// How an argument is drawn.
+/// How an argument is generated.
 #[derive(Clone, Debug)]
 pub(super) enum Argument {
     /// `1..100`: a whole number from the first to the last.
@@ -31,14 +31,14 @@ pub(super) enum Argument {
     Fields(BTreeMap<String, Self>),
 }
 
-/// What arguments are drawn from.
-pub struct Drawing<'a> {
+/// What arguments are generated from.
+pub struct ArgumentSource<'a> {
     random: &'a mut Random,
     unique: &'a mut dyn FnMut() -> i64,
     client: usize,
 }
 
-impl<'a> Drawing<'a> {
+impl<'a> ArgumentSource<'a> {
     pub fn new(random: &'a mut Random, unique: &'a mut dyn FnMut() -> i64, client: usize) -> Self {
         Self { random, unique, client }
     }
@@ -67,19 +67,20 @@ impl Argument {
         })
     }
 
-    /// Draws an argument. What depends on the client's last result is null until it is filled in.
-    pub(super) fn draw(&self, drawing: &mut Drawing<'_>) -> Value {
+    /// Generates an argument. What depends on the client's last result is null until it is filled
+    /// in.
+    pub(super) fn generate(&self, source: &mut ArgumentSource<'_>) -> Value {
         match self {
             Self::Range(first, last) => {
                 let length = last.abs_diff(*first).saturating_add(1);
-                first.wrapping_add_unsigned(drawing.random.below(length)).into()
+                first.wrapping_add_unsigned(source.random.below(length)).into()
             }
-            Self::Choice(values) => drawing.random.pick(values).cloned().unwrap_or_default(),
-            Self::Unique => (drawing.unique)().into(),
-            Self::Client => format!("c{}", drawing.client).into(),
+            Self::Choice(values) => source.random.pick(values).cloned().unwrap_or_default(),
+            Self::Unique => (source.unique)().into(),
+            Self::Client => format!("c{}", source.client).into(),
             Self::Seen(_) => Value::Null,
             Self::Fields(fields) => {
-                let field = |(name, own): (&String, &Self)| (name.clone(), own.draw(drawing));
+                let field = |(name, own): (&String, &Self)| (name.clone(), own.generate(source));
                 Value::Object(fields.iter().map(field).collect())
             }
         }

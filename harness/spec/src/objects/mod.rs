@@ -1,8 +1,8 @@
 //! Objects that the user describes in a file (`docs/objects.md`): the state, the operations, what
 //! each may return, and how it changes the state.
 //!
-//! Clients draw their operations from the file, and the checker validates what they saw against it.
-//! All expressions are compiled when the file is read, and a limit ends those that do too much.
+//! Clients generate their operations from the file, and the checker validates what they saw against
+//! it. All expressions are compiled when the file is read, and a limit ends those that do too much.
 
 mod argument;
 mod bindings;
@@ -22,7 +22,7 @@ use faultline_base::random::stream;
 use faultline_base::sanitize::shortened;
 use serde_json::Value;
 
-pub use self::argument::Drawing;
+pub use self::argument::ArgumentSource;
 pub use self::form::ObjectForm;
 use self::guesses::guesses;
 pub use self::names::{LastingName, lasting};
@@ -57,7 +57,7 @@ impl ObjectFile {
         Self::parse(path, &yaml::read(path, "object file")?)
     }
 
-    /// Loads a file from which clients draw their operations.
+    /// Loads a file from which clients generate their operations.
     pub fn load_for_clients(path: &Path) -> Result<Self, Diagnostics> {
         Self::parse_and_try(path, &yaml::read(path, "object file")?, |_| true)
     }
@@ -108,7 +108,7 @@ impl ObjectFile {
                 number += 1;
                 number
             };
-            let argument = self.draw(f, &mut Drawing::new(&mut random, &mut unique, 0));
+            let argument = self.generate(f, &mut ArgumentSource::new(&mut random, &mut unique, 0));
             let call = Call { f, argument: &argument, result: None, is_refused: false };
             match self.try_out(&state, &call) {
                 Err(message) => return Some((f, message)),
@@ -118,7 +118,7 @@ impl ObjectFile {
         None
     }
 
-    /// Returns states that may follow an operation that was drawn.
+    /// Returns states that may follow an operation that was generated.
     fn try_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
         let next = self.execute(call, |rules| rules.step(state, call)).map_err(|message| {
             if self.operations[call.f].lacks_argument() {
@@ -181,10 +181,10 @@ impl ObjectFile {
         self.operations.get(f).is_some_and(needs)
     }
 
-    /// Draws an argument; null for an operation that has none.
-    pub fn draw(&self, f: &str, drawing: &mut Drawing<'_>) -> Value {
+    /// Generates an argument; null for an operation that has none.
+    pub fn generate(&self, f: &str, source: &mut ArgumentSource<'_>) -> Value {
         let argument = self.operations.get(f).and_then(|rules| rules.argument.as_ref());
-        argument.map_or(Value::Null, |argument| argument.draw(drawing))
+        argument.map_or(Value::Null, |argument| argument.generate(source))
     }
 
     /// Fills in what depends on the last result that the client saw of this object.

@@ -135,7 +135,7 @@ struct Operation {
     end: u64,
 }
 
-/// Draws a value that is easily taken for no value, or for another one.
+/// Generates a value that is easily taken for no value, or for another one.
 fn value(random: &mut Random) -> Value {
     let values = json!([0, false, null, "", 1, true, "a", "A"]);
     random.pick(values.as_array().unwrap()).unwrap().clone()

@@ -11,7 +11,7 @@ use crate::template::{Expression, plain};
 /// An operation.
 #[derive(Clone, Debug)]
 pub(super) struct Rules {
-    /// What clients draw. None if they draw nothing.
+    /// What clients generate. None if they generate nothing.
     pub(super) argument: Option<Argument>,
     /// Whether the state allows it.
     pub(super) when: Option<Expression>,

@@ -118,7 +118,7 @@ fn no_expression_takes_long_or_much_memory() {
 }
 
 #[test]
-fn arguments_are_drawn_as_the_file_says() {
+fn arguments_are_generated_as_the_file_says() {
     let text = "state: 0\noperations:\n  f:\n    result: 1\n    argument: { n: 3..5, of: [a, 7], id: unique, by: client, at: seen.at }\n";
     let object = object(text);
     let mut random = stream(1, "test");
@@ -128,17 +128,18 @@ fn arguments_are_drawn_as_the_file_says() {
         last
     };
     for id in 1..50 {
-        let mut drawn = object.draw("f", &mut Drawing::new(&mut random, &mut unique, 2));
-        assert!((3..=5).contains(&drawn["n"].as_i64().unwrap()), "{drawn}");
-        assert!([json!("a"), json!(7)].contains(&drawn["of"]), "{drawn}");
+        let mut generated =
+            object.generate("f", &mut ArgumentSource::new(&mut random, &mut unique, 2));
+        assert!((3..=5).contains(&generated["n"].as_i64().unwrap()), "{generated}");
+        assert!([json!("a"), json!(7)].contains(&generated["of"]), "{generated}");
         assert_eq!(
-            (&drawn["id"], &drawn["by"], &drawn["at"]),
+            (&generated["id"], &generated["by"], &generated["at"]),
             (&json!(id), &json!("c2"), &json!(null))
         );
-        object.fill_in("f", &mut drawn, &json!({ "at": 9 }));
-        assert_eq!(drawn["at"], 9);
-        object.fill_in("f", &mut drawn, &json!(null));
-        assert_eq!(drawn["at"], json!(null));
+        object.fill_in("f", &mut generated, &json!({ "at": 9 }));
+        assert_eq!(generated["at"], 9);
+        object.fill_in("f", &mut generated, &json!(null));
+        assert_eq!(generated["at"], json!(null));
     }
 }
 
@@ -274,7 +275,7 @@ fn recorded(object: &ObjectFile, random: &mut Random) -> History {
             if left > 0 {
                 left -= 1;
                 let f = *random.pick(&names).unwrap();
-                let argument = object.draw(f, &mut Drawing::new(random, &mut || 0, 0));
+                let argument = object.generate(f, &mut ArgumentSource::new(random, &mut || 0, 0));
                 let begun = recorder.invoke(*process, f, argument.clone());
                 *slot = Some(Open { begun, f, argument, ended: None });
             }
@@ -397,7 +398,7 @@ fn unknown_result_that_is_neither_found_nor_ruled_out_leaves_the_verdict_unknown
 }
 
 #[test]
-fn only_clients_need_to_know_what_to_draw() {
+fn only_clients_need_to_know_what_to_generate() {
     let text =
         "state: 0\noperations: { add: { state: state + argument }, read: { result: state } }";
     let operations = [("add", json!(5.0), "null"), ("read", json!(null), "5")];

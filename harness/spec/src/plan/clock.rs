@@ -1,4 +1,4 @@
-//! Draws how far the clocks of a node are set.
+//! Samples how far the clocks of a node are set.
 
 use faultline_base::random::{Random, stream};
 
@@ -7,14 +7,15 @@ use crate::workload::{Amount, ClockChange, Strobe};
 /// Returns the change of the clocks of one node: without ranges.
 pub fn clock_change(change: &ClockChange, node: &str, seed: u64) -> ClockChange {
     let mut random = stream(seed, &format!("clock of {node}"));
-    let jump = change.jump.map(|amount| drawn(amount, &mut random));
-    let strobe = change.strobe.map(|strobe| Strobe { by: drawn(strobe.by, &mut random), ..strobe });
+    let jump = change.jump.map(|amount| sample(amount, &mut random));
+    let strobe =
+        change.strobe.map(|strobe| Strobe { by: sample(strobe.by, &mut random), ..strobe });
     ClockChange { jump, strobe, ..change.clone() }
 }
 
-/// Draws an amount from a range. Each order of magnitude is equally likely, because some programs
+/// Samples an amount from a range. Each order of magnitude is equally likely, because some programs
 /// fail at milliseconds and others at days.
-fn drawn(range: Amount, random: &mut Random) -> Amount {
+fn sample(range: Amount, random: &mut Random) -> Amount {
     let Amount { least, most } = range;
     let past = least.min(0).abs();
     let future = most.max(0);
@@ -35,11 +36,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_of_every_magnitude_and_both_signs_are_drawn() {
+    fn amounts_of_every_magnitude_and_both_signs_are_sampled() {
         for (least, most) in [(4, 262_000), (-300_000, -1_000), (-262_000, 262_000), (-5, 0)] {
             let mut random = stream(1, "test");
             let amounts: Vec<_> =
-                (0..500).map(|_| drawn(Amount { least, most }, &mut random).least).collect();
+                (0..500).map(|_| sample(Amount { least, most }, &mut random).least).collect();
             assert!(
                 amounts.iter().all(|amount| (least..=most).contains(amount)),
                 "{least}..{most}"
@@ -50,15 +51,15 @@ mod tests {
             assert_eq!((back > 0, back < 500), (least < 0, most > 0));
         }
         let one = Amount { least: -1_000, most: -1_000 };
-        assert_eq!(drawn(one, &mut stream(1, "test")), one);
+        assert_eq!(sample(one, &mut stream(1, "test")), one);
     }
 
     #[test]
-    fn each_node_draws_its_own_amount() {
+    fn each_node_samples_its_own_amount() {
         let change: ClockChange =
             serde_json::from_str(r#"{"node":"all","jump":"-5m..5m"}"#).unwrap();
-        let drawn = |node| clock_change(&change, node, 7);
-        assert_ne!(drawn("n1"), drawn("n2"));
-        assert_eq!(drawn("n1"), drawn("n1"));
+        let change_of = |node| clock_change(&change, node, 7);
+        assert_ne!(change_of("n1"), change_of("n2"));
+        assert_eq!(change_of("n1"), change_of("n1"));
     }
 }

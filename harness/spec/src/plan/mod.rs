@@ -27,7 +27,7 @@ pub use partition::partition;
 pub use replay::{FaultBegan, ScheduleLine};
 pub use resolve::{CLIENTS, ClusterView, links_between, links_of_responses, packet_links, targets};
 pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
-pub use swarm::{LeftOut, drawn};
+pub use swarm::{LeftOut, derive_schedule};
 
 pub use crate::kind::{
     Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, Scan, SessionAction,

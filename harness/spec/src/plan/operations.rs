@@ -54,7 +54,7 @@ impl OperationStream {
             client,
             clients: i64::from(clients),
             next_value: value_floor + client as i64 + 1,
-            drawn: 0,
+            generated: 0,
             expected: expected.max(1) as u64,
             held: BTreeSet::new(),
         };
@@ -74,7 +74,7 @@ impl OperationStream {
         Some(wanted)
     }
 
-    /// Draws whether a `cas` is followed by a wrong one.
+    /// Chooses whether a `cas` is followed by a wrong one.
     pub fn wrong_cas(&mut self) -> Option<WrongCas> {
         self.generator.wrong_cas()
     }
@@ -84,12 +84,12 @@ impl OperationStream {
         self.generator.first_assignment()
     }
 
-    /// Draws the sends that follow an operation while it is still in flight.
+    /// Chooses the sends that follow an operation while it is still in flight.
     pub fn sends_behind(&mut self, operation: &Operation) -> Vec<Operation> {
         self.generator.sends_behind(operation)
     }
 
-    /// Draws the polls of further keys that go into one request with an operation.
+    /// Chooses the polls of further keys that go into one request with an operation.
     pub fn polls_beside(&mut self, operation: &Operation) -> Vec<Operation> {
         self.generator.polls_beside(operation)
     }
@@ -99,7 +99,7 @@ impl Iterator for OperationStream {
     type Item = Operation;
 
     fn next(&mut self) -> Option<Operation> {
-        self.generator.drawn += 1;
+        self.generator.generated += 1;
         Some(self.generator.work.kind.definition().generate(&mut self.generator))
     }
 }
@@ -113,7 +113,7 @@ mod tests {
     use crate::workload::examples::{of_kind, workload};
 
     /// Returns the operations of 10 clients, 1000 each.
-    fn drawn(workload: &Workload) -> Vec<Operation> {
+    fn generated(workload: &Workload) -> Vec<Operation> {
         let of = |client| OperationStream::new(workload, 7, client).take(1_000);
         (0..10).flat_map(of).collect()
     }
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn written_values_are_unique_and_the_mix_is_respected() {
-        let operations = drawn(&workload("mix: { read: 5, write: 4, cas: 1 }"));
+        let operations = generated(&workload("mix: { read: 5, write: 4, cas: 1 }"));
         let mut values = BTreeSet::new();
         for operation in &operations {
             let (Action::Write(value) | Action::Cas { new: value, .. }) = operation.action else {
@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn last_register_is_used_rarely() {
         let mut uses = BTreeMap::new();
-        for operation in drawn(&of_kind("register", "keys: 10")) {
+        for operation in generated(&of_kind("register", "keys: 10")) {
             *uses.entry(operation.key.unwrap()).or_insert(0) += 1;
         }
         assert!((2_700..3_200).contains(&uses["k0"]), "{uses:?}");
@@ -182,7 +182,7 @@ mod tests {
             ("unique-ids", vec!["generate"]),
             ("stream", vec!["poll", "send"]),
         ] {
-            let operations = drawn(&of_kind(kind, "keys: 2"));
+            let operations = generated(&of_kind(kind, "keys: 2"));
             let counts = counts(&operations);
             assert_eq!(counts.keys().copied().collect::<Vec<_>>(), functions, "{kind}");
             let fair = operations.len() / functions.len();
@@ -195,7 +195,7 @@ mod tests {
     fn queue_and_set_full_elements_are_unique_and_set_elements_are_shared() {
         for kind in ["set-full", "queue"] {
             let mut seen = BTreeSet::new();
-            for operation in drawn(&of_kind(kind, "keys: 2")) {
+            for operation in generated(&of_kind(kind, "keys: 2")) {
                 let (Action::Insert { element, .. } | Action::Enqueue(element)) = operation.action
                 else {
                     continue;
@@ -203,7 +203,7 @@ mod tests {
                 assert!(seen.insert(element), "{kind}: {element} twice");
             }
         }
-        let operations = drawn(&of_kind("set", "keys: 2, elements: 3"));
+        let operations = generated(&of_kind("set", "keys: 2, elements: 3"));
         let elements: BTreeSet<_> =
             operations.iter().filter_map(|operation| operation.value().as_i64()).collect();
         assert_eq!(elements, BTreeSet::from([0, 1, 2]));
@@ -211,7 +211,7 @@ mod tests {
 
     #[test]
     fn most_consumers_acknowledge_and_some_forget_or_crash() {
-        let operations = drawn(&of_kind("broker", "keys: 2"));
+        let operations = generated(&of_kind("broker", "keys: 2"));
         let count = |consumer| {
             let is_its = |operation: &&Operation| operation.action == Action::Receive(consumer);
             operations.iter().filter(is_its).count()
@@ -269,7 +269,7 @@ mod tests {
         let mut workload = of_kind("counter", "keys: 1, mix: { add: 1 }");
         workload.workload.kind = ObjectKind::PnCounter;
         let amounts = |workload: &Workload| -> BTreeSet<_> {
-            drawn(workload).iter().filter_map(|operation| operation.value().as_i64()).collect()
+            generated(workload).iter().filter_map(|operation| operation.value().as_i64()).collect()
         };
         assert_eq!(amounts(&workload), (-5..=5).collect());
         workload.workload.grow_only = true;
@@ -278,7 +278,7 @@ mod tests {
 
     #[test]
     fn transfer_is_between_two_different_accounts() {
-        for operation in drawn(&of_kind("bank", "keys: 1, accounts: 2, mix: { transfer: 1 }")) {
+        for operation in generated(&of_kind("bank", "keys: 1, accounts: 2, mix: { transfer: 1 }")) {
             let Action::Transfer { from, to, amount } = operation.action else { panic!() };
             assert!(from < 2 && to < 2 && from != to && amount > 0, "{from} {to} {amount}");
         }

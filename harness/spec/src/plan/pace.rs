@@ -62,7 +62,7 @@ impl Pace {
 }
 
 impl Stagger {
-    /// Draws a moment in the current slot.
+    /// Chooses a moment in the current slot.
     fn moment(&mut self, interval: Duration) -> Duration {
         let length = nanoseconds(interval);
         let is_shared = self.slot.is_multiple_of(SHARED_EVERY)

@@ -128,7 +128,7 @@ pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, T
     }
 }
 
-/// Draws `count` nodes, or all if there are fewer, sorted by name.
+/// Chooses `count` nodes, or all if there are fewer, sorted by name.
 fn some_of(nodes: &[String], count: usize, random: &mut Random) -> Vec<String> {
     let mut some = nodes.to_vec();
     random.shuffle(&mut some);
@@ -263,8 +263,8 @@ mod tests {
     }
 
     #[test]
-    fn minorities_and_majorities_are_drawn_from_running_nodes() {
-        let mut drawn = BTreeSet::new();
+    fn minorities_and_majorities_are_chosen_from_running_nodes() {
+        let mut chosen = BTreeSet::new();
         for (count, minority, majority) in [(3, 1, 2), (4, 1, 3), (5, 2, 3), (6, 2, 4)] {
             let all = nodes(count);
             for seed in 0..50 {
@@ -272,14 +272,14 @@ mod tests {
                 let few = targets(&Target::Minority, &moment).unwrap();
                 assert_eq!(few.len(), minority);
                 assert_eq!(targets(&Target::Majority, &moment).unwrap().len(), majority);
-                drawn.insert(few);
+                chosen.insert(few);
             }
             let moment = ClusterView { running: &all[1..majority], ..moment(&all, None, 1) };
             assert_eq!(targets(&Target::Majority, &moment), Err(TargetError::TooFew));
             let few = targets(&Target::Minority, &moment).unwrap();
             assert!(few.iter().all(|node| moment.running.contains(node)), "{few:?}");
         }
-        assert!(drawn.len() >= 3 + 4 + 10, "all of them come: {drawn:?}");
+        assert!(chosen.len() >= 3 + 4 + 10, "all of them come: {chosen:?}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The fault schedule: which faults are injected, and when.
 //!
-//! All random choices are drawn here. Some decisions depend on the state of the system. For them,
+//! All random choices are made here. Some decisions depend on the state of the system. For them,
 //! the schedule has conditions to wait for, and targets that are resolved when the fault is
 //! applied.
 
@@ -91,7 +91,7 @@ pub struct RuleOccurrence {
 }
 
 impl Schedule {
-    /// Derives the schedule from a workload and a seed. Each rule draws from its own random stream,
+    /// Derives the schedule from a workload and a seed. Each rule has its own random stream,
     /// so rules do not influence each other.
     pub fn new(workload: &Workload, seed: u64) -> Self {
         let mut occurrences = Vec::new();
@@ -177,7 +177,7 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             vec![Occurrence { on: Some(trigger.clone()), rounds, ..Occurrence::default() }]
         }
         When::Every(period) => {
-            // All times are drawn before any round. Another order would change every schedule.
+            // All times are chosen before any round. Another order would change every schedule.
             let room = period.saturating_sub(rule.length()).as_nanos().max(1) as u64;
             let mut begin = |slot| *period * slot as u32 + Duration::from_nanos(random.below(room));
             let begins: Vec<_> = (0..count).map(&mut begin).collect();
@@ -221,18 +221,18 @@ fn chosen(step: &RuleStep, random: &mut Random) -> Vec<Fault> {
     }
 }
 
-/// Draws one of several faults, in proportion to their weights.
+/// Chooses one of several faults, in proportion to their weights.
 fn pick_weighted<'a>(faults: &'a [Weighted], random: &mut Random) -> Option<&'a Fault> {
     let sum: u64 = faults.iter().map(|fault| u64::from(fault.weight)).sum();
     if sum == 0 {
         return None;
     }
 
-    let mut drawn = random.below(sum);
+    let mut chosen = random.below(sum);
     for Weighted { weight, fault } in faults {
-        match drawn.checked_sub(u64::from(*weight)) {
+        match chosen.checked_sub(u64::from(*weight)) {
             None => return Some(fault),
-            Some(rest) => drawn = rest,
+            Some(rest) => chosen = rest,
         }
     }
     None

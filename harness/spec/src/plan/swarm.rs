@@ -49,7 +49,7 @@ impl fmt::Display for LeftOut {
 
 /// Derives the fault schedule of a run from workload and seed. Also describes the faults that a
 /// swarm run leaves out.
-pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<LeftOut>) {
+pub fn derive_schedule(workload: &Workload, seed: u64) -> (Schedule, Vec<LeftOut>) {
     if !workload.swarm {
         return (Schedule::new(workload, seed), Vec::new());
     }
@@ -167,17 +167,17 @@ mod tests {
         let mut all = 0;
         let mut none = 0;
         for seed in 0..200 {
-            let mut drawn = with_faults(RULES);
+            let mut chosen = with_faults(RULES);
             let left_out;
-            (drawn.faults, left_out) = swarm(&workload, seed);
-            assert_eq!(swarm(&workload, seed).0, drawn.faults);
-            let schedule = Schedule::new(&drawn, seed);
+            (chosen.faults, left_out) = swarm(&workload, seed);
+            assert_eq!(swarm(&workload, seed).0, chosen.faults);
+            let schedule = Schedule::new(&chosen, seed);
             for occurrence in &schedule.occurrences {
                 let steps = occurrence.rounds.iter().flatten();
                 let length: Duration = steps.map(|step| step.lasts.duration()).sum();
                 assert!(occurrence.at + length <= workload.duration, "seed {seed}");
             }
-            none += usize::from(drawn.faults.is_empty());
+            none += usize::from(chosen.faults.is_empty());
             all += usize::from(left_out.is_empty());
             shapes.insert(left_out);
         }

@@ -76,7 +76,7 @@ schema!(Lasts, |_| json_schema!({ "type": "string", "pattern": "^([0-9]+(ms|s|m)
 /// How many of its faults a step injects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Choice {
-    /// One fault, drawn at random each time.
+    /// One fault, chosen at random each time.
     OneOf,
     /// All faults at once.
     #[default]
@@ -87,7 +87,7 @@ pub enum Choice {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "RawFault")]
 pub struct Weighted {
-    /// `weight`: the relative probability of the fault; default 1. A fault of weight 2 is drawn
+    /// `weight`: the relative probability of the fault; default 1. A fault of weight 2 is chosen
     /// twice as often as one of weight 1.
     pub weight: u32,
     /// The fault.

@@ -87,7 +87,8 @@ impl Network {
 
         let has_client = is_client(&message.from) || is_client(&message.to);
         // Messages of clients have no latency, because a slow response can hide an anomaly.
-        let latency = if has_client { Duration::ZERO } else { self.latency.draw(&mut self.random) };
+        let latency =
+            if has_client { Duration::ZERO } else { self.latency.sample(&mut self.random) };
         match (has_client, has_service(&message)) {
             (true, _) => self.counts.clients += 1,
             (false, true) => self.counts.services += 1,
@@ -192,7 +193,7 @@ pub(super) fn messages(by_class: &BTreeMap<&'static str, u64>) -> u64 {
 }
 
 impl Latency {
-    fn draw(self, random: &mut Random) -> Duration {
+    fn sample(self, random: &mut Random) -> Duration {
         // Uniform in [0, 1), from the 53 bits that a double's significand holds.
         let fraction = (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64;
         match self.distribution {
@@ -281,7 +282,7 @@ mod tests {
         for distribution in [Constant, Uniform, Exponential] {
             let latency = Latency { mean: 10 * MS, distribution };
             let mut random = stream(1, "test");
-            let sum: Duration = (0..10_000).map(|_| latency.draw(&mut random)).sum();
+            let sum: Duration = (0..10_000).map(|_| latency.sample(&mut random)).sum();
             let mean = sum.as_secs_f64() * 1e3 / 1e4;
             assert!((9.7..10.3).contains(&mean), "{distribution:?}: {mean} ms");
         }

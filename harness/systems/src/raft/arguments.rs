@@ -136,7 +136,8 @@ impl Raft {
         if let Some(timeout) = settings.election_timeout {
             flag("election-timeout", timeout.as_millis().to_string());
         }
-        // The fixed first timeout applies to the start of the run. A restarted node draws its own.
+        // The fixed first timeout applies to the start of the run. A restarted node chooses its
+        // own.
         if incarnation == 1
             && let Some(at) = settings.first_election_at
         {

@@ -147,11 +147,11 @@ fn perform(f: &str, argument: &Value, state: &Value) -> Option<(Value, Value)> {
 struct Random(u64);
 
 impl Random {
-    fn draw(&mut self, below: usize) -> usize {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % below as u64) as usize
+        ((mixed ^ (mixed >> 31)) % bound as u64) as usize
     }
 }
 
@@ -171,11 +171,11 @@ struct Draft {
 /// Builds a small history: of a real object, of one that loses effects or returns a wrong result,
 /// or anything at all.
 fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> Vec<Operation> {
-    let mix = kind.mixes[random.draw(kind.mixes.len())];
-    let values = if random.draw(20) == 0 { 3 } else { 1_000 };
+    let mix = kind.mixes[random.below(kind.mixes.len())];
+    let values = if random.below(20) == 0 { 3 } else { 1_000 };
     let mut drafts = drafts(mix, count, values, random);
-    if class == 1 && random.draw(2) == 0 {
-        let lost = random.draw(count);
+    if class == 1 && random.below(2) == 0 {
+        let lost = random.below(count);
         drafts[lost].happens = false;
     }
     drafts.sort_by_key(|draft| draft.effect);
@@ -207,16 +207,16 @@ fn operations(kind: &Kind, class: usize, count: usize, random: &mut Random) -> V
         .collect();
     for place in &with_results {
         let conflict = match class {
-            1 => random.draw(with_results.len() + 1) == 0,
-            2 => random.draw(3) > 0,
+            1 => random.below(with_results.len() + 1) == 0,
+            2 => random.below(3) > 0,
             _ => false,
         };
         if conflict {
-            let other = with_results[random.draw(with_results.len())];
+            let other = with_results[random.below(with_results.len())];
             let swapped = finished[other].0.result.clone();
             let own = finished[*place].0.clone();
             let new = response(&own, swapped, random);
-            if own.f == finished[other].0.f && own.argument.is_null() && random.draw(2) == 0 {
+            if own.f == finished[other].0.f && own.argument.is_null() && random.below(2) == 0 {
                 finished[other].0.result = own.result; // Two responses change places.
             }
             finished[*place].0.result = new;
@@ -229,17 +229,17 @@ fn has_response(f: &str) -> bool {
     !matches!(f, "enqueue" | "push" | "append" | "acquire" | "release" | "increment")
 }
 
-/// Draws another result of the same type.
+/// Generates another result of the same type.
 fn response(own: &Operation, other: Value, random: &mut Random) -> Value {
     match own.f {
-        "dequeue" | "pop" | "peek" if random.draw(6) == 0 => Value::Null,
+        "dequeue" | "pop" | "peek" if random.below(6) == 0 => Value::Null,
         "dequeue" | "pop" | "peek" if other.is_number() => other,
-        "count" => json!(random.draw(4)),
-        "read" if other.is_array() && random.draw(3) > 0 => other,
+        "count" => json!(random.below(4)),
+        "read" if other.is_array() && random.below(3) > 0 => other,
         "read" => {
             let mut elements = own.result.as_array().unwrap().clone();
-            if !elements.is_empty() && random.draw(2) == 0 {
-                elements.remove(random.draw(elements.len()));
+            if !elements.is_empty() && random.below(2) == 0 {
+                elements.remove(random.below(elements.len()));
             }
             Value::Array(elements)
         }
@@ -252,39 +252,39 @@ fn response(own: &Operation, other: Value, random: &mut Random) -> Value {
 }
 
 fn drafts(mix: &[&'static str], count: usize, values: usize, random: &mut Random) -> Vec<Draft> {
-    let spread = 1 + random.draw(6);
-    let info_tenths = [0, 0, 2, 5][random.draw(4)];
+    let spread = 1 + random.below(6);
+    let info_tenths = [0, 0, 2, 5][random.below(4)];
     let is_queue = mix[0] == "enqueue";
-    let elements = 1 + random.draw(4).max(count / 4);
+    let elements = 1 + random.below(4).max(count / 4);
     let is_counter = mix[0] == "increment";
     let is_repeated = mix.contains(&"contains");
     let draft = |process: usize, random: &mut Random| {
-        let f = mix[random.draw(mix.len())];
+        let f = mix[random.below(mix.len())];
         let argument = match f {
             "peek" if is_queue => json!("first"),
             "dequeue" | "pop" | "peek" | "read" | "acquire" | "release" | "increment" => {
                 Value::Null
             }
             "add" | "add?" if !is_repeated => json!(process),
-            "add" | "add?" | "remove" | "remove?" | "contains" => json!(random.draw(elements)),
+            "add" | "add?" | "remove" | "remove?" | "contains" => json!(random.below(elements)),
             _ => json!(process % values),
         };
-        let begin = random.draw(spread * count.max(8) / 2) * 1_000 + process;
-        let length = (1 + random.draw(spread * 2)) * 1_000;
-        let outcome = match random.draw(20) {
+        let begin = random.below(spread * count.max(8) / 2) * 1_000 + process;
+        let length = (1 + random.below(spread * 2)) * 1_000;
+        let outcome = match random.below(20) {
             0 => Outcome::Fail,
-            _ if random.draw(10) < info_tenths => Outcome::Info,
+            _ if random.below(10) < info_tenths => Outcome::Info,
             _ => Outcome::Ok,
         };
-        let late = if outcome == Outcome::Info { random.draw(3) * 3_000 } else { 0 };
+        let late = if outcome == Outcome::Info { random.below(3) * 3_000 } else { 0 };
         Draft {
             f: if is_counter && f == "read" { "count" } else { f.trim_end_matches('?') },
             argument,
             begin,
-            effect: begin + random.draw(length) + late,
+            effect: begin + random.below(length) + late,
             end: begin + length,
             outcome,
-            happens: outcome == Outcome::Ok || random.draw(2) == 0,
+            happens: outcome == Outcome::Ok || random.below(2) == 0,
             has_result: f.ends_with('?') || !matches!(f, "add" | "remove"),
         }
     };
@@ -392,7 +392,7 @@ fn agrees(kind: &Kind) {
     for class in 0..3 {
         let mut tally = Tally::default();
         for _ in 0..cases() / 3 {
-            let count = 2 + random.draw(8);
+            let count = 2 + random.below(8);
             evaluate(kind, &operations(kind, class, count, &mut random), &mut tally);
         }
         let Tally { valid, invalid, valid_decided, invalid_decided } = tally;
@@ -420,7 +420,7 @@ fn proves_itself(kind: &Kind) {
     let mut invalid = 0;
     for element in 0..cases() / 50 {
         let class = element % 2;
-        let count = 100 + random.draw(300);
+        let count = 100 + random.below(300);
         let operations = operations(kind, class, count, &mut random);
         let history = history(&operations);
         let model = kind.name.parse().unwrap();

@@ -80,14 +80,14 @@ fn apply(operation: &Operation, value: &Value) -> Option<Value> {
 /// result, or anything at all.
 fn operations(bytes: &[u8], unique: bool) -> Vec<Operation> {
     let mut bytes = bytes.iter().copied();
-    let mut draw = move |below: u8| bytes.next().unwrap_or(0) % below;
-    let count = 2 + draw(6);
-    let values = 2 + draw(3);
-    let simulated = draw(4) > 0;
+    let mut choose = move |below: u8| bytes.next().unwrap_or(0) % below;
+    let count = 2 + choose(6);
+    let values = 2 + choose(3);
+    let simulated = choose(4) > 0;
     let values = if unique { count + 1 } else { values };
-    let spread = 1 + draw(6);
-    let info_tenths = [0, 2, 5][draw(3) as usize];
-    let draft = |process| Draft::new(process, unique, (values, spread, info_tenths), &mut draw);
+    let spread = 1 + choose(6);
+    let info_tenths = [0, 2, 5][choose(3) as usize];
+    let draft = |process| Draft::new(process, unique, (values, spread, info_tenths), &mut choose);
     let mut drafts: Vec<_> = (0..count).map(draft).collect();
     drafts.sort_by_key(|draft| draft.effect);
     let mut value = Value::Null;
@@ -96,8 +96,8 @@ fn operations(bytes: &[u8], unique: bool) -> Vec<Operation> {
         let operation = draft.happen(simulated.then_some(&mut value));
         finished.push((operation, draft.begin, draft.end));
     }
-    if simulated && draw(3) == 0 {
-        let wrong = json!(draw(values));
+    if simulated && choose(3) == 0 {
+        let wrong = json!(choose(values));
         let is_seen =
             |operation: &Operation| operation.f == "read" && operation.outcome == Outcome::Ok;
         if let Some((read, ..)) = finished.iter_mut().find(|(operation, ..)| is_seen(operation)) {
@@ -127,24 +127,24 @@ impl Draft {
         process: u8,
         unique: bool,
         (values, spread, info_tenths): (u8, u8, u8),
-        draw: &mut impl FnMut(u8) -> u8,
+        choose: &mut impl FnMut(u8) -> u8,
     ) -> Self {
-        let kind = draw(4);
-        let mut a = draw(values);
-        let mut b = draw(values);
+        let kind = choose(4);
+        let mut a = choose(values);
+        let mut b = choose(values);
         if unique {
             b = process; // What is written is written once.
         }
         if unique && kind == 2 {
             a = process;
         }
-        let begin = u32::from(draw(spread * 4)) * 100 + u32::from(process);
-        let length = u32::from(1 + draw(spread * 2)) * 100;
-        let effect = begin + u32::from(draw(spread * 2) % 16) * (length / 16).max(1);
+        let begin = u32::from(choose(spread * 4)) * 100 + u32::from(process);
+        let length = u32::from(1 + choose(spread * 2)) * 100;
+        let effect = begin + u32::from(choose(spread * 2) % 16) * (length / 16).max(1);
         let end = begin + length;
-        let lost = draw(10) < info_tenths;
+        let lost = choose(10) < info_tenths;
         let effect = effect.min(end - 1);
-        Self { kind, a: json!(a), b: json!(b), begin, end, effect, lost, luck: draw(3) }
+        Self { kind, a: json!(a), b: json!(b), begin, end, effect, lost, luck: choose(3) }
     }
 
     /// Runs the operation on a register. Without a register it ends in any way.

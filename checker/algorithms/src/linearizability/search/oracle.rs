@@ -165,7 +165,7 @@ impl Random {
     }
 }
 
-/// Draws an operation with its argument. Values repeat if there are few of them.
+/// Generates an operation with its argument. Values repeat if there are few of them.
 fn call(model: Model, values: u64, place: u64, random: &mut Random) -> (&'static str, Value) {
     let mut value = || match values {
         0 => place,
@@ -215,17 +215,17 @@ fn operations(model: Model, random: &mut Random) -> Vec<Operation> {
     let values = random.below(4);
     let spread = 1 + random.below(5);
     let info_tenths = [0, 2, 5][random.below(3) as usize];
-    let mut drawn: Vec<_> = (0..count)
+    let mut generated: Vec<_> = (0..count)
         .map(|place| {
             let begin = random.below(spread * 400) * 8 + place;
             let length = (1 + random.below(spread * 200)) * 8;
             (begin + random.below(length), begin, begin + length, random.below(10) < info_tenths)
         })
         .collect();
-    drawn.sort_unstable();
+    generated.sort_unstable();
     let mut state = initial(model);
     let mut finished = Vec::new();
-    for (place, (_, begin, end, is_info)) in drawn.into_iter().enumerate() {
+    for (place, (_, begin, end, is_info)) in generated.into_iter().enumerate() {
         let (f, argument) = call(model, values, place as u64, random);
         let token = (f == "acquire" && model == Model::Lock)
             .then(|| state["last"].as_i64().unwrap().max(-1) + 1 + random.below(2) as i64);

@@ -46,7 +46,7 @@ enum Naming {
 }
 
 impl Style {
-    pub(super) fn draw(random: &mut Random, guarantee: &'static str, notation: Notation) -> Self {
+    pub(super) fn generate(random: &mut Random, guarantee: &'static str, notation: Notation) -> Self {
         let tags = match notation {
             Notation::Typed => random.pick(&[Tags::None, Tags::Global, Tags::PerConsumer]),
             Notation::NumberedPairs => random.pick(&[Tags::Global, Tags::PerConsumer]),

@@ -154,7 +154,8 @@ self.model == Model::SessionGuarantees && lacks(&op.argument)
     }
 }
 
-/// Draws the value of a write. It is seldom null or an earlier one, which leaves verdicts unknown.
+/// Generates the value of a write. It is seldom null or an earlier one, which leaves verdicts
+/// unknown.
 fn argument(written: usize, random: &mut Random) -> Value {
     match random.below(200) {
         0 => Value::Null,

@@ -216,7 +216,7 @@ impl Rules {
         })
     }
 
-    /// Counts an operation for every fault that it concerns. The first fault that draws it
+    /// Counts an operation for every fault that it concerns. The first fault that chooses it
     /// disturbs it.
     fn decide_by(
         &mut self,
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn share_is_drawn_from_the_seed() {
+    fn seed_chooses_the_calls_that_fail() {
         let disturbed = |seed| {
             let mut rules = Rules::default();
             let some = r#"{"node":"n1","on":"write","delay":"1ms","share":"30%"}"#;

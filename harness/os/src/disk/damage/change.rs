@@ -81,7 +81,7 @@ fn written_bytes(file: &File) -> io::Result<u64> {
 
 fn flip_bits(file: &File, written: u64, bits: u32, random: &mut Random) -> io::Result<Vec<Place>> {
     let mut places: Vec<Place> = Vec::new();
-    for bit in draw_distinct(bits, written * 8, random) {
+    for bit in choose_distinct(bits, written * 8, random) {
         let offset = bit / 8;
         let mut byte = [0];
         file.read_exact_at(&mut byte, offset)?;
@@ -100,7 +100,7 @@ fn zero_pages(
     random: &mut Random,
 ) -> io::Result<Vec<Place>> {
     let mut places = Vec::new();
-    for page in draw_distinct(pages, written.div_ceil(PAGE_BYTES), random) {
+    for page in choose_distinct(pages, written.div_ceil(PAGE_BYTES), random) {
         let offset = page * PAGE_BYTES;
         let content = read(file, offset, PAGE_BYTES.min(written - offset))?;
         if content.iter().any(|byte| *byte != 0) {
@@ -134,13 +134,13 @@ fn copy_range(
     Ok(has_changed.then_some(Place { offset: to, bytes }))
 }
 
-/// Draws `count` distinct numbers below `bound`, or all of them if there are fewer.
-fn draw_distinct(count: u32, bound: u64, random: &mut Random) -> BTreeSet<u64> {
-    let mut drawn = BTreeSet::new();
-    while (drawn.len() as u64) < u64::from(count).min(bound) {
-        drawn.insert(random.below(bound));
+/// Chooses `count` distinct numbers below `bound`, or all of them if there are fewer.
+fn choose_distinct(count: u32, bound: u64, random: &mut Random) -> BTreeSet<u64> {
+    let mut chosen = BTreeSet::new();
+    while (chosen.len() as u64) < u64::from(count).min(bound) {
+        chosen.insert(random.below(bound));
     }
-    drawn
+    chosen
 }
 
 /// Reads so much from a file, or less at its end.

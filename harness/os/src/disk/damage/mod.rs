@@ -51,7 +51,7 @@ pub fn damage(
     let matching = data.matching(&fault.files)?;
     let matched = matching.len();
     let mut files = Vec::new();
-    for path in drawn(matching, fault, random) {
+    for path in choose_files(matching, fault, random) {
         let file = data.file(&path).with_context(|| format!("cannot open {path}"))?;
         files::keep(&file, &aside.join(&path))?;
         let places = change::apply(change, &file, random);
@@ -90,7 +90,7 @@ pub fn restore(
     let matching = copied.matching("**")?;
     let matched = matching.len();
     let mut files = Vec::new();
-    for path in drawn(matching, fault, random) {
+    for path in choose_files(matching, fault, random) {
         let file = match data.file(&path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
@@ -106,8 +106,8 @@ pub fn restore(
     Ok(Damaged { matched, files })
 }
 
-/// Draws the files that are hit, in the order of their names.
-fn drawn(mut files: Vec<String>, fault: &FileDamage, random: &mut Random) -> Vec<String> {
+/// Chooses the files that are hit, in the order of their names.
+fn choose_files(mut files: Vec<String>, fault: &FileDamage, random: &mut Random) -> Vec<String> {
     files.retain(|_| random.chance(fault.share));
     if let Some(count) = fault.count {
         random.shuffle(&mut files);

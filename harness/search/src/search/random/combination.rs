@@ -16,8 +16,8 @@ use crate::search::scenario::{
 
 /// The names of the voters. The first one leads when the scenario begins.
 const NODES: [&str; 5] = ["$a", "$b", "$c", "$d", "$e"];
-/// How often a move draws before it gives up.
-const DRAWS_MAX: usize = 30;
+/// How often a move tries before it gives up.
+const ATTEMPTS_MAX: usize = 30;
 /// A fault that lasts less may meet nothing to affect.
 const FAULT_TIME_MIN: Duration = Duration::from_millis(500);
 /// The probability that the cluster is chosen at random, instead of being the first one.
@@ -89,15 +89,15 @@ impl<'a> Combination<'a> {
         {
             self.active.retain(|(other, _)| *other != node);
             self.add(format!("heal {node}"), heal(node));
-        } else if let Some((entry, target)) = (0..DRAWS_MAX).find_map(|_| self.draw(random)) {
+        } else if let Some((entry, target)) = (0..ATTEMPTS_MAX).find_map(|_| self.choose(random)) {
             self.add_fault(entry, target, random);
         }
         self.add_wait(random);
     }
 
-    /// Draws a fault and its target. Returns none if they do not fit the faults so far.
-    fn draw(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
-        let entry = self.pool.draw(self.jobs, random).filter(|it| self.may_join(it))?;
+    /// Chooses a fault and its target. Returns none if they do not fit the faults so far.
+    fn choose(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
+        let entry = self.pool.choose(self.jobs, random).filter(|it| self.may_join(it))?;
 
         // The first node, which is the leader, is listed twice to double its chance. A node takes a
         // further fault only if its active ones just impair it, and are of other kinds.

@@ -1,4 +1,4 @@
-//! The faults from which random combinations draw, as far as the system supports them.
+//! The faults from which random combinations are made, as far as the system supports them.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use crate::search::scenario::{Family, Writer, name, timed};
 use crate::search::setup::{Setup, VERSION};
 use crate::search::subject::Subject;
 
-/// The chance that a fault is drawn although learning suggests that it has no effect.
+/// The chance that a fault is chosen although learning suggests that it has no effect.
 const UNLIKELY: f64 = 0.1;
 
 /// What a fault does to its node, which decides what it can be combined with.
@@ -40,7 +40,7 @@ pub(super) struct Entry {
     pub(super) effect: Effect,
     /// What it requires of its cluster.
     pub(super) setup: Setup,
-    /// Validation is slow, so it waits until the entry is drawn.
+    /// Validation is slow, so it waits until the entry is chosen.
     is_supported: OnceCell<bool>,
 }
 
@@ -78,16 +78,16 @@ impl Pool {
         Self(rows.iter().map(entries).collect())
     }
 
-    /// Draws a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
-    pub(super) fn draw(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
+    /// Chooses a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
+    pub(super) fn choose(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
         // Each row gets as many lots as its weight.
         let lots =
             Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
         let entries = *random.pick(&lots)?;
         let entry = random.pick(entries)?;
         let writer = Writer::all(jobs.subject, &jobs.state.timing)[0];
-        let is_drawn = entry.may_affect(jobs) || random.chance(UNLIKELY);
-        if !is_drawn {
+        let is_chosen = entry.may_affect(jobs) || random.chance(UNLIKELY);
+        if !is_chosen {
             return None;
         }
         let is_possible = entry.can_work(&writer) && entry.is_supported(&writer);

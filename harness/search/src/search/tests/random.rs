@@ -27,7 +27,7 @@ fn learned(pointless: &[&str]) -> State {
     state
 }
 
-fn drawn(subject: &Subject, state: &State) -> Vec<Scenario> {
+fn generated(subject: &Subject, state: &State) -> Vec<Scenario> {
     let pool = Pool::of(subject);
     (0..150)
         .flat_map(|seed| scenarios(&Jobs { seed, ..jobs(subject, state) }, &pool, 1, |_| true))
@@ -35,7 +35,7 @@ fn drawn(subject: &Subject, state: &State) -> Vec<Scenario> {
 }
 
 fn kinds(subject: &Subject, state: &State) -> String {
-    let all = drawn(subject, state);
+    let all = generated(subject, state);
     Vec::from_iter(BTreeSet::from_iter(all.iter().flat_map(|it| it.needs.kinds()))).join(" ")
 }
 
@@ -45,7 +45,7 @@ fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
         let subject = subject(name);
         let state = learned(&[]);
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for scenario in drawn(&subject, &state) {
+        for scenario in generated(&subject, &state) {
             let key = (Vec::from_iter(scenario.setup.choices()), scenario.needs.losses());
             groups.entry(key).or_default().push(scenario);
         }
@@ -79,13 +79,14 @@ fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() 
         kinds(&subject, &learned(&["clock"])),
         "clock connections damage messages packets partition power_loss replace responses terminate"
     );
-    let skews = |state| drawn(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();
+    let skews =
+        |state| generated(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();
     assert!(3 * skews(learned(&["clock"])) < skews(learned(&[])));
 }
 
 #[test]
 fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
-    for Scenario { name, .. } in drawn(&subject("etcd"), &learned(&[])) {
+    for Scenario { name, .. } in generated(&subject("etcd"), &learned(&[])) {
         let corrupting =
             ["error:", "damage", "replace", "open_files"].map(|it| name.matches(it).count());
         assert!(
@@ -104,7 +105,7 @@ fn only_a_combination_that_reached_a_new_situation_is_varied() {
     run.scenarios = vec![played(1), played(2)];
     keep_new(&mut run.scenarios, &state.situations);
     state.add(&Line::Run(Box::new(run)));
-    let all = drawn(&subject("raft"), &state);
+    let all = generated(&subject("raft"), &state);
     let [new, known] = [1, 2].map(|seed| all.iter().filter(|it| it.seeds.contains(&seed)).count());
     assert!((30..90).contains(&new) && known == 0, "{new}, {known}");
 }

@@ -144,7 +144,7 @@ impl FaultSpec for ClockChange {
     }
 }
 
-/// An amount of time, or a range from which it is drawn. In milliseconds, and negative for the
+/// An amount of time, or a range from which it is chosen. In milliseconds, and negative for the
 /// past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(into = "String")]

@@ -240,13 +240,14 @@ impl Validation<'_> {
         );
 
         let weighed = self.workload.workload.functions().into_iter();
-        let drawn = weighed.filter(|(_, weight)| *weight > 0).map(|(name, _)| name);
+        let generated = weighed.filter(|(_, weight)| *weight > 0).map(|(name, _)| name);
         // `adapter` explains what sessions need.
         let has_sessions = self.workload.workload.has_sessions();
-        let drawn = drawn.filter(|name| !has_sessions && !COMMITS.contains(name));
+        let generated = generated.filter(|name| !has_sessions && !COMMITS.contains(name));
         let first = preparations(self.workload).into_iter().map(|operation| operation.f());
         let last = final_steps(self.workload).into_iter().map(|step| step.operation.f());
-        if let Some(name) = drawn.chain(first).chain(last).find(|name| !clients.performs(name)) {
+        if let Some(name) = generated.chain(first).chain(last).find(|name| !clients.performs(name))
+        {
             let kind = kind.name();
             let message = format!(
                 "{} defines no `{name}` operation for `{kind}`: add it to the system file, or \

@@ -68,8 +68,8 @@ impl Replicated {
     }
 }
 
-/// Draws two replicas, which may be the same.
+/// Chooses two replicas, which may be the same.
 fn two(random: &mut Random) -> (usize, usize) {
-    let mut draw = || random.below(REPLICAS as u64) as usize;
-    (draw(), draw())
+    let mut choose = || random.below(REPLICAS as u64) as usize;
+    (choose(), choose())
 }

@@ -5,7 +5,7 @@
 //! Commands:
 //!
 //! * `cluster nodes=3 timeouts="168,210,200" [longest=N] [bug=NAME]`: nodes with these first
-//!   election timeouts, in ticks; a tick is a millisecond here. Later ones are drawn between 100
+//!   election timeouts, in ticks; a tick is a millisecond here. Later ones are chosen between 100
 //!   and `longest`, which is far away unless it is given.
 //!   `message=BYTES inflight=MESSAGES uncommitted=BYTES` set limits; an entry counts its command
 //!   and 16 bytes; `chunk=BYTES` cuts snapshots, `retain=ENTRIES` stay in the log though a snapshot

@@ -166,7 +166,7 @@ mod tests {
     fn coverage_and_names_agree_with_counting() {
         let count = 300;
         let mut seed = 7_u64;
-        let mut draw = |below: usize| {
+        let mut choose = |below: usize| {
             seed = seed
                 .wrapping_mul(6_364_136_223_846_793_005)
                 .wrapping_add(1_442_695_040_888_963_407);
@@ -177,9 +177,9 @@ mod tests {
         let mut coverage = Coverage::new(plain.clone());
         let mut tree = Coverers::new(count);
         for name in 1..2_000 {
-            let from = draw(count);
-            let to = from + 1 + draw(count - from);
-            let change = if draw(2) == 0 { 1 } else { -1 };
+            let from = choose(count);
+            let to = from + 1 + choose(count - from);
+            let change = if choose(2) == 0 { 1 } else { -1 };
             coverage.add(from, to, change);
             tree.toggle(from, to, name);
             for stretch in from..to {
@@ -187,7 +187,7 @@ mod tests {
                 names[stretch] ^= name;
             }
             if name % 10 == 0 {
-                let stretch = draw(count);
+                let stretch = choose(count);
                 coverage.retire(stretch);
                 // Far above all others, but without overflow.
                 plain[stretch] += RETIRED / 1_000;
@@ -197,7 +197,7 @@ mod tests {
             }
             let (least, at) = coverage.least();
             assert_eq!((Some(&least), least), (plain.iter().min(), plain[at]));
-            let stretch = draw(count);
+            let stretch = choose(count);
             assert_eq!(tree.at(stretch), names[stretch]);
         }
     }

@@ -99,7 +99,7 @@ impl Random {
     }
 }
 
-/// Draws a few operations that overlap. Most results are right where they are alone.
+/// Generates a few operations that overlap. Most results are right where they are alone.
 fn operations(random: &mut Random) -> Vec<Operation> {
     let count = 2 + random.below(5);
     let mut bag = Vec::new();

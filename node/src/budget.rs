@@ -1,10 +1,10 @@
-//! Limits on the memory that requests and answers of all clients take together.
+//! Limits on the memory that requests and responses of all clients take together.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// The bytes that every request and answer may take without a reservation. Small requests pass even
-/// when the budget is exhausted.
+/// The bytes that every request and response may take without a reservation. Small requests pass
+/// even when the budget is exhausted.
 const FREE_BYTES: usize = 4 << 10;
 
 /// A number of bytes that all clients share.

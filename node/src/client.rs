@@ -1,8 +1,8 @@
 //! The client protocol and an async client.
 //!
 //! A request is one bidirectional stream with one frame in each direction. Commands, queries and
-//! answers are defined by the store ([`crate::kv`]). The client never retries: a repeated write is
-//! a second write unless it is sent within a session ([`Proposal::Once`]).
+//! responses are defined by the store ([`crate::kv`]). The client never retries: a repeated write
+//! is a second write unless it is sent within a session ([`Proposal::Once`]).
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;

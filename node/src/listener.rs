@@ -12,7 +12,7 @@ use crate::budget::{Budget, Reservation};
 use crate::client::{Request, Response};
 use crate::id::NodeId;
 use crate::raft::Message;
-use crate::reply::{Answered, Reply};
+use crate::reply::{Reply, ReservedResponse};
 use crate::trace::Event;
 use crate::transport::{CLIENT_ALPN, Identity, PEER_ALPN, decode, encode, refusal, serve_peer};
 
@@ -23,7 +23,7 @@ const REQUEST_BYTES_MAX: usize = 1 << 20;
 /// large requests are refused.
 const REQUESTS_MEMORY_MAX: usize = 64 << 20;
 /// The maximal memory of the responses to all clients, until they have been received. Beyond it
-/// large answers are replaced by an error.
+/// large responses are replaced by an error.
 pub(crate) const RESPONSES_MEMORY_MAX: usize = 64 << 20;
 /// The memory of each step or key in a decoded request.
 const PART_BYTES: usize = 64;
@@ -63,7 +63,7 @@ pub(crate) struct Listener {
     inputs: SyncSender<NodeInput>,
     /// Each pending request holds a sender of this channel, which carries no messages. At shutdown,
     /// the node waits until all of them are dropped.
-    answers: mpsc::WeakSender<()>,
+    pending_requests: mpsc::WeakSender<()>,
     requests_memory: Budget,
     responses_memory: Budget,
 }
@@ -72,11 +72,11 @@ impl Listener {
     pub(crate) fn new(
         identity: Arc<Identity>,
         inputs: SyncSender<NodeInput>,
-        answers: mpsc::WeakSender<()>,
+        pending_requests: mpsc::WeakSender<()>,
     ) -> Self {
         let requests_memory = Budget::new(REQUESTS_MEMORY_MAX);
         let responses_memory = Budget::new(RESPONSES_MEMORY_MAX);
-        Self { identity, inputs, answers, requests_memory, responses_memory }
+        Self { identity, inputs, pending_requests, requests_memory, responses_memory }
     }
 
     /// Accepts connections until the endpoint is closed.
@@ -120,7 +120,7 @@ impl Listener {
 
     async fn serve_client(self, connection: Connection) {
         while let Ok((send, receive)) = connection.accept_bi().await {
-            let Some(pending) = self.answers.upgrade() else { return };
+            let Some(pending) = self.pending_requests.upgrade() else { return };
             let listener = self.clone();
             tokio::spawn(async move {
                 listener.serve_request(send, receive).await;
@@ -133,7 +133,7 @@ impl Listener {
     async fn serve_request(&self, send: SendStream, mut receive: RecvStream) {
         let mut memory = self.requests_memory.reservation();
         let read = read_request(&mut receive, &mut memory);
-        let answered = match tokio::time::timeout(TRANSMISSION_MAX, read).await {
+        let reserved = match tokio::time::timeout(TRANSMISSION_MAX, read).await {
             Ok(Ok(request)) => self.ask(request).await,
             Ok(Err(RequestError::Refused(reason))) => Some(self.refused(reason)),
             Ok(Err(RequestError::Lost)) | Err(_) => return,
@@ -141,25 +141,25 @@ impl Listener {
         drop(memory);
         // Without a response the stream is reset, which tells the client that the outcome is
         // unknown.
-        if let Some(answered) = answered {
-            let _ = tokio::time::timeout(TRANSMISSION_MAX, send_response(send, answered)).await;
+        if let Some(reserved) = reserved {
+            let _ = tokio::time::timeout(TRANSMISSION_MAX, send_response(send, reserved)).await;
         }
     }
 
     /// Passes a request to the core's thread, and waits for the response. Returns None if that
     /// thread drops the request.
-    async fn ask(&self, request: Request) -> Option<Answered> {
-        let (reply, answer) = Reply::new(&request, self.responses_memory.reservation());
+    async fn ask(&self, request: Request) -> Option<ReservedResponse> {
+        let (reply, receiver) = Reply::new(&request, self.responses_memory.reservation());
         match self.inputs.try_send(NodeInput::Client { request, reply }) {
-            Ok(()) => answer.await.ok(),
+            Ok(()) => receiver.await.ok(),
             Err(TrySendError::Full(_)) => Some(self.refused("overloaded".into())),
             Err(TrySendError::Disconnected(_)) => Some(self.refused(SHUTTING_DOWN.into())),
         }
     }
 
-    fn refused(&self, reason: String) -> Answered {
+    fn refused(&self, reason: String) -> ReservedResponse {
         let reservation = self.responses_memory.reservation();
-        Answered { response: Response::Refused { reason }, reservation }
+        ReservedResponse { response: Response::Refused { reason }, reservation }
     }
 }
 
@@ -221,9 +221,9 @@ async fn read_request(
 }
 
 /// Sends a response and waits until it has been received.
-async fn send_response(mut send: SendStream, answered: Answered) {
+async fn send_response(mut send: SendStream, reserved: ReservedResponse) {
     // Each copy of the response is freed as early as possible, and the reservation last.
-    let Answered { response, reservation } = answered;
+    let ReservedResponse { response, reservation } = reserved;
     let bytes = encode(&response);
     drop(response);
     if send.write_all(&bytes).await.is_ok() {

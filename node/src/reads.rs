@@ -11,7 +11,7 @@ pub enum Reads {
     #[default]
     ReadIndex,
     /// After a confirmation, reads need none for a while. Depends on ticks, which stop with the
-    /// process: a leader that was paused and deposed meanwhile answers with stale values until its
+    /// process: a leader that was paused and deposed meanwhile responds with stale values until its
     /// lease expires.
     Lease,
 }

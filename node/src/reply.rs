@@ -8,14 +8,14 @@ use crate::client::{Request, Response};
 /// The channel for the response to one request.
 #[derive(Debug)]
 pub(crate) struct Reply {
-    sender: oneshot::Sender<Answered>,
+    sender: oneshot::Sender<ReservedResponse>,
     reservation: Reservation,
     is_change: bool,
 }
 
 /// A response with the memory that is reserved until it has been sent.
 #[derive(Debug)]
-pub(crate) struct Answered {
+pub(crate) struct ReservedResponse {
     pub(crate) response: Response,
     pub(crate) reservation: Reservation,
 }
@@ -25,17 +25,17 @@ impl Reply {
     pub(crate) fn new(
         request: &Request,
         reservation: Reservation,
-    ) -> (Self, oneshot::Receiver<Answered>) {
+    ) -> (Self, oneshot::Receiver<ReservedResponse>) {
         let is_change = !matches!(request, Request::Query(_) | Request::QueryHere(_));
-        let (sender, answered) = oneshot::channel();
-        (Self { sender, reservation, is_change }, answered)
+        let (sender, receiver) = oneshot::channel();
+        (Self { sender, reservation, is_change }, receiver)
     }
 
     /// Sends the response. If the budget is exhausted, a large response is replaced by a refusal
     /// or, after a change, by [`Response::Unknown`].
     pub(crate) fn send(mut self, response: Response) {
         let bytes = match &response {
-            Response::Outcome(Ok(answer)) => answer.bytes(),
+            Response::Outcome(Ok(value)) => value.bytes(),
             _ => 0,
         };
         let reason = || "overloaded: too many large responses are pending".to_string();
@@ -44,7 +44,7 @@ impl Reply {
             (false, true) => Response::Unknown { reason: reason() },
             (false, false) => Response::Refused { reason: reason() },
         };
-        let _ = self.sender.send(Answered { response, reservation: self.reservation });
+        let _ = self.sender.send(ReservedResponse { response, reservation: self.reservation });
     }
 }
 
@@ -58,10 +58,10 @@ mod tests {
     fn response_without_memory_for_it_is_refused_and_that_of_a_change_is_unknown() {
         let budget = Budget::new(5_000);
         let send = |request: &Request, elements| {
-            let (reply, mut answered) = Reply::new(request, budget.reservation());
+            let (reply, mut receiver) = Reply::new(request, budget.reservation());
             let object = Some(Object::List(vec![1; elements]));
             reply.send(Response::Outcome(Ok(Answer::Object(object))));
-            answered.try_recv().unwrap()
+            receiver.try_recv().unwrap()
         };
         let query = Request::Query(Query::Read { key: "k".into() });
         let change = Command::Transaction { steps: vec![] };

@@ -77,8 +77,8 @@ pub fn run_after(
     let address = endpoint.local_addr()?;
 
     // Each pending request holds a sender, so the channel closes when the last one is served.
-    let (answers, mut under_way) = mpsc::channel(1);
-    let listener = Listener::new(identity, inputs.clone(), answers.downgrade());
+    let (pending_requests, mut under_way) = mpsc::channel(1);
+    let listener = Listener::new(identity, inputs.clone(), pending_requests.downgrade());
     runtime.spawn(listener.accept(endpoint.clone()));
     runtime.spawn(shutdown_on_signal(inputs));
 
@@ -90,7 +90,7 @@ pub fn run_after(
     let ended = drive(replica, ticker, &queue);
 
     // Give the pending responses time to arrive, and then tell the peers.
-    drop((answers, queue));
+    drop((pending_requests, queue));
     runtime.block_on(async {
         let _ = tokio::time::timeout(RESPONSES_MAX, under_way.recv()).await;
         endpoint.close(0u32.into(), SHUTTING_DOWN.as_bytes());

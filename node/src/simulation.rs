@@ -23,7 +23,7 @@ use crate::listener::{RESPONSES_MEMORY_MAX, SHUTTING_DOWN};
 use crate::options::Options;
 use crate::raft::Message;
 use crate::replica::{Network, Replica, Ticker, open_storage, start};
-use crate::reply::{Answered, Reply};
+use crate::reply::{Reply, ReservedResponse};
 use crate::storage::Directory;
 pub use crate::trace_file::VirtualClock;
 use crate::trace_file::{RunClock, TraceFile};
@@ -34,7 +34,7 @@ pub struct SimulatedNode {
     ticker: Ticker,
     outbox: Outbox,
     /// The requests without a response, by the caller's numbers.
-    asked: Vec<(u64, oneshot::Receiver<Answered>)>,
+    asked: Vec<(u64, oneshot::Receiver<ReservedResponse>)>,
     responses_memory: Budget,
 }
 
@@ -43,7 +43,7 @@ pub struct SimulatedNode {
 pub struct Sent {
     /// Messages to peers, in order.
     pub messages: Vec<(NodeId, Message)>,
-    /// Answers to requests, by the caller's numbers.
+    /// Responses to requests, by the caller's numbers.
     pub answers: Vec<(u64, Response)>,
 }
 
@@ -91,8 +91,8 @@ impl SimulatedNode {
 
     /// Delivers a request of a client. The response carries the number.
     pub fn request(&mut self, number: u64, request: Request) {
-        let (reply, answer) = Reply::new(&request, self.responses_memory.reservation());
-        self.asked.push((number, answer));
+        let (reply, receiver) = Reply::new(&request, self.responses_memory.reservation());
+        self.asked.push((number, receiver));
         self.replica.request(request, reply);
     }
 
@@ -125,26 +125,28 @@ impl SimulatedNode {
     pub fn shut_down(self) -> Result<Sent, Error> {
         let Self { replica, outbox, mut asked, .. } = self;
         replica.shut_down(SHUTTING_DOWN)?;
-        Ok(Sent { messages: outbox.take(), answers: answered(&mut asked) })
+        Ok(Sent { messages: outbox.take(), answers: take_responses(&mut asked) })
     }
 
     fn sent(&mut self) -> Sent {
-        Sent { messages: self.outbox.take(), answers: answered(&mut self.asked) }
+        Sent { messages: self.outbox.take(), answers: take_responses(&mut self.asked) }
     }
 }
 
 /// Takes the requests that have a response. A request whose reply was dropped never gets one.
-fn answered(asked: &mut Vec<(u64, oneshot::Receiver<Answered>)>) -> Vec<(u64, Response)> {
-    let mut answers = Vec::new();
-    asked.retain_mut(|(number, answer)| match answer.try_recv() {
-        Ok(Answered { response, .. }) => {
-            answers.push((*number, response));
+fn take_responses(
+    asked: &mut Vec<(u64, oneshot::Receiver<ReservedResponse>)>,
+) -> Vec<(u64, Response)> {
+    let mut responses = Vec::new();
+    asked.retain_mut(|(number, receiver)| match receiver.try_recv() {
+        Ok(ReservedResponse { response, .. }) => {
+            responses.push((*number, response));
             false
         }
         Err(TryRecvError::Empty) => true,
         Err(TryRecvError::Closed) => false,
     });
-    answers
+    responses
 }
 
 /// The messages that a node has sent and the caller has not taken yet.

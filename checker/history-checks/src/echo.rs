@@ -18,23 +18,23 @@ pub fn check(history: &History) -> Report {
         let operation = &history.operations()[*place];
         Some(operation.function) == echo && operation.outcome == Outcome::Ok
     };
-    let answered = (0..history.operations().len()).filter(has_response).count();
+    let responses = (0..history.operations().len()).filter(has_response).count();
     let mut findings = Findings::default();
     let value = |place: usize| history.operations()[place].value;
-    let silent = history.unanswered().map(|place| (place, value(place), ValueId::NIL));
+    let silent = history.without_response().map(|place| (place, value(place), ValueId::NIL));
     let others = history.arguments().map(|(place, sent)| (place, sent, value(place)));
     for (place, sent, got) in silent.chain(others).filter(|(place, ..)| has_response(place)) {
         if !is_echo(history.values(), sent, got) {
             findings.add("wrong response", || wrong(history, place, sent, got));
         }
     }
-    let doubts = if answered == 0 { vec!["no request got a response".into()] } else { vec![] };
+    let doubts = if responses == 0 { vec!["no request got a response".into()] } else { vec![] };
     let wrong = findings.count("wrong response");
     let metrics = BTreeMap::from([
-        ("answered".to_string(), json!(answered)),
+        ("answered".to_string(), json!(responses)),
         ("wrong".to_string(), json!(wrong)),
     ]);
-    findings.report(NAME, counted(answered, "response"), &doubts, metrics)
+    findings.report(NAME, counted(responses, "response"), &doubts, metrics)
 }
 
 /// Whether a response is what was sent. Maelstrom records the whole body, with the response in

@@ -67,7 +67,8 @@ pub struct Totals {
     /// The last such failure.
     pub error: Option<String>,
     /// Why the last request without a usable response failed.
-    pub unanswered: Option<String>,
+    #[serde(rename = "unanswered")]
+    pub request_error: Option<String>,
 }
 
 /// Checks a history, if its system has invariants.
@@ -157,7 +158,7 @@ impl Totals {
 
         let cause = if self.excluded > 0 {
             "`when` excluded the samples".to_string()
-        } else if let Some(error) = &self.unanswered {
+        } else if let Some(error) = &self.request_error {
             format!("the last failed request: {}", printable(error))
         } else {
             "no samples could be compared".to_string()

@@ -115,7 +115,7 @@ fn drop_placeholders(history: &mut Cow<'_, History>, names: &[&str]) {
     let is_read = |place: usize| reads[history.operations()[place].function as usize];
     let has_placeholder =
         |place: &usize| is_read(*place) && history.recorded()[*place].argument.is_scalar();
-    let empty: Vec<_> = history.unanswered().filter(has_placeholder).collect();
+    let empty: Vec<_> = history.without_response().filter(has_placeholder).collect();
     let has_result = |(place, recorded): (usize, &Recorded)| {
         is_read(place)
             && recorded.response != ValueId::NIL

@@ -11,7 +11,7 @@ use checker::online::Checker;
 use checker::properties::Options;
 use checker::{Model, Verdict};
 
-/// Builds JSON lines from operations that follow one another: `f argument answer`.
+/// Builds JSON lines from operations that follow one another: `f argument response`.
 fn lines(operations: &str) -> String {
     let event = |(place, operation): (usize, &str)| {
         let words: Vec<_> = operation.split_whitespace().collect();

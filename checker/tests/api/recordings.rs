@@ -374,8 +374,8 @@ fn result_without_an_end_is_refused() {
         &["0 write - 1 ok 100 200", "1 write - 2 open 500 -"],
     );
     let results = "op,value,output,start,end\nwrite,1,,100,200\n";
-    for answered in ["cas,\"[1,2]\",true", "add,1,true", "write,2,true", "add,2,7"] {
-        check_wrong(format!("{results}{answered},500,\n"), expected);
+    for completed in ["cas,\"[1,2]\",true", "add,1,true", "write,2,true", "add,2,7"] {
+        check_wrong(format!("{results}{completed},500,\n"), expected);
     }
     // Go writes `false` where there is no response, and a transaction repeats its steps.
     check(

@@ -93,7 +93,7 @@ fn a_planted_bug_is_detected_as_the_right_violation() {
     assert_eq!(place.json("run.json")["planted"], "local-leader-read");
 }
 
-/// Three nodes that are slow to agree, so that answers come too late and clients ask again.
+/// Three nodes that are slow to agree, so that responses come too late and clients ask again.
 fn counters() -> String {
     "system: { kind: raft, nodes: 3 }\n\
      clients: { count: 6, rate: 100/s, routing: leader, timeout: 150ms, retry_for: 10s }\n\

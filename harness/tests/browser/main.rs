@@ -50,7 +50,7 @@ fn installed() -> Option<PathBuf> {
     None
 }
 
-/// Writes the recorded files of a run in which a follower answers a read with an old value.
+/// Writes the recorded files of a run in which a follower responds to a read with an old value.
 fn record(run: &Path) {
     let plan = json!({ "model": "register", "checks": ["linearizable", "election-safety"], "expect": { "copies": 2 } });
     let info = json!({

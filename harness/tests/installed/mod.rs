@@ -28,7 +28,7 @@ pub(crate) fn skip_without(part: &str) {
     let _ = writeln!(std::io::stderr(), "skipped: {test} needs {part}");
 }
 
-/// The compiler answers with a path only if it finds the library.
+/// The compiler responds with a path only if it finds the library.
 fn has_library(name: &str) -> bool {
     let asked = Command::new("cc").arg(format!("-print-file-name={name}")).output();
     asked.is_ok_and(|description| {

@@ -1,4 +1,5 @@
-//! Commands, queries and answers of the store, as they stand in the log and in the client protocol.
+//! Commands, queries and responses of the store, as they stand in the log and in the client
+//! protocol.
 //!
 //! The order of the variants is part of the formats on disk and on the wire. Append new variants at
 //! the end, or raise the version of the protocol.
@@ -262,5 +263,5 @@ impl Answer {
 
 /// Checks the size of a response before it is built.
 pub(super) fn check_response(limits: &Limits, bytes: usize) -> Result<(), Refusal> {
-    if bytes > limits.answer_bytes { Err(Refusal::AnswerTooLarge) } else { Ok(()) }
+    if bytes > limits.response_bytes { Err(Refusal::AnswerTooLarge) } else { Ok(()) }
 }

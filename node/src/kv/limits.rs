@@ -1,7 +1,7 @@
-//! Limits on the size of objects, answers and remembered responses.
+//! Limits on the size of objects, of responses, and of the responses that sessions remember.
 //!
-//! A small command can ask for many copies of a large object. The store computes the size of an
-//! answer first and refuses a command that would exceed a limit, before it allocates anything.
+//! A small command can ask for many copies of a large object. The store computes the size of a
+//! response first and refuses a command that would exceed a limit, before it allocates anything.
 //!
 //! A committed command has the same effect at every replay, whatever the limits of later versions
 //! are. So each entry of the log names the limits that hold for it (`entry.rs`).
@@ -38,7 +38,7 @@ pub struct Limits {
     /// The maximal size of an object.
     pub(super) object_bytes: usize,
     /// The maximal size of a response.
-    pub(super) answer_bytes: usize,
+    pub(super) response_bytes: usize,
     /// The size of a session's responses from which on the client must acknowledge some.
     pub(super) session_bytes: usize,
     /// The maximal size of the responses of all sessions.
@@ -49,7 +49,7 @@ impl Limits {
     /// The limits of new entries.
     pub const CURRENT: Self = Self {
         object_bytes: OBJECT_BYTES_MAX,
-        answer_bytes: ANSWER_BYTES_MAX,
+        response_bytes: ANSWER_BYTES_MAX,
         session_bytes: SESSION_BYTES_MAX,
         sessions_bytes: SESSIONS_BYTES_MAX,
     };
@@ -58,7 +58,7 @@ impl Limits {
     /// even if every object takes a single byte there.
     pub const UNNAMED: Self = Self {
         object_bytes: usize::MAX,
-        answer_bytes: SLOT_BYTES * (4 << 20),
+        response_bytes: SLOT_BYTES * (4 << 20),
         session_bytes: usize::MAX,
         sessions_bytes: usize::MAX,
     };
@@ -67,7 +67,7 @@ impl Limits {
     pub(super) fn less(self, growth_bytes: usize) -> Self {
         Self {
             object_bytes: self.object_bytes.saturating_sub(growth_bytes),
-            answer_bytes: self.answer_bytes.saturating_sub(growth_bytes),
+            response_bytes: self.response_bytes.saturating_sub(growth_bytes),
             ..self
         }
     }

@@ -1,4 +1,4 @@
-//! Answers to queries.
+//! Responses to queries.
 
 use postcard::ser_flavors::Size;
 
@@ -15,7 +15,7 @@ const ENCODED_BYTES_MAX: usize = (4 << 20) - 64;
 const POLL_MAX: usize = 10_000;
 
 impl Store {
-    /// Answers a query. Everything that fits into a frame can be read, however large it became
+    /// Responds to a query. Everything that fits into a frame can be read, however large it became
     /// before there were limits.
     pub fn query(&self, query: &Query) -> Outcome {
         if self.query_bytes(query) > ANSWER_BYTES_MAX && !self.fits_frame(query) {

@@ -1,8 +1,8 @@
 //! Client sessions: remembered responses, by which a retried command is not executed again.
 //!
-//! Every replica removes the same sessions and answers at the same entry of the log. At most
+//! Every replica removes the same sessions and responses at the same entry of the log. At most
 //! [`SESSIONS_MAX`] sessions are kept; a new one replaces the least recently used. A session keeps
-//! at most [`RESULTS_MAX`] answers, so clients must acknowledge them. Bytes are limited too:
+//! at most [`RESULTS_MAX`] responses, so clients must acknowledge them. Bytes are limited too:
 //! [`Limits`] has the sizes for each session and for all. A command of a removed session is
 //! refused, because it may have been executed before.
 //!
@@ -117,7 +117,7 @@ impl Sessions {
 
     /// Whether one more response may exceed the limit of all sessions.
     pub(super) fn may_evict(&self, limits: &Limits) -> bool {
-        self.bytes.saturating_add(limits.answer_bytes) > limits.sessions_bytes
+        self.bytes.saturating_add(limits.response_bytes) > limits.sessions_bytes
     }
 
     /// Computes the sizes after a snapshot was read.

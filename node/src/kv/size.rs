@@ -81,14 +81,14 @@ impl Store {
     /// writes to it.
     fn check_steps(&self, limits: &Limits, steps: &[Step]) -> Result<(), Refusal> {
         let mut objects: BTreeMap<&str, Planned> = BTreeMap::new();
-        let mut answer_bytes = 0;
+        let mut response_bytes = 0;
         for step in steps {
-            answer_bytes += SLOT_BYTES;
+            response_bytes += SLOT_BYTES;
             let (key, kind, added_bytes) = match step {
                 Step::Read { key } => {
                     let planned = objects.get(key.as_str()).map(|object| object.bytes);
                     let stored = || self.objects.get(key).map_or(0, Object::bytes);
-                    answer_bytes += planned.unwrap_or_else(stored);
+                    response_bytes += planned.unwrap_or_else(stored);
                     continue;
                 }
                 Step::Write { key, .. } => (key, discriminant(&Object::Register(0)), 0),
@@ -106,7 +106,7 @@ impl Store {
             object.bytes += added_bytes;
             check_object(limits, object.bytes)?;
         }
-        check_response(limits, answer_bytes)
+        check_response(limits, response_bytes)
     }
 }
 

@@ -170,22 +170,22 @@ impl Raft {
         self.trace(Event::BecameFollower { leader });
     }
 
-    /// Answers all pending requests of a lost leadership with as much as is known about their
+    /// Responds to all pending requests of a lost leadership with as much as is known about their
     /// outcome.
     fn abandon_requests(&mut self, leadership: Leadership) {
         for proposal in leadership.proposals.into_values() {
-            self.answer(proposal.id, Answer::OutcomeUnknown);
+            self.respond(proposal.id, Answer::OutcomeUnknown);
         }
         if let Some(id) = leadership.change {
-            self.answer(id, Answer::OutcomeUnknown);
+            self.respond(id, Answer::OutcomeUnknown);
         }
         // The follower that forwarded a read abandons it by itself.
         for read in leadership.pending_reads.iter().filter(|read| read.asked_by.is_none()) {
-            self.answer(read.id, Answer::ReadAbandoned);
+            self.respond(read.id, Answer::ReadAbandoned);
         }
     }
 
-    pub(super) fn answer(&mut self, id: RequestId, answer: Answer) {
+    pub(super) fn respond(&mut self, id: RequestId, answer: Answer) {
         self.effects.answers.push((id, answer));
     }
 

@@ -1,4 +1,4 @@
-//! The interface of the core: inputs, effects and answers.
+//! The interface of the core: inputs, effects and responses.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -85,7 +85,7 @@ pub struct Effects {
     pub apply: Vec<Apply>,
     /// Reads that may be served now, after all entries above have been applied.
     pub reads: Vec<ConfirmedRead>,
-    /// Answers to requests that have no result.
+    /// Responses to requests that have no result.
     pub answers: Vec<(RequestId, Answer)>,
 }
 

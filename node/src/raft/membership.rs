@@ -45,13 +45,13 @@ impl Raft {
     ) {
         if !self.leads() {
             let leader = self.leader();
-            self.answer(id, Answer::NotLeader { leader });
+            self.respond(id, Answer::NotLeader { leader });
             return;
         }
         let checked =
             self.check_previous_change().and_then(|()| self.check_members(&voters, &learners));
         if let Err(refusal) = checked {
-            self.answer(id, Answer::Refused(refusal));
+            self.respond(id, Answer::Refused(refusal));
             return;
         }
         let outgoing = self.configuration().voters.clone();

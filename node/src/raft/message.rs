@@ -43,7 +43,7 @@ pub enum Body {
         /// not apply.
         transfer: bool,
     },
-    /// Answers a RequestVote.
+    /// Responds to a RequestVote.
     RequestVoteReply {
         /// Whether the candidate has the sender's vote of this term.
         granted: bool,
@@ -87,7 +87,7 @@ pub enum Body {
         /// The sender's number of the read.
         id: RequestId,
     },
-    /// Answers a ReadIndex after the leadership was confirmed.
+    /// Responds to a ReadIndex after the leadership was confirmed.
     ReadIndexReply {
         /// The receiver's number of the read.
         id: RequestId,

@@ -253,7 +253,7 @@ impl Raft {
                     Ok(()) => {
                         self.append_final(self.configuration().with(voters, learners), Some(id));
                     }
-                    Err(refusal) => self.answer(id, Answer::Refused(refusal)),
+                    Err(refusal) => self.respond(id, Answer::Refused(refusal)),
                 }
             }
             input => self.process(input),
@@ -313,7 +313,8 @@ impl Raft {
         }
     }
 
-    /// Answers reads at the commit index that a new leader knows. See also [`Self::append_noop`].
+    /// Responds to reads at the commit index that a new leader knows. See also
+    /// [`Self::append_noop`].
     fn no_noop(&mut self, input: Input) {
         self.process(input);
         if let Role::Leader(leadership) = &mut self.role {
@@ -323,7 +324,7 @@ impl Raft {
         }
     }
 
-    /// Answers the forwarded reads that time out with this tick.
+    /// Responds to the forwarded reads that time out with this tick.
     fn follower_read_on_timeout(&mut self, input: Input) {
         if matches!(input, Input::Tick) {
             let late = self.forwarded.extract_if(.., |_, read| read.ticks_left == 1);

@@ -23,7 +23,7 @@ impl Raft {
                     .insert(id, ForwardedRead { asked: leader, read_index: None, ticks_left });
                 self.send(leader, Body::ReadIndex { id });
             }
-            (_, leader) => self.answer(id, Answer::NotLeader { leader }),
+            (_, leader) => self.respond(id, Answer::NotLeader { leader }),
         }
     }
 
@@ -102,8 +102,8 @@ impl Raft {
     fn extend_lease(&mut self, confirmed_round: u64) {
         let Role::Leader(leadership) = &mut self.role else { return };
         let later = leadership.rounds_began.split_off(&confirmed_round.saturating_add(1));
-        let answered = std::mem::replace(&mut leadership.rounds_began, later);
-        let Some((_, began)) = answered.last_key_value() else { return };
+        let confirmed_rounds = std::mem::replace(&mut leadership.rounds_began, later);
+        let Some((_, began)) = confirmed_rounds.last_key_value() else { return };
         leadership.lease_until =
             self.config.lease_ticks.map_or(0, |lease_ticks| began + u64::from(lease_ticks));
     }
@@ -145,7 +145,7 @@ impl Raft {
         self.forwarded.values_mut().for_each(|read| read.ticks_left -= 1);
         let late: Vec<_> = self.forwarded.extract_if(.., |_, read| read.ticks_left == 0).collect();
         for (id, _) in late {
-            self.answer(id, Answer::ReadAbandoned);
+            self.respond(id, Answer::ReadAbandoned);
         }
     }
 }

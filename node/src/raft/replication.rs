@@ -62,17 +62,17 @@ impl Raft {
         let index = self.log.last_index().next();
         let bytes = payload.bytes();
         let Role::Leader(leadership) = &mut self.role else {
-            self.answer(id, Answer::NotLeader { leader });
+            self.respond(id, Answer::NotLeader { leader });
             return;
         };
         if leadership.transfer.is_some() {
-            self.answer(id, Answer::Refused(Refusal::TransferInProgress));
+            self.respond(id, Answer::Refused(Refusal::TransferInProgress));
             return;
         }
         // A single proposal is accepted, however large it is.
         let waiting = leadership.uncommitted_bytes;
         if waiting > 0 && waiting + bytes > self.config.limits.uncommitted_bytes_max {
-            self.answer(id, Answer::Refused(Refusal::Overloaded));
+            self.respond(id, Answer::Refused(Refusal::Overloaded));
             return;
         }
         leadership.uncommitted_bytes += bytes;

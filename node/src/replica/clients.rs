@@ -112,7 +112,7 @@ impl Replica {
     }
 
     /// Sends a response to the client that waits for a request, if one does.
-    pub(super) fn answer(&mut self, id: RequestId, response: impl FnOnce(&Self) -> Response) {
+    pub(super) fn respond(&mut self, id: RequestId, response: impl FnOnce(&Self) -> Response) {
         if let Some(waiting) = self.waiting.remove(&id) {
             waiting.reply.send(response(self)); // The client may have given up.
         }
@@ -137,7 +137,7 @@ impl Replica {
         }
     }
 
-    /// Answers all waiting clients with an error. Pending changes may still take effect.
+    /// Responds to all waiting clients with an error. Pending changes may still take effect.
     pub(super) fn fail_waiting_clients(&mut self, reason: &str) {
         for (_, Waiting { request, reply }) in std::mem::take(&mut self.waiting) {
             let reason = reason.into();

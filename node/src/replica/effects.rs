@@ -89,12 +89,12 @@ impl Replica {
             self.respond_to_read(read, ticker);
         }
         for (id, answer) in answers {
-            self.answer(id, |node| node.response(answer));
+            self.respond(id, |node| node.response(answer));
         }
         Ok(())
     }
 
-    /// Answers the waiting clients with an error and adds the state digest to the trace.
+    /// Responds to the waiting clients with an error and adds the state digest to the trace.
     pub(crate) fn shut_down(mut self, reason: &str) -> Result<(), Error> {
         self.fail_waiting_clients(reason);
         self.trace_state()

@@ -30,7 +30,7 @@ impl Replica {
                         let limits = self.limits_of(index, &proposal, limits)?;
                         let outcome = self.apply_proposal(index, &proposal, &limits);
                         if let Some(id) = commit.request {
-                            self.answer(id, |_| Response::Outcome(outcome));
+                            self.respond(id, |_| Response::Outcome(outcome));
                         }
                     }
                     Err(error) => tracing::error!(%index, %error, "unreadable command"),
@@ -40,7 +40,7 @@ impl Replica {
                 if let Some(id) = commit.request {
                     let committed = true;
                     let members = members(configuration, index, committed);
-                    self.answer(id, |_| Response::Changed(members));
+                    self.respond(id, |_| Response::Changed(members));
                 }
             }
             Payload::Noop => {}
@@ -97,7 +97,7 @@ impl Replica {
             self.tick();
         }
         if leased && !self.raft.lease_holds() {
-            self.answer(id, |node| node.response(Answer::ReadAbandoned));
+            self.respond(id, |node| node.response(Answer::ReadAbandoned));
             return;
         }
 
@@ -106,6 +106,6 @@ impl Replica {
         self.reads.leased += u64::from(leased);
         self.reads.followed += u64::from(!matches!(self.raft.role(), Role::Leader(_)));
         let outcome = self.store.query(query);
-        self.answer(id, |_| Response::Outcome(outcome));
+        self.respond(id, |_| Response::Outcome(outcome));
     }
 }

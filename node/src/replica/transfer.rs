@@ -29,7 +29,7 @@ impl TransferWaiter {
         self.ticks_left = self.ticks_left.saturating_sub(1);
     }
 
-    /// Answers the client if the outcome is known. Otherwise the client keeps waiting.
+    /// Responds to the client if the outcome is known. Otherwise the client keeps waiting.
     pub(crate) fn maybe_respond(self, raft: &Raft) -> Option<Self> {
         let Some(response) = self.response(raft.term(), raft.leader(), raft.transfer_state())
         else {

@@ -42,7 +42,7 @@ pub async fn connect(
     Ok(handshake.await?)
 }
 
-/// Dials the node named `name` until it responds. Calls `unanswered` whenever an attempt gets no
+/// Dials the node named `name` until it responds. Calls `on_timeout` whenever an attempt gets no
 /// response in time.
 ///
 /// A single attempt would retransmit at doubling intervals, and notice a healed link late, so
@@ -58,7 +58,7 @@ pub async fn dial(
     config: &ClientConfig,
     address: SocketAddr,
     name: &str,
-    unanswered: impl Fn(),
+    on_timeout: impl Fn(),
 ) -> Result<Connection, ConnectError> {
     let mut attempts = JoinSet::new();
     let mut next = tokio::time::interval(DIAL_EVERY);
@@ -69,7 +69,7 @@ pub async fn dial(
                 attempts.spawn(first_response(connecting));
             }
             Some(ended) = attempts.join_next() => match ended.expect("a dial neither panics nor is aborted") {
-                Err(ConnectError::TimedOut) => unanswered(),
+                Err(ConnectError::TimedOut) => on_timeout(),
                 ended => break ended?,
             },
         }

@@ -60,8 +60,8 @@ fn supersedes(later: &Message, earlier: &Message) -> bool {
         ) => later.is_empty() && earlier.is_empty() && commit >= known && round >= asked,
         (
             Body::AppendAccepted { match_index, round, repairing },
-            Body::AppendAccepted { match_index: known, round: answered, repairing: was },
-        ) => match_index >= known && round >= answered && repairing == was,
+            Body::AppendAccepted { match_index: known, round: known_round, repairing: was },
+        ) => match_index >= known && round >= known_round && repairing == was,
         // A repeated message.
         (later, earlier) => later == earlier,
     }

@@ -94,9 +94,9 @@ async fn votes_sent_with_one_certificate_count_once() {
 }
 
 /// Reads from n1, which follows n3 and asks it for the read index, while the holder of a
-/// certificate answers.
-async fn read_answered_by(node: &Node, leader: &quinn::Connection, name: &str) -> Response {
-    let answering = node.connect_as(name).await;
+/// certificate responds.
+async fn read_confirmed_by(node: &Node, leader: &quinn::Connection, name: &str) -> Response {
+    let responder = node.connect_as(name).await;
     let client = node.client.clone();
     send(leader, 500_000, &heartbeat()).await;
     while node.status().await.leader != Some(NodeId(3)) {
@@ -109,7 +109,7 @@ async fn read_answered_by(node: &Node, leader: &quinn::Connection, name: &str) -
         for request in 0..200 {
             let id = RequestId((1 << 32) + request);
             let reply = Body::ReadIndexReply { id, index: LogIndex(0) };
-            send(&answering, 500_000, &reply).await;
+            send(&responder, 500_000, &reply).await;
         }
     }
     reading.await.unwrap()
@@ -120,11 +120,11 @@ async fn read_index_is_taken_from_the_leader_only() {
     let node = Node::start().await;
     let leader = node.connect_as("n3").await;
     for _ in 0..3 {
-        let response = read_answered_by(&node, &leader, "n2").await;
+        let response = read_confirmed_by(&node, &leader, "n2").await;
         assert!(!matches!(response, Response::Outcome(_)), "n2 answered for n3: {response:?}");
     }
     let done = Response::Outcome(Ok(Answer::Object(None)));
-    while read_answered_by(&node, &leader, "n3").await != done {}
+    while read_confirmed_by(&node, &leader, "n3").await != done {}
 }
 
 #[tokio::test(flavor = "multi_thread")]

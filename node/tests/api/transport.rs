@@ -1,4 +1,4 @@
-//! A real node on real sockets: access control and answers.
+//! A real node on real sockets: access control and responses.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -102,7 +102,7 @@ async fn node_continues_with_old_data_and_old_certificates() {
         let dir = tempfile::tempdir().unwrap();
         data(commit, "alone", dir.path());
         let certs = recorded(commit, "alone").join("certs");
-        let learner = UdpSocket::bind("127.0.0.1:0").unwrap(); // It never answers.
+        let learner = UdpSocket::bind("127.0.0.1:0").unwrap(); // It never responds.
         let peers = BTreeMap::from([(NodeId(2), learner.local_addr().unwrap())]);
         let options = Options { incarnation: 3, peers, ..options(dir.path(), &certs) };
         // Only the sample of aaf388e has a command beyond the limits after its snapshot.

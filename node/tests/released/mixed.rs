@@ -19,8 +19,8 @@ fn ask(node: &mut SimulatedNode, requests: impl IntoIterator<Item = Request>) ->
     for (number, request) in requests.into_iter().enumerate() {
         node.request(number as u64, request);
     }
-    let answers = node.carry_out().unwrap().answers;
-    answers.into_iter().map(|(_, response)| response).collect()
+    let responses = node.carry_out().unwrap().answers;
+    responses.into_iter().map(|(_, response)| response).collect()
 }
 
 fn is_leader(node: &mut SimulatedNode) -> bool {
@@ -66,8 +66,8 @@ fn nodes_of_every_version_come_to_the_same_state_at_the_limits() {
     for _ in 0..6 {
         assert!(ask(&mut node, [appends(full / 7)]).iter().all(done));
     }
-    let answers = ask(&mut node, (0..10).map(|_| appends(full / 28)));
-    let accepted = answers.iter().filter(|answer| done(answer)).count();
+    let responses = ask(&mut node, (0..10).map(|_| appends(full / 28)));
+    let accepted = responses.iter().filter(|response| done(response)).count();
     assert!((1..=4).contains(&accepted), "{accepted} of ten, where four have room");
 
     drop(node);

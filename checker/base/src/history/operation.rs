@@ -205,7 +205,7 @@ impl History {
 
     /// Lists the operations that began with a value and ended *ok* without one.
     #[doc(hidden)]
-    pub fn unanswered(&self) -> impl Iterator<Item = usize> {
+    pub fn without_response(&self) -> impl Iterator<Item = usize> {
         (0..self.operations.len()).filter(|place| {
             let Recorded { argument, response } = self.recorded[*place];
             let is_ok = || self.operations[*place].outcome == Outcome::Ok;

@@ -106,8 +106,8 @@ pub(super) fn analyzed(history: &History, options: &str) -> Result<Judged, Strin
 fn predicate_reads_are_refused_by_name() {
     for write in ["w", "append", "insert"] {
         let asked = format!(r#"1 invoke [["{write}", 4, 42], ["rp", ["mod", 3, 0], null]]"#);
-        let answered = format!(r#"1 ok [["{write}", 4, 42], ["rp", ["mod", 3, 0], {{}}]]"#);
-        let reason = analyzed(&history(&[&asked, &answered]), "{}").unwrap_err();
+        let completed = format!(r#"1 ok [["{write}", 4, 42], ["rp", ["mod", 3, 0], {{}}]]"#);
+        let reason = analyzed(&history(&[&asked, &completed]), "{}").unwrap_err();
         assert!(reason.contains("predicate reads are not supported"), "{reason}");
     }
 }

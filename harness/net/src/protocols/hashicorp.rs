@@ -15,7 +15,7 @@ use super::{Content, Decoder, End, Entry, Message, Order, Piece, Unreadable};
 /// The most bytes that wait for the rest of a request or a response.
 const WAITING_MAX: usize = 16 << 20;
 /// The most requests that wait for their responses.
-const UNANSWERED_MAX: usize = 1 << 16;
+const PENDING_MAX: usize = 1 << 16;
 /// The types of entries that list the members. Protocol versions before 3 use the first two.
 const CONFIGURATIONS: [u64; 3] = [2, 3, 5];
 
@@ -65,7 +65,7 @@ impl Decoder for Hashicorp {
             };
             self.is_unreadable = read.is_err()
                 || self.waiting(from).bytes().len() > WAITING_MAX
-                || self.asked.len() > UNANSWERED_MAX;
+                || self.asked.len() > PENDING_MAX;
             if self.is_unreadable {
                 pieces.push(Piece::Unreadable);
             }
@@ -349,7 +349,7 @@ mod tests {
 
     #[test]
     fn endless_requests_without_responses_end_the_reading() {
-        let sent = request(REQUEST_VOTE, &[]).repeat(UNANSWERED_MAX + 1);
+        let sent = request(REQUEST_VOTE, &[]).repeat(PENDING_MAX + 1);
         assert!(Hashicorp::default().read(End::Dialer, &sent).contains(&Piece::Unreadable));
     }
 

@@ -192,7 +192,7 @@ mod tests {
     async fn queue_is_drained_when_it_has_stayed_empty() {
         let second = Duration::from_secs(1);
         let take = Operation::on("k", Action::Dequeue);
-        let unanswered = Outcome::error(EventType::Info, &take, "timed out");
+        let timed_out = Outcome::error(EventType::Info, &take, "timed out");
         let now = Instant::now();
         let mut queue =
             Queue { take, changed: now, empty_since: None, has_response: false, is_drained: false };
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(look(&element, 2 * second), (true, false));
         assert_eq!(look(&empty, 2 * second), (false, false));
         tokio::time::advance(second).await;
-        assert_eq!(look(&unanswered, 2 * second), (false, false));
+        assert_eq!(look(&timed_out, 2 * second), (false, false));
         tokio::time::advance(second).await;
         assert_eq!(look(&empty, 2 * second), (false, false));
         tokio::time::advance(2 * second).await;

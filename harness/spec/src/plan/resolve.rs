@@ -354,8 +354,8 @@ mod tests {
         let client = |from: &str, to: &str| vec![(from.to_string(), to.to_string())];
         let asked = packet_links(&packets(Target::Clients, Target::Leader), &moment);
         assert_eq!(asked, Ok(client("clients", "n2")));
-        let answered = packet_links(&packets(Target::Node("n3".into()), Target::Clients), &moment);
-        assert_eq!(answered, Ok(client("n3", "clients")));
+        let responses = packet_links(&packets(Target::Node("n3".into()), Target::Clients), &moment);
+        assert_eq!(responses, Ok(client("n3", "clients")));
         assert_eq!(packet_links(&packets(Target::All, Target::Clients), &moment).unwrap().len(), 3);
         let all = nodes(5);
         let moment = self::moment(&all, None, 1);

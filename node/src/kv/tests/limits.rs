@@ -85,7 +85,7 @@ fn query_for_many_copies_of_a_large_list_is_refused() {
     let store = with_list(10_000);
     let snapshot = |times| store.query(&Query::Snapshot { keys: vec![key(); times] });
     assert_eq!(snapshot(1_000), Err(Refusal::AnswerTooLarge));
-    assert!(snapshot(30).is_ok_and(|answer| answer.bytes() <= ANSWER_BYTES_MAX));
+    assert!(snapshot(30).is_ok_and(|response| response.bytes() <= ANSWER_BYTES_MAX));
 }
 
 #[test]

@@ -109,7 +109,7 @@ impl Conversation {
         Some(cut)
     }
 
-    /// Switches to HTTP if the unanswered data, which ends with this data, begins like it.
+    /// Switches to HTTP if the pending data, which ends with this data, begins like it.
     fn recognise_http(&mut self, start: Sequence, data: &[u8]) -> Result<(), NotHttp> {
         let Reader::Opaque(bytes, from) = &self.reader else { return Ok(()) };
         let Some(earlier) = bytes.get(..start.beyond(*from)) else { return Ok(()) };
@@ -122,7 +122,7 @@ impl Conversation {
         Ok(())
     }
 
-    /// Forgets the unanswered requests, so that no response is lost that belongs to another one.
+    /// Forgets the pending requests, so that no response is lost that belongs to another one.
     fn start_again(&mut self) {
         self.reader = Reader::Opaque(Vec::new(), self.requests_end);
     }

@@ -61,8 +61,8 @@ fn draft_asks_what_an_unknown_status_means() {
     let history = "op,value,status,start,end\nput,1,ok,1,2\nput,2,busy,3,4\nget,2,ok,5,6\n";
     let map = drafted(history);
     check_rejected(history, &map, "What does `status in [\"busy\"]` mean?");
-    let answered = map.split("undecided:").next().unwrap().to_string() + "fail: status == 'busy'";
-    assert_eq!(verdict(history, &answered), Ok(Invalid));
+    let completed = map.split("undecided:").next().unwrap().to_string() + "fail: status == 'busy'";
+    assert_eq!(verdict(history, &completed), Ok(Invalid));
 }
 
 #[test]

@@ -119,7 +119,7 @@ pub(super) fn read() -> Action {
 #[derive(Clone, Copy, Debug)]
 enum Reply {
     /// A response with this status and body.
-    Answer(u16, &'static str),
+    Respond(u16, &'static str),
     /// The same, and the connection is closed while it is idle.
     RespondAndClose(&'static str),
     /// Bytes that are no HTTP.
@@ -162,7 +162,7 @@ async fn serve(
             format!("HTTP/1.1 {status} X\r\nContent-Length: {length}\r\n\r\n{body}")
         };
         let (text, goes_on) = match reply {
-            Reply::Answer(status, body) => (response(status, body.len(), body), true),
+            Reply::Respond(status, body) => (response(status, body.len(), body), true),
             Reply::RespondAndClose(body) => (response(200, body.len(), body), false),
             Reply::Garbage => ("what?\r\n\r\n".into(), true),
             Reply::Half => (response(200, 100, "{"), false),
@@ -203,16 +203,16 @@ cas:
 async fn http_responses_and_errors_have_the_right_outcome() {
     let cas = || Action::Cas { old: Some(1), new: 2 };
     for (reply, action, expected, value) in [
-        (Reply::Answer(200, r#"{"value": 5}"#), read(), Success, json!(5)),
-        (Reply::Answer(200, r#"{"value": null}"#), read(), Success, json!(null)),
+        (Reply::Respond(200, r#"{"value": 5}"#), read(), Success, json!(5)),
+        (Reply::Respond(200, r#"{"value": null}"#), read(), Success, json!(null)),
         // The field is missing, or has another type than what was written.
-        (Reply::Answer(200, "{}"), read(), Info, json!(null)),
-        (Reply::Answer(200, r#"{"value": "5"}"#), read(), Info, json!(null)),
-        (Reply::Answer(200, ""), Action::Write(7), Success, json!(7)),
-        (Reply::Answer(500, "oops"), Action::Write(7), Info, json!(7)),
-        (Reply::Answer(503, ""), Action::Write(7), Info, json!(7)),
-        (Reply::Answer(503, ""), read(), Fail, json!(null)),
-        (Reply::Answer(409, ""), cas(), Fail, json!([1, 2])),
+        (Reply::Respond(200, "{}"), read(), Info, json!(null)),
+        (Reply::Respond(200, r#"{"value": "5"}"#), read(), Info, json!(null)),
+        (Reply::Respond(200, ""), Action::Write(7), Success, json!(7)),
+        (Reply::Respond(500, "oops"), Action::Write(7), Info, json!(7)),
+        (Reply::Respond(503, ""), Action::Write(7), Info, json!(7)),
+        (Reply::Respond(503, ""), read(), Fail, json!(null)),
+        (Reply::Respond(409, ""), cas(), Fail, json!([1, 2])),
         (Reply::Garbage, Action::Write(7), Info, json!(7)),
         (Reply::Half, Action::Write(7), Info, json!(7)),
         (Reply::Reset, Action::Write(7), Info, json!(7)),
@@ -245,8 +245,8 @@ async fn refused_connection_is_a_failure() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_reach_the_server_as_the_file_says() {
-    let response = Reply::Answer(200, "{}");
-    let mismatch = Reply::Answer(409, r#"{"why": "it is 3"}"#);
+    let response = Reply::Respond(200, "{}");
+    let mismatch = Reply::Respond(409, r#"{"why": "it is 3"}"#);
     let (port, requests) = server(&[response, mismatch]).await;
     let mut bed = Bed::new(HTTP, port);
     bed.perform(Action::Write(7), LONG).await;
@@ -264,7 +264,8 @@ async fn values_reach_the_server_as_the_file_says() {
 #[tokio::test(flavor = "multi_thread")]
 async fn connection_that_was_closed_while_idle_is_opened_again() {
     let (port, requests) =
-        server(&[Reply::RespondAndClose(""), Reply::Answer(200, ""), Reply::Answer(200, "")]).await;
+        server(&[Reply::RespondAndClose(""), Reply::Respond(200, ""), Reply::Respond(200, "")])
+            .await;
     let mut bed = Bed::new(HTTP, port);
     for value in 1..=3 {
         assert_eq!(bed.perform(Action::Write(value), LONG).await.event_type, Success);
@@ -276,7 +277,7 @@ async fn connection_that_was_closed_while_idle_is_opened_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn late_response_is_never_taken_for_the_next_one() {
-    let (port, _) = server(&[Reply::Silence, Reply::Answer(200, r#"{"value": 5}"#)]).await;
+    let (port, _) = server(&[Reply::Silence, Reply::Respond(200, r#"{"value": 5}"#)]).await;
     let mut bed = Bed::new(HTTP, port);
     assert_eq!(bed.perform(read(), SHORT).await.error.as_deref(), Some("timed out"));
     assert_eq!(bed.perform(read(), LONG).await.value, json!(5), "over a new connection");

@@ -110,7 +110,7 @@ impl Shared {
                     Err(error) => {
                         log.failed(&error.to_string());
                         for tracker in self.trackers().iter_mut() {
-                            tracker.unanswered(&error.to_string());
+                            tracker.note_request_error(&error.to_string());
                         }
                     }
                 }

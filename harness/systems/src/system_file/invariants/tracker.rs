@@ -65,7 +65,7 @@ impl Tracker {
         // An error counts as no response, unless `when` is written for errors.
         let is_expected = |when| !response::is_unexpected_error(when, &response.scope);
         if response::is_error(&response.scope) && !self.invariant.when.iter().any(is_expected) {
-            self.unanswered(&response.scope.summary());
+            self.note_request_error(&response.scope.summary());
             return Vec::new();
         }
         self.totals.nodes.insert(response.node.into());
@@ -93,8 +93,8 @@ impl Tracker {
     }
 
     /// Notes why a request failed. Faults cause that, so it matters only if none succeeds.
-    pub(super) fn unanswered(&mut self, error: &str) {
-        self.totals.unanswered = Some(shortened(error, TEXT_CHARS_MAX));
+    pub(super) fn note_request_error(&mut self, error: &str) {
+        self.totals.request_error = Some(shortened(error, TEXT_CHARS_MAX));
     }
 
     /// Compares a response with the earlier samples. Returns a counterexample if it is the first

@@ -11,8 +11,8 @@ use super::built_in::own_address;
 use super::*;
 use crate::installed::installed;
 
-/// Starts a server, and returns a client of it. `answers` returns what the nodes of the cluster
-/// answer when they are asked for a message.
+/// Starts a server, and returns a client of it. `responses` returns what the nodes of the cluster
+/// send when they are asked for a message.
 fn nats(mut responses: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
     let address = own_address();
     let listener = TcpListener::bind((address, 4222)).unwrap();

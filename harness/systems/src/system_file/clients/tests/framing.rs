@@ -16,7 +16,7 @@ write:
 #[tokio::test(flavor = "multi_thread")]
 async fn body_without_a_length_counts_only_if_its_server_is_still_there() {
     for (replies, action, event_type, error) in [
-        (&[Reply::Unframed("12\n"), Reply::Answer(501, "")][..], read(), Success, ""),
+        (&[Reply::Unframed("12\n"), Reply::Respond(501, "")][..], read(), Success, ""),
         (&[Reply::Unframed("1"), Reply::Reset], read(), Info, "no Content-Length"),
         // A proxy in front of a dead server.
         (&[Reply::Unframed(""), Reply::Close], read(), Info, "no Content-Length"),
@@ -51,7 +51,7 @@ async fn tcp_output_counts_only_if_its_server_is_still_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn credentials_of_a_url_authenticate_and_an_empty_post_has_a_length() {
-    let (port, requests) = server(&[Reply::Answer(200, "")]).await;
+    let (port, requests) = server(&[Reply::Respond(200, "")]).await;
     check(&Bed::new(PLAIN, port).perform(Action::Write(1), LONG).await, Success, "");
     let request = requests.lock().unwrap().concat();
     for header in ["host: 127.0.0.1:", "authorization: Basic YXBwOnBAdw==", "content-length: 0"] {

@@ -171,7 +171,7 @@ async fn basic_authentication_needs_the_right_password() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn server_without_tls_gets_no_request() {
-    let (port, _) = server(&[Reply::Answer(400, "")]).await;
+    let (port, _) = server(&[Reply::Respond(400, "")]).await;
     let mut client = Bed::new(&HTTP.replace("http://", "https://"), port);
     check(&client.perform(Action::Write(1), LONG).await, Fail, "does the server speak TLS");
 }

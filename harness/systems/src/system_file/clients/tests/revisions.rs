@@ -24,9 +24,9 @@ async fn cas(replies: &[Reply]) -> (Outcome, Vec<String>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cas_names_the_revision_of_the_value_that_it_expects() {
-    let found = Reply::Answer(200, r#"{"value": 1, "index": 17}"#);
+    let found = Reply::Respond(200, r#"{"value": 1, "index": 17}"#);
     for (status, expected) in [(200, Success), (409, Fail), (500, Info)] {
-        let (outcome, requests) = cas(&[found, Reply::Answer(status, "")]).await;
+        let (outcome, requests) = cas(&[found, Reply::Respond(status, "")]).await;
         assert_eq!((outcome.event_type, outcome.value), (expected, json!([1, 2])));
         assert!(requests[1].starts_with("PUT /k1?at=17 "), "{requests:?}");
     }
@@ -35,10 +35,10 @@ async fn cas_names_the_revision_of_the_value_that_it_expects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cas_is_not_sent_without_the_revision_of_that_value() {
     for (reply, ending) in [
-        (Reply::Answer(200, r#"{"value": 5, "index": 17}"#), Ending::Responded),
-        (Reply::Answer(200, r#"{"value": null, "index": 0}"#), Ending::Responded),
-        (Reply::Answer(200, r#"{"value": 1}"#), Ending::NoResponse),
-        (Reply::Answer(500, ""), Ending::NoResponse),
+        (Reply::Respond(200, r#"{"value": 5, "index": 17}"#), Ending::Responded),
+        (Reply::Respond(200, r#"{"value": null, "index": 0}"#), Ending::Responded),
+        (Reply::Respond(200, r#"{"value": 1}"#), Ending::NoResponse),
+        (Reply::Respond(500, ""), Ending::NoResponse),
         (Reply::Reset, Ending::NoResponse),
     ] {
         let (outcome, requests) = cas(&[reply]).await;
@@ -70,10 +70,10 @@ fn cas_must_use_the_revision() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cas_of_the_value_that_was_just_replaced_is_sent_with_the_old_revision() {
-    let found = Reply::Answer(200, r#"{"value": 1, "index": 17}"#);
-    let replaced = Reply::Answer(200, r#"{"value": 2, "index": 18}"#);
+    let found = Reply::Respond(200, r#"{"value": 1, "index": 17}"#);
+    let replaced = Reply::Respond(200, r#"{"value": 2, "index": 18}"#);
     let (port, requests) =
-        server(&[found, Reply::Answer(200, ""), Reply::Answer(409, ""), replaced]).await;
+        server(&[found, Reply::Respond(200, ""), Reply::Respond(409, ""), replaced]).await;
     let mut client = Bed::new(BY_REVISION, port);
     for (new, expected) in [(2, Success), (3, Fail), (4, Fail)] {
         let outcome = client.perform(Action::Cas { old: Some(1), new }, LONG).await;

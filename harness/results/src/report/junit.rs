@@ -139,9 +139,7 @@ impl Suite<'_> {
     /// Returns the test that an earlier attempt makes flaky: the check that was unknown, if this
     /// attempt has it too.
     fn case_of<'a>(&self, attempt: &'a RunRecord) -> &'a str {
-        let is_here = |name: &&str| {
-            self.outcome.is_ok_and(|it| it.checks.iter().any(|check| check.name == *name))
-        };
+        let is_here = |name: &&str| self.outcome.is_ok_and(|it| it.check(name).is_some());
         let name = attempt.run_verdict().and_then(decisive).map(|check| check.name.as_str());
         name.filter(is_here).unwrap_or(run_complete::NAME)
     }

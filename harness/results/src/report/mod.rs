@@ -226,7 +226,7 @@ fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
 
 /// Whether a verdict is of a run, and not of a bare history. Only runs check their faults.
 fn is_run(run_verdict: &RunVerdict) -> bool {
-    run_verdict.checks.iter().any(|check| check.name == faults_effective::NAME)
+    run_verdict.check(faults_effective::NAME).is_some()
 }
 
 /// Names the checks that could not evaluate the run, if there are any.

@@ -43,7 +43,7 @@ pub fn check_run(
     let run_verdict = analysis.run_verdict().clone();
 
     info.coverage = analysis.judged.coverage;
-    let is_checked = |name: &String| run_verdict.checks.iter().any(|check| check.name == *name);
+    let is_checked = |name: &String| run_verdict.check(name).is_some();
     info.blind_checks.retain(|name| !is_checked(name));
 
     write_json(&directory.join("run.json"), info)?;

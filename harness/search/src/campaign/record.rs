@@ -220,8 +220,8 @@ fn metrics(result: &RunResult) -> BTreeMap<String, u64> {
     let ok = run_verdict.operations.values().map(|counts| counts.ok).sum();
     metrics.insert(SUCCEEDED.to_string(), ok);
 
-    let named = |name: &str| run_verdict.checks.iter().find(|check| check.name == name);
-    let gap = named(availability::NAME).and_then(|check| check.metrics.get("longest_gap_ns"));
+    let gap =
+        run_verdict.check(availability::NAME).and_then(|check| check.metrics.get("longest_gap_ns"));
     if let Some(gap) = gap.and_then(Value::as_u64) {
         metrics.insert("longest_gap_ns".to_string(), gap);
     }

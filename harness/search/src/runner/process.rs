@@ -182,10 +182,8 @@ impl Run {
 
     /// Whether the verdict is unknown, and fewer parallel runs might have helped.
     pub(super) fn is_unknown_on_slow_host(&self) -> bool {
-        let mut checks = self.result.iter().flat_map(|result| &result.run_verdict.checks);
-        let lost = checks
-            .find(|it| it.name == host::NAME)
-            .and_then(|it| it.metrics.get(host::LOST)?.as_u64());
+        let report = self.result.as_ref().and_then(|result| result.run_verdict.check(host::NAME));
+        let lost = report.and_then(|it| it.metrics.get(host::LOST)?.as_u64());
         let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_FRACTION_MIN));
         self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
     }

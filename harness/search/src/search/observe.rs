@@ -294,7 +294,7 @@ impl Observed<'_> {
     }
 
     fn check(&self, name: &str) -> Option<&Report> {
-        self.run_verdict.checks.iter().find(|check| check.name == name)
+        self.run_verdict.check(name)
     }
 
     fn is_violated(&self, name: &str) -> bool {

@@ -74,9 +74,7 @@ fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
     let mut same = Vec::new();
     let mut different = Vec::new();
     for name in names {
-        let [first, second] = sides
-            .each_ref()
-            .map(|side| side.run_verdict.checks.iter().find(|check| check.name == *name));
+        let [first, second] = sides.each_ref().map(|side| side.run_verdict.check(name));
         let is_same = first.map(|check| check.verdict) == second.map(|check| check.verdict);
         let row = vec![escape(name), cell(first), cell(second)];
         if is_same { same.push(row) } else { different.push(row) }
@@ -113,8 +111,7 @@ fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
 /// Compares the longest outage and the slowest recovery.
 fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
     let metric = |side: &Side, name: &str| -> Option<u64> {
-        let mut checks = side.run_verdict.checks.iter();
-        let metrics = &checks.find(|check| check.name == availability::NAME)?.metrics;
+        let metrics = &side.run_verdict.check(availability::NAME)?.metrics;
         match metrics.get(name)? {
             Value::Object(times) => times.values().filter_map(Value::as_u64).max(),
             time => time.as_u64(),

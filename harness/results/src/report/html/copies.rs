@@ -13,7 +13,7 @@ const ROW_HEIGHT: f64 = 20.0;
 
 /// Returns on how many disks a write had to be.
 pub(super) fn expected(run_verdict: &RunVerdict) -> u64 {
-    let check = run_verdict.checks.iter().find(|check| check.name == durable_copies::NAME);
+    let check = run_verdict.check(durable_copies::NAME);
     check.and_then(|check| check.metrics.get("copies_expected")?.as_u64()).unwrap_or(0)
 }
 

@@ -54,14 +54,15 @@ pub(super) fn evaluate(
     let mut results = checks::compose(&tasks, &input).map_err(|error| malformed(path, error))?;
     let certificate = certify::certificate(&prepared, path, model, settings, &results)?;
 
-    let of_model = results.reports.first_mut();
-    let has_mixed_keys = of_model.is_some_and(|it| other_keys::explain(it, &prepared, model));
+    if let Some(of_model) = results.reports.first_mut() {
+        other_keys::explain(of_model, &prepared, model);
+    }
 
     // A history file may begin with objects that are not empty. That looks like a violation of
     // the model, whose report is the first, so the user learns what they seem to have held.
     let violates_model = results.reports.first().is_some_and(|it| it.verdict == Verdict::Invalid);
     let may_lack_initial_values = run.is_none() && settings.options.initial.is_empty();
-    let initial = if violates_model && !has_mixed_keys && may_lack_initial_values {
+    let initial = if violates_model && may_lack_initial_values {
         InitialValues::seen(&prepared, model)
     } else {
         InitialValues::default()

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use checker_base::history::History;
 use checker_base::report::Report;
+use checker_base::verdict::Verdict;
 use checker_timeline::lost_responses::hit_operations;
 
 use super::run_verdict::RunVerdict;
@@ -43,8 +44,9 @@ pub(super) fn mark(
 fn mark_vanished(report: &mut Report, without_belief: &Report) {
     let all = BTreeSet::from_iter(report.fingerprints());
     let remaining = BTreeSet::from_iter(without_belief.fingerprints());
-    // A check may stop at its first violation, and one of these may have hidden a real one.
-    if !remaining.is_subset(&all) {
+    // A check may stop at its first violation, and one of these may have hidden a real one. More
+    // open operations may also exhaust its limits.
+    if !remaining.is_subset(&all) || without_belief.verdict == Verdict::Unknown {
         return;
     }
 

@@ -4,6 +4,7 @@
 //! committed once more. That is the bug, of which the check sees only a duplicate.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use checker_base::history::{Access, Event, History, Outcome, View};
 use checker_base::nemesis::{FaultLine, Note};
@@ -53,15 +54,17 @@ impl<'a> LostResponses<'a> {
         Self { history, faults, hit }
     }
 
-    /// Describes the lost response that may have led to the first failure of an outage.
-    pub(super) fn before_outage(&self, first_failure: View<'_>, ended: u64) -> Vec<String> {
+    /// Describes the lost response that may have led to the first failure of an outage. `time` is
+    /// from the beginning of its incident to the end of that failure.
+    pub(super) fn before_outage(&self, first_failure: View<'_>, time: Range<u64>) -> Vec<String> {
         let key = first_failure.key();
-        let candidates = self.recent(key.as_deref(), ended);
+        let candidates =
+            self.recent(key.as_deref(), time.end).filter(|it| it.loss.time >= time.start);
         // A client that gave up is more likely to have left something broken.
         let rank = |it: &&HitOperation<'_>| {
             (was_applied(it), it.operation.outcome() != Outcome::Ok, it.loss.time)
         };
-        candidates.max_by_key(rank).map(|it| describe(it, "Around then, ")).unwrap_or_default()
+        candidates.max_by_key(rank).map(|it| describe(it, "In that incident, ")).unwrap_or_default()
     }
 
     fn of_violation(&self, violation: &Violation) -> Vec<String> {
@@ -159,7 +162,7 @@ fn describe(hit: &HitOperation<'_>, lead_in: &str) -> Vec<String> {
 /// `PUT /a (412), 7 reads, PUT /b (200)`. If there are many, reads are only counted.
 fn later_requests(lines: &[&Event]) -> String {
     if lines.is_empty() {
-        return "nothing".into();
+        return "nothing that got a response".into();
     }
     let may_be_counted = |line: &Event| {
         let is_plain_read =
@@ -253,7 +256,10 @@ mod tests {
 
         let steps = explained(&history, &[2]);
         assert!(steps[0].starts_with("Before that, add 16 "), "{steps:?}");
-        assert_eq!(steps[1], "It then sent nothing, and reported a definite failure: refused");
+        assert_eq!(
+            steps[1],
+            "It then sent nothing that got a response, and reported a definite failure: refused"
+        );
 
         let hit = hit_operations(&history);
         assert_eq!(

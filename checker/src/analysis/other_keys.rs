@@ -23,18 +23,15 @@ enum Origin<'a> {
     Usual,
 }
 
-/// Extends the first violations of the model's report. Returns whether any has such a value.
-pub(super) fn explain(report: &mut Report, history: &History, model: Model) -> bool {
+/// Extends the first violations of the model's report.
+pub(super) fn explain(report: &mut Report, history: &History, model: Model) {
     if !reads_what_was_written(model) {
-        return false;
+        return;
     }
-    let mut has_found = false;
     for violation in report.violations.iter_mut().take(VIOLATIONS_MAX) {
         let step = culprit(violation, history).and_then(|read| foreign_value(read, history));
-        has_found |= step.is_some();
         violation.explanation.extend(step);
     }
-    has_found
 }
 
 /// Whether a read returns the arguments of writes as they are, and not their sum, for example.
@@ -91,7 +88,7 @@ fn foreign_value(read: View<'_>, history: &History) -> Option<String> {
         let Origin::OtherKey(write) = origins[value] else { return None };
         let value = describe_value(&values.json(*value));
         Some(format!(
-            "{value} belongs to another key, {}: {}.",
+            "{value} was written only to another key, {}: {}.",
             name(&write.key()?),
             describe(write)
         ))
@@ -126,10 +123,10 @@ mod tests {
     fn described(adds: &[(&str, i64)], returned: Value) -> Option<String> {
         let mut recorder = Recorder::new();
         for (key, element) in adds {
-            let add = recorder.invoke_on(0, json!(key), "add", json!(element));
+            let add = recorder.invoke_on(0, "add", json!(key), json!(element));
             recorder.ok(add, json!(element));
         }
-        let read = recorder.invoke_on(1, json!("pears"), "read", Value::Null);
+        let read = recorder.invoke_on(1, "read", json!("pears"), Value::Null);
         recorder.ok(read, returned);
         let history = recorder.history();
         foreign_value(history.views().next_back().unwrap(), &history)
@@ -138,7 +135,10 @@ mod tests {
     #[test]
     fn value_belongs_to_another_key_only_if_no_third_one_got_it() {
         let step = described(&[("apples", 1), ("pears", 2)], json!([2, 1])).unwrap();
-        assert!(step.starts_with("1 belongs to another key, apples: process 0: add 1"), "{step}");
+        assert!(
+            step.starts_with("1 was written only to another key, apples: process 0: add 1"),
+            "{step}"
+        );
         assert_eq!(described(&[("apples", 1), ("pears", 1)], json!([1])), None);
         assert_eq!(described(&[("apples", 1), ("plums", 1)], json!([1])), None);
         assert_eq!(described(&[("apples", 1)], json!([3])), None);

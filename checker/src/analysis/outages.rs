@@ -45,7 +45,8 @@ impl<'a> Outages<'a> {
     pub fn explain(&self, time: Range<u64>) -> (Outage, Vec<String>) {
         let Explained { outage, mut steps, first_failure } = self.explainer.explain(time);
         if let Some((operation, ended)) = first_failure {
-            steps.extend(self.lost_responses.before_outage(operation, ended));
+            let incident_began = self.explainer.incident_at(outage.began).map_or(0, |it| it.began);
+            steps.extend(self.lost_responses.before_outage(operation, incident_began..ended));
         }
         (outage, steps)
     }

@@ -342,7 +342,7 @@ impl Conditions {
         !self.down.contains(node)
     }
 
-    /// Whether a node is up, and no fault separates it from the untouched majority, if there is one.
+    /// Whether a node is up, and no fault separates it from an untouched majority.
     pub fn is_healthy_node(&self, node: &str) -> bool {
         let is_voter = self.all_voters().iter().any(|voter| *voter == node);
         let is_outside = |majority: Vec<String>| !majority.iter().any(|voter| voter == node);

@@ -22,7 +22,9 @@ impl HitOperation<'_> {
     /// failure without another request. It is right to do that, if that status is the server's way
     /// to refuse a request.
     pub fn believed_injected_status(&self) -> bool {
-        let got_status = FaultLine::of(self.loss).instead().is_u64();
+        // If the status was for a read, it says nothing about what the client wrote before.
+        let loss = FaultLine::of(self.loss);
+        let got_status = loss.instead().is_u64() && loss.is_read() != Some(true);
         got_status && self.later.is_empty() && self.operation.outcome() == Outcome::Fail
     }
 }

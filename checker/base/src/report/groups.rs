@@ -92,7 +92,7 @@ impl ViolationGroup {
 
     /// Counts a violation with its proof. Returns whether it is the earliest so far.
     pub fn add_proven(&mut self, violation: &Violation) -> bool {
-        // The operation that ends an outage says nothing about its cause, and neither does its node.
+        // The node of the operation that ends an outage says nothing about its cause.
         if let Some(outage) = &violation.outage {
             self.to = self.to.max(Some(outage.time.end));
             return self.add(Some(outage.began), None);

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// Separates the parts of a signature in a fingerprint.
 pub(super) const BETWEEN_PARTS: &str = " / ";
 /// The most log lines, or errors, in the text of a signature.
-const MESSAGES_MAX: usize = 3;
+const MESSAGES_MAX: usize = 8;
 
 /// A time in which some operations were not served.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +63,10 @@ impl Signature {
     /// One may have further lines. For example, nodes complain whenever a peer is down, but only a
     /// run in which they served without that peer shows that this is normal.
     pub fn agrees_with(&self, other: &Self) -> bool {
+        // Releases up to 2852b448 stored no signatures.
+        if self.is_empty() || other.is_empty() {
+            return true;
+        }
         if self.has_other_roles(other) {
             return false;
         }

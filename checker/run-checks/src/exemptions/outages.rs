@@ -14,7 +14,8 @@ use super::{refusals, shared_disks};
 
 /// Says why the system is not to blame if [`were_adapters_starting`].
 pub const ADAPTERS_WERE_STARTING: &str = "most operations were never sent, because the client \
-    adapters were still starting: use fewer clients, or a longer `clients.timeout`";
+    adapters were still starting. Use fewer clients, or a longer `clients.timeout`. If an adapter \
+    waits for the system in `init`, let it connect with its first operation instead";
 
 /// The kind of unavailability that a check reports.
 #[derive(Clone, Copy, Debug)]

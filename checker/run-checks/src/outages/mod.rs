@@ -127,6 +127,11 @@ impl<'a> Explainer<'a> {
         }
     }
 
+    /// Returns the last incident that had begun at a time.
+    pub fn incident_at(&self, time: u64) -> Option<&'a Incident> {
+        self.incidents[..self.incidents.partition_point(|it| it.began <= time)].last()
+    }
+
     fn conditions_at(&self, time: u64) -> Option<&Conditions> {
         let begun = self.periods.partition_point(|period| period.from <= time);
         self.periods[..begun].last().map(|period| &period.conditions)
@@ -153,11 +158,13 @@ impl<'a> Explainer<'a> {
                 self.faults_at(began..began)
             );
         };
+        // A fault also fails what is in flight, unless it comes late in a long timeout.
+        let ended = began.saturating_add(MOMENT / 4).min(*ended);
         let key = operation.key().map(|key| format!(" of {}", name(&key))).unwrap_or_default();
         format!(
             "The outage began at {}{}. Its first failure was {}{key} by {}.",
             seconds(began),
-            self.faults_at(began..*ended),
+            self.faults_at(began..ended),
             describe_operation(*operation),
             describe_process(*operation),
         )
@@ -166,8 +173,7 @@ impl<'a> Explainer<'a> {
     /// Quotes what the nodes said last before they fell silent: for each one, its last line until
     /// the outage began that was new in that incident. This is no part of the signature.
     fn describe_last_lines(&self, began: u64, is_healthy: impl Fn(&str) -> bool) -> Vec<String> {
-        let begun = self.incidents.partition_point(|incident| incident.began <= began);
-        let Some(incident) = self.incidents[..begun].last() else { return Vec::new() };
+        let Some(incident) = self.incident_at(began) else { return Vec::new() };
         let mut lines = self.node_lines.last_new(incident.began..began.saturating_add(MOMENT));
         lines.retain(|node, _| is_healthy(node));
         let describe = |(node, (time, text)): (&str, (u64, &str))| {

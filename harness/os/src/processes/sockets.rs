@@ -23,8 +23,8 @@ pub struct TcpSocket {
 /// Finds out whether a connection belongs to a program.
 #[derive(Debug, Default)]
 pub struct SocketOwners {
-    /// The local end of each socket, by its inode. The kernel takes milliseconds to list sockets, so
-    /// it is asked only for a new one.
+    /// The local end of each socket, by its inode. The kernel takes milliseconds to list sockets,
+    /// so it is asked only for a new one.
     known: BTreeMap<u64, SocketAddr>,
 }
 

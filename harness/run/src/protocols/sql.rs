@@ -109,7 +109,7 @@ fn postgres(mut request: &[u8], prepared: &mut Prepared) -> Option<Vec<String>> 
         let [high, middle, low] = *rest.first_chunk()?;
         let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;
         let mut texts = request.get(5..end.min(request.len()))?.split(|byte| *byte == 0);
-        // `Q` is a simple query. `P` parses a statement, `B` binds values to one, and `C` closes it.
+        // `Q` is a simple query. `P` parses a statement, `B` binds values to one, `C` closes it.
         match letter {
             b'Q' => verbs.extend(verbs_of_text(texts.next()?)),
             b'P' => {
@@ -134,18 +134,28 @@ fn or_prepare(verbs: Vec<String>, has_prepared: bool) -> Vec<String> {
     if verbs.is_empty() && has_prepared { vec![PREPARE.into()] } else { verbs }
 }
 
-/// Returns the first verb of a text, and `COMMIT` if that is its last statement. A semicolon may
-/// also be part of a quoted password, so no other word after one is taken.
+/// Returns the first verb of a text, and `COMMIT` if any of its statements commits. A semicolon may
+/// also be part of a password with unusual quoting, so no other word after one is taken.
 fn verbs_of_text(text: &[u8]) -> Vec<String> {
-    let mut statements = text.rsplit(|byte| *byte == b';').filter(|it| !it.trim_ascii().is_empty());
-    let last = statements.next().unwrap_or_default();
     let mut verbs = vec![sql_verb(text)];
-    if sql_verb(last) == COMMIT && !last.contains(&b'\'') {
+    let unquoted = text.split(|byte| *byte == b'\'').step_by(2);
+    let unquoted = Vec::from_iter(unquoted).join(&b'?');
+    if unquoted.split(|byte| *byte == b';').any(is_commit) {
         verbs.push(COMMIT.into());
     }
     verbs.retain(|verb| !verb.is_empty());
     verbs.dedup();
     verbs
+}
+
+fn is_commit(statement: &[u8]) -> bool {
+    match sql_verb(statement).as_str() {
+        COMMIT => true,
+        "XA" => {
+            statement.split(u8::is_ascii_whitespace).any(|it| it.eq_ignore_ascii_case(b"commit"))
+        }
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -187,6 +197,8 @@ mod tests {
         for (text, expected) in [
             ("BEGIN; INSERT INTO t VALUES (1); commit;\n", "BEGIN COMMIT"),
             ("/* app */ COMMIT", "COMMIT"),
+            ("INSERT INTO t VALUES ('a'); COMMIT; BEGIN", "INSERT COMMIT"),
+            ("XA COMMIT 'x'", "XA COMMIT"),
             ("INSERT INTO t VALUES ('a; commit')", "INSERT"),
             ("CREATE TEMP TABLE t (v int) ON COMMIT DROP", "CREATE"),
         ] {

@@ -90,7 +90,7 @@ impl Known {
 
     /// Warns if the line for a crash would accept other crashes too, which its author may not know.
     pub fn broad_line(&self, fingerprint: &str) -> Option<Warning> {
-        // Such a line was the only way to accept an outage, and `--deny-warnings` must go on passing.
+        // Such a line was the only way to accept an outage, so it must pass `--deny-warnings`.
         if is_outage(fingerprint) {
             return None;
         }

@@ -1,7 +1,8 @@
 //! Gives violations with one cause one title, and puts the worst first.
 //!
-//! Crashes or outages have one cause if they have one signature. Other violations have one if they have the
-//! same fingerprint, or need the same faults and violate the same check or occur in the same run.
+//! Crashes or outages have one cause if they have one signature. Other violations have one if they
+//! have the same fingerprint, or need the same faults and violate the same check or occur in the
+//! same run.
 
 use checker::properties::{commands, invariants, node_logs, state_digests};
 use checker::report::{check_of, is_outage, without_signature};
@@ -74,7 +75,7 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
     has_fingerprint(first, &other.fingerprint)
         && first.needs.losses() == other.needs.losses()
         && first.observation == other.observation
-        && first.signature.agrees_with(&other.signature)
+        && first.signature.text() == other.signature.text()
 }
 
 /// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,

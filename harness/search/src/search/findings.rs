@@ -429,8 +429,10 @@ impl Seen {
             && self.observation == sighting.observation
     }
 
+    /// Outages with similar signatures stay apart here, because a known line may accept only one.
     fn has_symptom_of(&self, sighting: &Sighting) -> bool {
-        self.fingerprint == sighting.fingerprint && self.signature.agrees_with(&sighting.signature)
+        self.fingerprint == sighting.fingerprint
+            && self.signature.text() == sighting.signature.text()
     }
 }
 
@@ -509,7 +511,7 @@ impl Group {
             self.is_reproduced() || self.observation.certainty >= observation.certainty;
         let is_same_symptom = self.fingerprint == fingerprint || is_loss_behind;
         is_same_symptom
-            && self.signature.agrees_with(signature)
+            && self.signature.text() == signature.text()
             && self.needs.is_subset(needs)
             && self.observation.is_leaderless == observation.is_leaderless
             && is_as_certain

@@ -134,7 +134,7 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
             checked += spent.checked;
         }
     }
-    if runs == 0 && !state.findings.groups().is_empty() {
+    if runs == 0 && state.findings.groups().iter().any(|it| it.stall().is_some()) {
         return Some("the time ended while a cluster was recovering: raise --time".into());
     }
     if runs == 0 {

@@ -1,6 +1,5 @@
 //! Lost responses, between sockets of the real kernel.
 
-use std::net::Shutdown;
 use std::sync::Mutex;
 
 use faultline_spec::workload::Instead;
@@ -18,7 +17,7 @@ const GET: &str = "GET /a HTTP/1.1\r\n\r\n";
 struct Commits(Replacement, Mutex<Vec<Vec<u8>>>);
 
 impl Selector for Commits {
-    fn select(&self, _: crate::Connection<'_>, turn: Turn<'_>) -> Option<Replacement> {
+    fn select(&self, _: Connection<'_>, turn: Turn<'_>) -> Option<Replacement> {
         self.1.lock().unwrap().push(turn.request.into());
         turn.request.windows(6).any(|it| it == b"commit").then_some(self.0)
     }

@@ -73,7 +73,7 @@ impl Inject for Responses {
             id: planned.id.clone(),
             fault: self.clone(),
             links,
-            selection: Selection::of(self)?,
+            selection: Selection::of(self),
             random: stream(planned.seed, "responses"),
             census: Census::default(),
             counts: Counts::default(),

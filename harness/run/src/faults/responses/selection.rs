@@ -17,7 +17,8 @@ const NAMES_MAX: usize = 50_000;
 #[derive(Debug)]
 pub(super) struct Selection {
     text: String,
-    pattern: Regex,
+    /// None if the text is only valid as a name.
+    pattern: Option<Regex>,
 }
 
 /// The names of the requests that a server has responded to, and of their kinds.
@@ -26,9 +27,8 @@ pub(super) struct SeenNames(BTreeSet<String>);
 
 impl Selection {
     /// Returns None if the fault selects all requests.
-    pub(super) fn of(fault: &Responses) -> Result<Option<Self>, regex::Error> {
-        let both = fault.request.clone().zip(fault.pattern()?);
-        Ok(both.map(|(text, pattern)| Self { text, pattern }))
+    pub(super) fn of(fault: &Responses) -> Option<Self> {
+        Some(Self { text: fault.request.clone()?, pattern: fault.pattern().ok().flatten() })
     }
 
     /// `seen` must include this request.
@@ -39,7 +39,7 @@ impl Selection {
         // A test may aim at its very first commit, which its server has not seen yet.
         let is_commit_of_sql = self.text == COMMIT && request.protocol == Protocol::Sql;
         let is_name = is_commit_of_sql || seen.0.contains(&self.text);
-        !is_name && self.pattern.is_match(bytes)
+        !is_name && self.pattern.as_ref().is_some_and(|pattern| pattern.is_match(bytes))
     }
 }
 
@@ -64,7 +64,7 @@ mod tests {
     /// Returns the positions of the requests that a `request` selects, if they come in this order.
     fn selected(text: &str, requests: &[&[u8]]) -> Vec<usize> {
         let fault = serde_json::from_value(json!({ "request": text })).unwrap();
-        let selection = Selection::of(&fault).unwrap().unwrap();
+        let selection = Selection::of(&fault).unwrap();
         let mut seen = SeenNames::default();
         let mut is_selected = |bytes: &[u8]| {
             let request = describe(bytes, b"", &mut Prepared::default());
@@ -90,6 +90,8 @@ mod tests {
         assert_eq!(selected("PUT /k/7", &http), [0]);
         assert_eq!(selected("PUT /k/*", &http), [0, 1]);
         assert_eq!(selected("PUT /k/* (if-match)", &http), [2]);
+
+        assert_eq!(selected("POST /items[]", &[b"POST /items[] HTTP/1.1\r\n\r\n"]), [0]);
 
         let produce = b"\0\0\0\x11\0\0\0\x0a\0\0\0\x05\0\x07rdkafka";
         assert_eq!(selected("Produce", &[produce]), [0]);

@@ -132,7 +132,7 @@ impl Observed<'_> {
     pub(super) fn with_outage(&self, stalled: Stalled, time: Range<u64>) -> Stalled {
         if were_adapters_starting(&self.history, &time) {
             let summary = format!("no operation could be tested, since {ADAPTERS_WERE_STARTING}");
-            return Stalled::new(Stall::Other, Certainty::Suspected, summary);
+            return Stalled { summary, ..stalled };
         }
         let (outage, explanation) = self.outages().explain(time);
         Stalled { explanation, outage: Some(outage), ..stalled }
@@ -334,8 +334,10 @@ impl Observed<'_> {
         self.broken_disks().any(|(time, node)| !self.was_restarted(node, time))
     }
 
-    /// Whether a test command that began during a time exited with an error.
+    /// Whether a test command that began in the second half of a time exited with an error. One
+    /// that began right after the heal may have met a node that was still starting.
     fn has_failed_command(&self, time: &Range<u64>) -> bool {
+        let time = time.start.midpoint(time.end)..time.end;
         let lines = self.history.nemesis().iter().filter(|line| line.f == Execution::F);
         let mut executions = lines.filter_map(|line| Execution::deserialize(&line.value).ok());
         executions

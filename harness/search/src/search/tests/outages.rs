@@ -105,6 +105,17 @@ fn outages_are_one_finding_only_if_their_signatures_agree() {
 }
 
 #[test]
+fn known_outage_does_not_absorb_one_that_has_only_its_other_lines() {
+    let mut state = State::default();
+    let explore = Purpose::Explore(Family::Return);
+    let known = format!("{} -- no lease", Stall::Majority.fingerprint());
+    add_outage(&mut state, explore, &history(), &["no lease", "peer is down"]);
+    assert_eq!(exit_code(&state, &known), ExitCode::Valid);
+    add_outage(&mut state, explore, &history(), &["peer is down"]);
+    assert_eq!(exit_code(&state, &known), ExitCode::Violation);
+}
+
+#[test]
 fn another_outage_is_no_repetition() {
     let mut state = State::default();
     add_outage(&mut state, Purpose::Explore(Family::Return), &history(), &["no lease"]);

@@ -24,8 +24,8 @@ pub struct Responses {
     /// Their clients: nodes, or `clients`. Default both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Target>,
-    /// The name of a request as reports print it, such as `COMMIT`, or else a regular expression for
-    /// a part of the request. Any request if left out.
+    /// The name of a request as reports print it, such as `COMMIT`, or else a regular expression
+    /// for a part of the request. Any request if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
     /// What the client gets; default `close`.
@@ -126,7 +126,9 @@ impl FaultSpec for Responses {
     }
 
     fn validate(&self, errors: &mut Errors<'_>) {
-        if let Err(error) = self.pattern() {
+        if let Err(error) = self.pattern()
+            && !self.request.as_deref().is_some_and(is_http_name)
+        {
             // The lines before the last only repeat the pattern.
             let error = error.to_string();
             let cause = error.rsplit("error: ").next().unwrap_or_default();
@@ -151,6 +153,12 @@ impl FaultSpec for Responses {
             errors.ends(&self.from, to);
         }
     }
+}
+
+/// Whether a text may be the name of an HTTP request, such as `POST /items[]`.
+fn is_http_name(text: &str) -> bool {
+    let Some((method, _path)) = text.split_once(" /") else { return false };
+    !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase())
 }
 
 impl Positions {

@@ -17,7 +17,7 @@ const WAYS: [Instead; 3] = [Instead::Status(500), Instead::Close, Instead::Reset
 const LOSS_OPERATIONS: u64 = 30;
 const LOSS_TIME_MAX: Duration = Duration::from_secs(10);
 /// The retry of a request must have a good chance to get its response.
-const SHARE: &str = "40%";
+const LOST_FRACTION: &str = "40%";
 /// Of a protocol that cannot be read, each of so many requests is hit in turn, each for so long.
 const POSITIONS: u64 = 8;
 const POSITION_TIME: Duration = Duration::from_secs(1);
@@ -103,7 +103,7 @@ fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {
         Some(pattern) => step(
             LOSS_TIME_MAX,
             LOSS_OPERATIONS,
-            &[("request", json!(pattern)), ("share", json!(SHARE))],
+            &[("request", json!(pattern)), ("share", json!(LOST_FRACTION))],
         ),
         None => {
             let hit_nth = |nth: u64| step(POSITION_TIME, nth + 2, &[("nth", json!(nth))]);

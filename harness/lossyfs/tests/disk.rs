@@ -118,7 +118,7 @@ fn what_was_synced_survives_a_thousand_power_failures_and_nothing_else() {
 
 #[test]
 fn power_that_fails_at_any_moment_spares_what_a_sync_has_acknowledged() {
-    isolated("power_that_fails_at_any_moment_spares_what_a_sync_has_answered", || {
+    isolated("power_that_fails_at_any_moment_spares_what_a_sync_has_acknowledged", || {
         let place = directory();
         let log = place.path().join("log");
         for round in 0..100 {

@@ -39,7 +39,7 @@ fn campaign_tells_two_outages_apart_and_a_released_line_accepts_both() {
     place.file("lease.yaml", &workload("n1", "n2"));
     place.file("peers.yaml", &workload("n2", "n3"));
 
-    let campaign = ["campaign", "lease.yaml", "peers.yaml", "--seeds=1..1", "--retries=2"];
+    let campaign = ["campaign", "lease.yaml", "peers.yaml", "--seeds=1..1"];
     let lease = "-- without a leader / cannot join: the lease of … has not been released";
     let peers = "-- without a leader / cannot join: the list of peers is empty";
     let words = [lease, peers, "the lease of n1 has not", "2 distinct violations"];

@@ -107,7 +107,8 @@ fn stable_latency_has_limits() {
 #[test]
 fn duplicated_and_unexpected_elements_are_named() {
     let twice = add(1, 7) + &read(2, "[7,7]");
-    check_invalid(Model::SetFull, &twice, "element 7 appears twice", &["2 read -> [7,7] ok"]);
+    let culprits = ["1 add 7 ok", "2 read -> [7,7] ok"];
+    check_invalid(Model::SetFull, &twice, "element 7 appears twice", &culprits);
     let nowhere = add(1, 7) + &read(2, "[7,8]");
     check_invalid(Model::SetFull, &nowhere, "8 was never added", &["2 read -> [7,8] ok"]);
     let failed = add(1, 7) + "3 invoke add 8; 3 fail add 8;" + &read(2, "[7,8]");

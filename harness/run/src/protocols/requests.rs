@@ -245,7 +245,7 @@ mod tests {
         ),
         (b"secret\r\n", "an unreadable request", "unreadable requests: Write"),
         (b"Q\0\0\0\x1bDELETE 'secret';commit\0", "DELETE COMMIT", "DELETE: Write, COMMIT: Commit"),
-        (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x04S\0\0\0\x04", "DROP", "DROP: Write"),
+        (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x07\0s\0S\0\0\0\x04", "DROP", "DROP: Write"),
         (b"B\0\0\0\x07\0s\0S\0\0\0\x04", "EXECUTE", "EXECUTE: Write"),
         (b"p\0\0\0\x0bsecret\0", "login", "login: Read"),
         (b"\x07\0\0\0\x03UPDATE", "UPDATE", "UPDATE: Write"),

@@ -3,7 +3,8 @@
 //!
 //! `layout` and `traffic` take batches apart. `replies` and `cumulative` find the deliveries that
 //! each ack is about. `copies` finds the messages that came too often, and `missing` those that no
-//! consumer settled, although `drain` shows that the broker no longer has them.
+//! consumer settled, although `drain` shows that the broker no longer has them. `stuck` finds
+//! those that came only once their consumer was closed.
 
 mod arguments;
 mod copies;
@@ -14,6 +15,7 @@ mod layout;
 mod missing;
 mod replies;
 mod sharing;
+mod stuck;
 pub mod syntax;
 mod traffic;
 mod tuples;
@@ -107,6 +109,9 @@ impl Rules {
             let drain = Drain::of(traffic, self.redelivers_within);
             let doubts = missing::check(traffic, &messages, &replies, &drain, &mut totals.findings);
             totals.doubts.extend(doubts);
+            if let Some(limit) = self.redelivers_within {
+                stuck::check(traffic, &messages, limit, &mut totals.findings);
+            }
             if self.guarantee == Guarantee::ExactlyOnce && totals.doubts.is_empty() {
                 totals.doubts.extend(sharing::doubts(&messages, &replies));
             }

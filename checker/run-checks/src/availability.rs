@@ -23,7 +23,7 @@ use checker_timeline::faults::until_healed;
 use checker_timeline::gaps::{Gap, GapTracker, steps};
 use checker_timeline::host::{Exemption, Host};
 use checker_timeline::last_reads::before_final_reads;
-use checker_timeline::pauses::writes_held;
+use checker_timeline::pauses::{rests, without_writes};
 use serde_json::{Map, Value, json};
 
 /// Name of the check.
@@ -238,14 +238,19 @@ struct Gaps<'a> {
     all: GapTracker,
     by_function: Vec<(&'a str, GapTracker)>,
     by_node: Vec<(&'a str, GapTracker)>,
-    writes_held: Range<u64>,
+    rests: Vec<Range<u64>>,
+    without_writes: Vec<Range<u64>>,
 }
 
 impl<'a> Gaps<'a> {
     fn of(history: &'a History, options: &Options) -> Self {
-        let all = GapTracker::new(options.gap_max);
-        let writes_held = writes_held(history);
-        let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new(), writes_held };
+        let mut gaps = Self {
+            all: GapTracker::new(options.gap_max).without(rests(history)),
+            by_function: Vec::new(),
+            by_node: Vec::new(),
+            rests: rests(history),
+            without_writes: without_writes(history),
+        };
         let ends = history.ends();
         for (event, place) in steps(history, &ends) {
             if history.view(place as usize).failed_as_planned() {
@@ -287,11 +292,12 @@ impl<'a> Gaps<'a> {
         let limits = &options.gap_max_by_operation;
         let of_kind = || {
             let limit = limits.get(kind).or_else(|| limits.get(operation.f())).copied();
-            let pause = if Access::of(kind).may_write() { self.writes_held.clone() } else { 0..0 };
-            GapTracker::new(limit).without(pause)
+            let pauses =
+                if Access::of(kind).may_write() { &self.without_writes } else { &self.rests };
+            GapTracker::new(limit).without(pauses.clone())
         };
-        let by_node =
-            operation.node().map(|node| tracker(&mut self.by_node, node, GapTracker::default));
+        let of_node = || GapTracker::default().without(self.rests.clone());
+        let by_node = operation.node().map(|node| tracker(&mut self.by_node, node, of_node));
         [&mut self.all, tracker(&mut self.by_function, kind, of_kind)].into_iter().chain(by_node)
     }
 

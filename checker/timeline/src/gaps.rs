@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use checker_base::history::{History, NEVER, View};
 
-use super::pauses::writes_held;
+use super::pauses::{paused, rests, without_writes};
 
 /// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
 #[derive(Clone, Copy)]
@@ -37,7 +37,7 @@ pub fn among(
     is_included: impl Fn(&View<'_>) -> bool,
     is_success: impl Fn(&View<'_>) -> bool,
 ) -> Vec<Gap> {
-    track(history, GapTracker::new(Some(0)), is_included, is_success)
+    track(history, GapTracker::new(Some(0)).without(rests(history)), is_included, is_success)
 }
 
 /// Lists the gaps among writes, without the time in which the harness held writes back.
@@ -46,7 +46,7 @@ pub fn among_writes(
     is_write: impl Fn(&View<'_>) -> bool,
     is_success: impl Fn(&View<'_>) -> bool,
 ) -> Vec<Gap> {
-    track(history, GapTracker::new(Some(0)).without(writes_held(history)), is_write, is_success)
+    track(history, GapTracker::new(Some(0)).without(without_writes(history)), is_write, is_success)
 }
 
 fn track(
@@ -89,8 +89,8 @@ pub struct GapTracker {
     hanging: Option<u32>,
     /// Whether the current gap lasts until a success: it has an attempt of its own.
     has_attempt: bool,
-    /// A time that is part of no gap.
-    pause: Range<u64>,
+    /// The times that are part of no gap.
+    pauses: Vec<Range<u64>>,
     pub last_success: Option<u32>,
     pub longest: Option<Gap>,
     pub limit: Option<u64>,
@@ -103,9 +103,9 @@ impl GapTracker {
         Self { limit, ..Self::default() }
     }
 
-    /// Leaves out a time in which no client was allowed to ask.
-    pub fn without(self, pause: Range<u64>) -> Self {
-        Self { pause, ..self }
+    /// Leaves out the times in which no client was allowed to ask.
+    pub fn without(self, pauses: Vec<Range<u64>>) -> Self {
+        Self { pauses, ..self }
     }
 
     /// Records an invocation. `end` is the event of its completion, or [`NEVER`].
@@ -140,9 +140,8 @@ impl GapTracker {
     /// Ends the current gap, if there is one. `after` is the success that ends it.
     pub fn close(&mut self, to: u64, after: Option<u32>) {
         let Some((from, attempt)) = self.since.take() else { return };
-        // Shorten the gap by its overlap with the pause.
-        let paused = to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
-        let from = from + paused;
+        // Shorten the gap by its overlap with the pauses.
+        let from = from + paused(&self.pauses, &(from..to));
         let gap = Gap { from, to, before: self.last_success, attempt, after };
         if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
             self.longest = Some(gap);

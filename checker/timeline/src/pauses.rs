@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use checker_base::history::History;
+use checker_base::nemesis::Note;
 
 /// The name of the line at the end of a time in which the harness held back all writes.
 pub const WRITES_HELD: &str = "writes-held";
@@ -12,6 +13,29 @@ pub const CLIENTS_IDLE: &str = "clients-idle";
 /// Returns the time around the heal in which the harness held back all writes. It is no outage.
 pub fn writes_held(history: &History) -> Range<u64> {
     spans(history, WRITES_HELD).next().unwrap_or_default()
+}
+
+/// Lists the times in which a step with `rest` kept the clients from sending, in order.
+pub fn rests(history: &History) -> Vec<Range<u64>> {
+    let ends = Note::RestEnded.lines(history).map(|line| line.time);
+    // A run that was killed may end in a rest.
+    let ends = ends.chain([u64::MAX]);
+    Note::RestStarted.lines(history).zip(ends).map(|(start, end)| start.time..end).collect()
+}
+
+/// Lists the times in which clients were not allowed to write. They may overlap.
+pub fn without_writes(history: &History) -> Vec<Range<u64>> {
+    let mut times = rests(history);
+    times.push(writes_held(history));
+    times
+}
+
+/// Returns how much of a time falls into pauses.
+pub fn paused(pauses: &[Range<u64>], time: &Range<u64>) -> u64 {
+    let overlap =
+        |pause: &Range<u64>| time.end.min(pause.end).saturating_sub(time.start.max(pause.start));
+    let sum = pauses.iter().map(overlap).fold(0, u64::saturating_add);
+    sum.min(time.end.saturating_sub(time.start))
 }
 
 /// Lists the times in which no test command used the network, in order.

@@ -266,6 +266,9 @@ notes! {
     RequestAfterLoss: "request-after-loss",
     Requests: "requests",
     Role: "role",
+    RestStarted: "rest-started",
+    RestEnded: "rest-ended",
+    ConsumersReplaced: "consumers-replaced",
 }
 
 impl Note {

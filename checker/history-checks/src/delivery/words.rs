@@ -52,6 +52,24 @@ impl<'a> Copies<'a> {
         violation(self.traffic.view(looks.last), fingerprint, &summary, steps, shown)
     }
 
+    /// Explains a message whose first delivery came only after the old consumers were closed.
+    pub(super) fn stuck(&self, publish: u32, delivery: u32, looks: &Looks) -> Violation {
+        let words = self.words();
+        let publish = self.traffic.view(publish);
+        let last = self.traffic.view(looks.last);
+        let late = self.receive(delivery);
+        let empty = format!(
+            "No client got it, although the consumers found the queue empty from {} to {}.",
+            seconds(self.traffic.view(looks.first).invoked_time()),
+            seconds(last.invoked_time())
+        );
+        let closed = format!("Only after they were closed, {}", received(late, &words));
+        let steps = vec![published(publish, &words), empty, closed];
+        let fingerprint = fingerprint!("message {words} was stuck with a live consumer");
+        let summary = format!("message {words} was stuck with a live consumer");
+        violation(last, fingerprint, &summary, steps, vec![publish, late])
+    }
+
     /// Explains a message that came without having been published.
     pub(super) fn unexpected(&self) -> Violation {
         let words = self.words();

@@ -7,7 +7,7 @@ use checker_timeline::conditions::{Premise, healthy_stretches};
 use checker_timeline::demands::ProgressOf;
 use checker_timeline::faults::faults;
 use checker_timeline::gaps::{self, Gap};
-use checker_timeline::pauses::writes_held;
+use checker_timeline::pauses::{paused, rests, writes_held};
 use checker_timeline::responses::is_served;
 
 use super::super::evidence::ZERO_AS_MISSING;
@@ -80,7 +80,8 @@ pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
 pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
     let drive = run.history.phase("drive")?;
     let heal = run.history.phase("heal")?;
-    let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
+    let rested = paused(&rests(run.history), &(drive.time..heal.time));
+    let length = (heal.time.checked_sub(drive.time)? - rested) as f64 / 1e9;
 
     let requested = run.demands.rate;
     let enough = (RATE_FRACTION_MIN * requested).min(RATE_ENOUGH) * length;

@@ -379,3 +379,30 @@ fn ack_that_counts_no_message_has_no_effect() {
     assert_eq!(check([1, 0]).unwrap().verdict, Verdict::Invalid);
     assert!(check([0, 0]).unwrap_err().contains("every ack returned 0"));
 }
+
+#[test]
+fn message_that_comes_only_after_the_old_consumers_were_closed_is_stuck() {
+    let verdict = |old_consumers: &str| {
+        let text = format!(
+            r#"nemesis info phase {{"phase":"drive"}}; {}{}{}
+               nemesis info phase {{"phase":"final-reads"}}; {old_consumers}
+               nemesis info consumers-replaced; {}{}"#,
+            publish(1, "7"),
+            publish(1, "8"),
+            receive(2, "[1,7]") + &ack(2, "1"),
+            receive(3, "[2,8]"),
+            ack(3, "2"),
+        );
+        let report = evaluate(Guarantee::AtLeastOnce, &text);
+        let summaries = report.violations.iter().map(|it| it.summary.clone());
+        (report.verdict, Vec::from_iter(summaries))
+    };
+    let empty = receive(2, "null");
+    let stuck = vec!["message 8 was stuck with a live consumer".to_string()];
+    assert_eq!(verdict(&format!("{empty} later; {empty}")), (Verdict::Invalid, stuck));
+
+    // The queue was empty for less than the limit, at all or since a receive of unknown outcome.
+    assert_eq!(verdict(&empty.repeat(2)).0, Verdict::Valid);
+    let unknown = "4 invoke receive; 4 info receive;";
+    assert_eq!(verdict(&format!("{empty} later; {unknown} {empty}")).0, Verdict::Valid);
+}

@@ -15,6 +15,7 @@ use crate::shard_leaders::ShardLeaders;
 #[derive(Debug, Default)]
 pub(super) struct Situation {
     are_clients_at_work: bool,
+    do_clients_rest: bool,
     /// The ids of the active faults that will end, or whose injection is under way.
     temporary_faults: BTreeSet<String>,
     permanent_faults: BTreeSet<String>,
@@ -57,7 +58,7 @@ pub(super) enum Role {
 
 impl Situation {
     pub(super) fn is_free_of_faults(&self) -> bool {
-        self.are_clients_at_work && self.temporary_faults.is_empty()
+        self.are_clients_at_work && !self.do_clients_rest && self.temporary_faults.is_empty()
     }
 
     pub(super) fn has_permanent_fault(&self) -> bool {
@@ -101,6 +102,10 @@ impl Situation {
             }
             // The time that a cluster has to recover begins when the operator is done.
             _ if Note::Operator.is(line) => Some(Change::Other),
+            _ if Note::RestStarted.is(line) || Note::RestEnded.is(line) => {
+                self.do_clients_rest = Note::RestStarted.is(line);
+                Some(Change::Other)
+            }
             _ => None,
         }
     }
